@@ -187,11 +187,6 @@ static void end_of_turn(struct shard *s)
 #endif
 }
 
-struct net *net_of(struct shard *s)
-{
-    return &s->broker->net;
-}
-
 void broker_init(struct broker *b, struct shard *s, const struct node *node, const struct conf *conf,
                  void (*dispatch)(struct req *r))
 {

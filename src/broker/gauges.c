@@ -144,7 +144,7 @@ static void visit(struct os_msg *m, void *owner)
     for (int i = 0; b->coords && i < GRP_NOTES_N; i++)
         tally_write(&b->tally, (enum grp_note_kind)i, &g->groups[i]);
     for (int i = 0; i < QUOTA_GAUGES_N; i++) quotas_write(b, &quota_gauges[i], &g->quotas[i]);
-    const struct net *net = net_of(s);
+    const struct net *net = s->net;
     g->connections += net->conns_n;
     if (b->cleaner.dirtiest * 100 > g->dirty) g->dirty = b->cleaner.dirtiest * 100;
     for (size_t i = 0; i < NELEMS(net->times); i++) {

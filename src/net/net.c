@@ -50,6 +50,7 @@ void net_init(struct net *n, struct shard *s, void (*dispatch)(struct req *), si
                       .login_frame_max = frame_max,
                       .held_max = held_max,
                       .strangers_max = STRANGERS_MAX};
+    s->net = n;
     list_init(&n->parked);
     list_init(&n->conns);
     list_init(&n->strangers);
@@ -840,7 +841,7 @@ void net_check(const struct net *n)
 static void run_more(struct os_msg *m, void *owner)
 {
     (void)m;
-    struct net *n = net_of(owner);
+    struct net *n = ((struct shard *)owner)->net;
     struct list now, *l;
     n->more_posted = false;
     list_init(&now);
@@ -919,7 +920,7 @@ void conn_adopt(struct os_msg *m, void *owner)
 {
     struct pass *p = CONTAINER_OF(m, struct pass, msg);
     struct shard *s = owner;
-    struct net *n = net_of(s);
+    struct net *n = s->net;
     struct conn *c = xcalloc(1, sizeof *c);
     c->net = n;
     c->pass = p;

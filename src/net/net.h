@@ -217,8 +217,6 @@ struct sasl_rules *conn_sasl(const struct conn *c);
 void net_set_token_keys(struct net *n, int listener, struct jwks *keys);
 /* Limits of doors or of a listener's door were changed, or connections ended. Shard 0. */
 void net_limits_changed(struct net *n);
-/* Called by the receiving shard's broker to find its net. */
-struct net *net_of(struct shard *s);
 /* Closes connections that were silent for max_idle_ms and wait for nothing, and those that read nothing of
  * their answers for so long. */
 void net_close_idle(struct net *n, int64_t max_idle_ms);

@@ -89,7 +89,7 @@ struct new_rules {
 static void take_rules(struct os_msg *m, void *owner)
 {
     struct new_rules *x = CONTAINER_OF(m, struct new_rules, msg);
-    net_set_sasl(net_of(owner), x->listener, x->rules);
+    net_set_sasl(((struct shard *)owner)->net, x->listener, x->rules);
     free(x);
 }
 static void swap_rules(struct reload *r, struct reload_listener *l)
@@ -162,7 +162,7 @@ struct reload *reload_new(struct shard *s, const struct conf *at_start, const st
 {
     struct reload *r = xcalloc(1, sizeof *r + (size_t)n * sizeof r->v[0]);
     for (int i = 0; i < n; i++) {
-        struct sasl_rules *rules = net_of(s)->sasl[l[i].index];
+        struct sasl_rules *rules = s->net->sasl[l[i].index];
         if (!l[i].tls && !rules) continue;
         struct reload_listener *to = &r->v[r->n++];
         to->listener = &l[i];

@@ -252,7 +252,7 @@ struct new_keys {
 static void take_keys(struct os_msg *m, void *owner)
 {
     struct new_keys *x = CONTAINER_OF(m, struct new_keys, msg);
-    net_set_token_keys(net_of(owner), x->listener, x->keys);
+    net_set_token_keys(((struct shard *)owner)->net, x->listener, x->keys);
     free(x);
 }
 static void look(struct os_job *j)

@@ -29,6 +29,7 @@ struct shard {
     struct os *os;
     struct shard **peers;  /* [n], peers[id] is this one; only ->os of others may be used */
     struct broker *broker; /* what lives on this shard */
+    struct net *net;       /* its connections; NULL in a client */
     struct heap timers;
     struct log_files files;
     void (*end_of_turn)(struct shard *s);

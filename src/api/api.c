@@ -25,23 +25,6 @@ bool api_served(const struct req *r, int16_t key)
     return kp_api_find(key)->on & (r->conn->listener->controller ? KP_ON_CONTROLLER : KP_ON_BROKER);
 }
 
-struct kp_reader *api_reader(struct req *r)
-{
-    struct kp_reader *in = arena_alloc(&r->arena, sizeof *in);
-    *in = kp_reader_of(r->body);
-    /* Arrays of a request may take this much beyond its own size; a frame cannot make us take more. */
-    in->mem_max = 64 * r->body.n + 65536;
-    return in;
-}
-
-bool api_read_done(struct req *r, int rc)
-{
-    if (rc == 0) return true;
-    req_kill(r, rc == ERR_MESSAGE_TOO_LARGE ? "a request asks for more memory than its size justifies"
-                                            : "a request is cut short or malformed");
-    return false;
-}
-
 static void kill_unsupported(struct req *r)
 {
     const struct kp_api *known = kp_api_find(r->key);

@@ -152,7 +152,7 @@ struct shard *machine_run(struct machine *m)
     ASSERT(!m->up);
     machine_loops(m, 1);
     m->shards[0] = xcalloc(1, sizeof(struct shard));
-    shard_init(m->shards[0], 0, 1, m->shards, m->loops[0], 16);
+    shard_init(m->shards[0], 0, 1, m->shards, m->loops[0]);
     m->up = true;
     return m->shards[0];
 }

@@ -87,7 +87,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
                                     : p->high_watermark;
     /* Each range holds a file open until it has left. */
     int64_t max =
-        !fs->first && log_files_scarce(&b->shard->files) ? 0 : min_i64(x->want->max_bytes, fs->budget);
+        !fs->first && log_files_scarce(&b->parts.files) ? 0 : min_i64(x->want->max_bytes, fs->budget);
     x->err = check_last_epoch(x, p);
     if (x->err) return;
     if (x->diverging.epoch == -1 && !held_back(b, p, f->replica)) {

@@ -188,7 +188,7 @@ static void end_of_turn(struct shard *s)
 }
 
 void broker_init(struct broker *b, struct shard *s, const struct node *node, const struct conf *conf,
-                 void (*dispatch)(struct req *r))
+                 int files_max, void (*dispatch)(struct req *r))
 {
     memset(b, 0, sizeof *b);
     b->shard = s;
@@ -213,17 +213,17 @@ void broker_init(struct broker *b, struct shard *s, const struct node *node, con
                strcmp(sync, "never") == 0    ? PART_SYNC_NEVER
                : strcmp(sync, "always") == 0 ? PART_SYNC_ALWAYS
                                              : PART_SYNC_ACKS_ALL,
-               conf_i64(conf, CONF_PRODUCER_ID_EXPIRATION_MS));
+               conf_i64(conf, CONF_PRODUCER_ID_EXPIRATION_MS), files_max);
     b->parts.lag_max_ns = conf_i64(conf, CONF_REPLICA_LAG_TIME_MAX_MS) * 1000000;
     b->parts.silent_ns = (conf_i64(conf, CONF_BROKER_SESSION_TIMEOUT_MS) + 1000) * 1000000;
     b->parts.journal_bytes = conf_i64(conf, CONF_MOLDAU_ACK_JOURNAL_BYTES);
     cleaner_init(&b->cleaner, &b->parts, cleaner_of);
-    mover_init(&b->mover, s, moves_commit);
+    mover_init(&b->mover, &b->parts, moves_commit);
     scrub_init(&b->scrub, &b->parts);
     int64_t held = conf_i64(conf, CONF_QUEUED_MAX_REQUEST_BYTES);
     net_init(&b->net, s, dispatch, (size_t)conf_i64(conf, CONF_SOCKET_REQUEST_MAX_BYTES),
              held > 0 ? max_i64(1, held / s->n) : REQUEST_BYTES);
-    b->net.strangers_max = (int)max_i64(s->files.open_max / 2, 16);
+    b->net.strangers_max = (int)max_i64(files_max / 2, 16);
     b->net.login_frame_max = (size_t)max_i64(conf_i64(conf, CONF_SASL_SERVER_MAX_RECEIVE_SIZE), 8);
     b->quotas = quotas_new(b);
     list_init(&b->pid_waiters);

@@ -131,7 +131,7 @@ int broker_part_shard(const struct broker *b, struct uuid topic_id, int32_t inde
 int32_t broker_leader(const struct broker *b, struct uuid topic_id, int32_t index);
 /* dispatch: what is done with a request of a connection that lives here. */
 void broker_init(struct broker *b, struct shard *s, const struct node *node, const struct conf *conf,
-                 void (*dispatch)(struct req *r));
+                 int files_max, void (*dispatch)(struct req *r));
 void broker_fini(struct broker *b);
 /* From here on image changes open and remove partitions. Opens those the image has; blocking. */
 int broker_open_partitions(struct broker *b, const struct checkpoints *cp) MUST_USE;

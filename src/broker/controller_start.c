@@ -327,7 +327,7 @@ static int open_log(struct controller *c, struct strbuf *why)
     int64_t end = c->snapshots_n ? c->snapshots[c->snapshots_n - 1].end_offset : 0;
     struct log_open_opts o = {.start_offset = end, .replay_from = INT64_MAX};
     log_cfg_of(&b->conf, &cfg);
-    int rc = log_open(b->shard->os, &b->shard->files, c->dir, &cfg, &o, &c->log);
+    int rc = log_open(b->shard->os, &b->parts.files, c->dir, &cfg, &o, &c->log);
     if (rc == 0 &&
         c->log->end_offset < end) { /* the snapshot knows more than the log: the log begins anew behind it */
         logline(LOG_WARN, c->dir,
@@ -336,7 +336,7 @@ static int open_log(struct controller *c, struct strbuf *why)
         log_free(c->log);
         c->log = NULL;
         rc = log_wipe(b->shard->os, c->dir);
-        if (rc == 0) rc = log_open(b->shard->os, &b->shard->files, c->dir, &cfg, &o, &c->log);
+        if (rc == 0) rc = log_open(b->shard->os, &b->parts.files, c->dir, &cfg, &o, &c->log);
     }
     if (rc) strbuf_printf(why, "cannot open the metadata log %s: %s", c->dir, os_why());
     else if (o.cut[0]) logline(LOG_WARN, c->dir, "recovery %s", o.cut);
@@ -352,7 +352,7 @@ int controller_reopen_log(struct controller *c, int64_t start)
     log_free(c->log);
     c->log = NULL;
     c->names_synced = -1;
-    return log_open(b->shard->os, &b->shard->files, c->dir, &cfg, &o, &c->log);
+    return log_open(b->shard->os, &b->parts.files, c->dir, &cfg, &o, &c->log);
 }
 
 static int write_files(struct controller *c, struct strbuf *why)

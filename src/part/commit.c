@@ -75,7 +75,7 @@ static size_t round_bytes_max(const struct commit *c)
 /* Each holds a segment open meanwhile. */
 static int round_parts_max(const struct commit *c)
 {
-    return (int)min_i64(ROUND_PARTS_MAX, max_i64(1, c->home->shard->files.open_max / 16));
+    return (int)min_i64(ROUND_PARTS_MAX, max_i64(1, c->home->files.open_max / 16));
 }
 
 /* ---- the file ---- */

@@ -90,8 +90,8 @@ TEST(without_files_appends_are_refused_and_go_on_later)
     struct anew other, first, second, third;
     struct rlimit was, none;
     CHECK(mkdtemp(root) != NULL);
-    shard_init(&shard, 0, 1, peers, os, 1);
-    parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX);
+    shard_init(&shard, 0, 1, peers, os);
+    parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX, 1);
     CHECK_INT(part_open(&parts, root, 0, (struct uuid){{8}}, "t", 0, &cfg, 0, &o, &p), 0);
     o = (struct log_open_opts){.clean = true, .start_offset = -1};
     CHECK_INT(part_open(&parts, root, 0, (struct uuid){{9}}, "q", 0, &cfg, 0, &o, &q), 0);
@@ -142,8 +142,8 @@ TEST(what_passes_does_not_leave_a_fence)
     struct conf_topic cfg = part_test_conf(1 << 20, 4096);
     struct log_open_opts o = {.clean = true, .start_offset = -1};
     CHECK(mkdtemp(root) != NULL);
-    shard_init(&shard, 0, 1, peers, os, 8);
-    parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX);
+    shard_init(&shard, 0, 1, peers, os);
+    parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX, 8);
     CHECK_INT(part_open(&parts, root, 0, (struct uuid){{9}}, "t", 0, &cfg, 0, &o, &p), 0);
     int orders = 1;
     for (int i = 0; i < EVENTS; i++) orders *= KINDS;

@@ -321,8 +321,8 @@ TEST(random_operations_agree_with_a_list_of_batches)
              os_stat(NULL, "/dev/shm", &st) ? "/tmp" : "/dev/shm", (unsigned long long)os_boot_wall_ms());
     m.b = xcalloc(BATCHES_MAX + 1, sizeof *m.b);
     struct os_pool *pool = os_linux_pool_new(2);
-    shard_init(&shard, 0, 1, peers, os_linux_new(pool), 8);
-    parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX);
+    shard_init(&shard, 0, 1, peers, os_linux_new(pool));
+    parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX, 8);
     for (uint64_t seed = 1; left > 0; seed++) {
         prng_init(&r, seed);
         begin();

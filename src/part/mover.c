@@ -112,7 +112,7 @@ static void drop_copy(struct mover *m, const char *dir)
     char *name = part_dir_other_name(m->shard->os, dir, strlen(dir) - PART_DIR_TAIL_BYTES, "delete");
     int rc = os_rename(m->shard->os, dir, name);
     if (rc == 0) {
-        shard_trash(m->shard, name, true, 0);
+        trash_add(&m->home->trash, name, true, 0);
         return;
     }
     if (rc != ERR_NOENT) logline(LOG_WARN, "storage", "cannot rename %s: %s", dir, os_why());
@@ -136,7 +136,7 @@ static int take_copy(struct mover *m, struct move *x)
     char path[4200];
     snprintf(path, sizeof path, "%s/%s-%d", x->root, p->topic, p->index);
     int rc = os_rename(os, log_copy_dir(x->copy), path);
-    if (rc == 0) rc = log_open(os, &m->shard->files, path, &old->cfg, &o, &new);
+    if (rc == 0) rc = log_open(os, &p->home->files, path, &old->cfg, &o, &new);
     if (rc) return rc;
     if (new->end_offset != old->end_offset || new->start_offset != old->start_offset) {
         log_free(new);
@@ -251,9 +251,9 @@ static void fire(struct timer *t, struct shard *s)
     step(CONTAINER_OF(t, struct mover, timer));
 }
 
-void mover_init(struct mover *m, struct shard *s, void (*commit)(struct mover *m, struct part *p, int dir))
+void mover_init(struct mover *m, struct parts *home, void (*commit)(struct mover *m, struct part *p, int dir))
 {
-    *m = (struct mover){.shard = s, .bytes_per_s = 1e18, .commit = commit};
+    *m = (struct mover){.home = home, .shard = home->shard, .bytes_per_s = 1e18, .commit = commit};
     m->timer.fire = fire;
     list_init(&m->moves);
 }

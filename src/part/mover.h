@@ -15,6 +15,7 @@
 
 struct move;
 struct mover {
+    struct parts *home;
     struct shard *shard;
     double bytes_per_s;
     struct list moves; /* the first one is under way */
@@ -24,7 +25,8 @@ struct mover {
     void (*commit)(struct mover *m, struct part *p, int dir);
 };
 
-void mover_init(struct mover *m, struct shard *s, void (*commit)(struct mover *m, struct part *p, int dir));
+void mover_init(struct mover *m, struct parts *home,
+                void (*commit)(struct mover *m, struct part *p, int dir));
 /* root: path of dir, borrowed for good. A move of p to another directory is given up; to where it lies
  * already: only that. */
 void mover_request(struct mover *m, struct part *p, int dir, const char *root);

@@ -38,9 +38,19 @@ static bool eq_part(const void *v, const void *k)
     return p->index == key->index && uuid_eq(p->topic_id, key->id);
 }
 
-void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t producer_expire_ms)
+static void segment_dropped(void *arg, char *path_take, int64_t delay_ms)
+{
+    trash_add(arg, path_take, false, delay_ms);
+}
+
+void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t producer_expire_ms,
+                int files_max)
 {
     *ps = (struct parts){.shard = s, .sync = sync, .producer_expire_ms = producer_expire_ms};
+    trash_init(&ps->trash, s);
+    log_files_init(&ps->files, files_max);
+    ps->files.dropped = segment_dropped;
+    ps->files.dropped_arg = &ps->trash;
     map_init(&ps->map);
     list_init(&ps->dirty);
     parts_init_syncs(ps);
@@ -509,14 +519,15 @@ int part_close(struct part *p)
     return rc;
 }
 
-static void discard_dir(struct shard *s, const char *dir, int64_t delay_ms)
+static void discard_dir(struct parts *ps, const char *dir, int64_t delay_ms)
 {
+    struct shard *s = ps->shard;
     char *name = part_dir_other_name(s->os, dir, strlen(dir), "delete");
     int rc = os_rename(s->os, dir, name);
     if (rc && rc != ERR_NOENT)
         logline(LOG_ERROR, dir, "cannot rename a deleted partition's directory: %s", os_why());
     if (rc) free(name);
-    else shard_trash(s, name, true, delay_ms);
+    else trash_add(&ps->trash, name, true, delay_ms);
 }
 
 void part_discard(struct parts *ps, const char *root, const char *topic, int32_t index,
@@ -524,7 +535,7 @@ void part_discard(struct parts *ps, const char *root, const char *topic, int32_t
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/%s-%d", root, topic, index);
-    discard_dir(ps->shard, path, delete_delay_ms);
+    discard_dir(ps, path, delete_delay_ms);
 }
 
 void part_take_log(struct part *p, struct log *l, int dir, const char *root)
@@ -533,7 +544,7 @@ void part_take_log(struct part *p, struct log *l, int dir, const char *root)
     ASSERT(!p->syncer && !p->committing && list_empty(&p->wait_flush) && old->pending_bytes == 0);
     part_leave_journal(p); /* the new log is synced to its end */
     part_pay(p, true);
-    discard_dir(p->home->shard, old->dir, p->cfg.file_delete_delay_ms);
+    discard_dir(p->home, old->dir, p->cfg.file_delete_delay_ms);
     p->log = l;
     p->dir = dir;
     p->root = root;
@@ -558,6 +569,6 @@ void part_remove(struct part *p, int err, int64_t delete_delay_ms)
     part_fail_all(p, err);
     part_fire_watches(p);
     /* Also after a fault: a new topic of this name must not find these records. */
-    if (delete_delay_ms >= 0) discard_dir(p->home->shard, p->log->dir, delete_delay_ms);
+    if (delete_delay_ms >= 0) discard_dir(p->home, p->log->dir, delete_delay_ms);
     if (!p->pins) part_free(p);
 }

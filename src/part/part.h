@@ -9,6 +9,7 @@
 #include "kp/batch.h"
 #include "log/log.h"
 #include "part/producers.h"
+#include "part/trash.h"
 #include "repl/isr.h"
 #include "shard/shard.h"
 
@@ -103,6 +104,8 @@ struct part {
 
 struct parts {
     struct shard *shard;
+    struct log_files files;
+    struct trash trash;
     struct map map;
     struct list dirty;
     enum part_sync sync;
@@ -179,7 +182,8 @@ struct part_watch {
     void (*fire)(struct part_watch *w, struct shard *s);
 };
 
-void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t producer_expire_ms);
+void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t producer_expire_ms,
+                int files_max);
 struct part *parts_find(const struct parts *ps, struct uuid topic_id, int32_t index);
 /* Writes this turn's appends, moves high watermarks, releases those who wait. */
 void parts_end_of_turn(struct parts *ps);

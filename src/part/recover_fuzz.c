@@ -89,8 +89,8 @@ static void setup(void)
         ASSERT(rc == 0);
     }
     snprintf(dir, sizeof dir, "%s/t-0", root);
-    shard_init(&shard, 0, 1, peers, os_linux_new(NULL), 16);
-    parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX);
+    shard_init(&shard, 0, 1, peers, os_linux_new(NULL));
+    parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX, 16);
     int rc = open_part(true, 0, &p);
     ASSERT(rc == 0);
     for (int64_t at = 0; at < 80; at += 4) {

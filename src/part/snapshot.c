@@ -144,7 +144,7 @@ int part_open_log(struct part *p, const char *dir, const struct log_cfg *cfg, st
         if (rc == 0)
             rc = load_producers(p, dir, &files, o->clean ? latest : min_i64(latest, o->recovery_point),
                                 &o->replay_from);
-        if (rc == 0) rc = log_open(os, &p->home->shard->files, dir, cfg, o, &p->log);
+        if (rc == 0) rc = log_open(os, &p->home->files, dir, cfg, o, &p->log);
         if (o->cut[0]) memcpy(cut, o->cut, sizeof cut);
         bool beyond = rc == 0 && o->replay_from > p->log->end_offset,
              missed = rc == 0 && p->log->txns_missed >= 0;

@@ -49,7 +49,7 @@ static void syncs_again(struct timer *t, struct shard *s);
 
 void parts_init_syncs(struct parts *ps)
 {
-    ps->syncs_max = (int)min_i64(SYNCS_MAX, max_i64(SYNCS_IDLE_MAX, ps->shard->files.open_max / 8));
+    ps->syncs_max = (int)min_i64(SYNCS_MAX, max_i64(SYNCS_IDLE_MAX, ps->files.open_max / 8));
     ps->syncs_again.fire = syncs_again;
     list_init(&ps->syncs_asked);
     list_init(&ps->syncs_idle);

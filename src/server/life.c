@@ -290,10 +290,11 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     struct image **images = xcalloc((size_t)sv->shards_n, sizeof(struct image *));
     for (int i = 0; i < sv->shards_n; i++) {
         sv->peers[i] = &sv->shards[i];
-        shard_init(&sv->shards[i], i, sv->shards_n, sv->peers, loops[i], sv->log_files_max / sv->shards_n);
+        shard_init(&sv->shards[i], i, sv->shards_n, sv->peers, loops[i]);
     }
     for (int i = 0; i < sv->shards_n; i++) {
-        broker_init(&sv->brokers[i], &sv->shards[i], &sv->node, &sv->conf, api_dispatch);
+        broker_init(&sv->brokers[i], &sv->shards[i], &sv->node, &sv->conf, sv->log_files_max / sv->shards_n,
+                    api_dispatch);
         images[i] = &sv->brokers[i].image;
         for (int k = 0; k < sv->listeners_n; k++) {
             net_set_sasl(&sv->brokers[i].net, k, sasl_rules_hold(sv->logins[k]));

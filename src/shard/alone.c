@@ -1,13 +1,12 @@
 #include "shard/alone.h"
 
 #define POOL_THREADS 4 /* who waits for a slow server leaves others free */
-#define FILES_MAX 16
 
 void alone_init(struct alone *a)
 {
     a->pool = os_linux_pool_new(POOL_THREADS);
     a->peers[0] = &a->shard;
-    shard_init(&a->shard, 0, 1, a->peers, os_linux_new(a->pool), FILES_MAX);
+    shard_init(&a->shard, 0, 1, a->peers, os_linux_new(a->pool));
 }
 
 void alone_fini(struct alone *a)

@@ -1,11 +1,6 @@
 /* The loop and its timers. */
 #include "shard/shard.h"
 
-static void segment_dropped(void *arg, char *path_take, int64_t delay_ms)
-{
-    shard_trash(arg, path_take, false, delay_ms);
-}
-
 static int64_t visited(void *owner)
 {
     struct shard *s = owner;
@@ -14,13 +9,9 @@ static int64_t visited(void *owner)
     return heap_first_key(&s->timers);
 }
 
-void shard_init(struct shard *s, int id, int n, struct shard **peers, struct os *os, int files_max)
+void shard_init(struct shard *s, int id, int n, struct shard **peers, struct os *os)
 {
     *s = (struct shard){.id = id, .n = n, .os = os, .peers = peers};
-    log_files_init(&s->files, files_max);
-    s->files.dropped = segment_dropped;
-    s->files.dropped_arg = s;
-    list_init(&s->trash.items);
     os_on_visit(os, visited, s);
 }
 

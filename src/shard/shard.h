@@ -4,7 +4,7 @@
 #define MOLDAU_SHARD_H
 
 #include "base/heap.h"
-#include "log/log.h"
+#include "base/list.h"
 #include "os/os.h"
 
 struct shard;
@@ -18,12 +18,6 @@ struct timer {
 /* Of a turn, what is read from sockets and what is appended: see os_cut_turn. */
 #define SHARD_TURN_BYTES (1 << 20)
 
-/* Files whose removal waits for its time, the next one first. */
-struct trash {
-    struct list items;
-    struct timer timer;
-};
-
 struct shard {
     int id, n; /* this one, and how many there are */
     struct os *os;
@@ -31,13 +25,11 @@ struct shard {
     struct broker *broker; /* what lives on this shard */
     struct net *net;       /* its connections; NULL in a client */
     struct heap timers;
-    struct log_files files;
     void (*end_of_turn)(struct shard *s);
-    struct trash trash;
     bool stopping; /* leave shard_run at the end of the turn */
 };
 
-void shard_init(struct shard *s, int id, int n, struct shard **peers, struct os *os, int files_max);
+void shard_init(struct shard *s, int id, int n, struct shard **peers, struct os *os);
 void shard_fini(struct shard *s);
 /* Turns until stopping. */
 void shard_run(struct shard *s);
@@ -54,10 +46,6 @@ static inline bool timer_armed(const struct timer *t)
 {
     return heap_has(&t->node);
 }
-
-/* Removes a file, or with tree a directory and what is in it, after a delay and on the pool. What is still
- * there when the process ends is for the next start to remove. */
-void shard_trash(struct shard *s, char *path_take, bool tree, int64_t delay_ms);
 
 /* Runs m on shard `to`: at once if it is this one. m->run is called with the receiving shard as owner. */
 static inline void shard_send(struct shard *from, int to, struct os_msg *m)

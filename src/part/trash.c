@@ -1,8 +1,8 @@
 /* Files on their way out.
  *
- *   shard_trash -> items, by due time --timer--> remove (pool) -> freed */
+ *   trash_add -> items, by due time --timer--> remove (pool) -> freed */
+#include "part/trash.h"
 #include "base/logline.h"
-#include "shard/shard.h"
 
 #include <stdlib.h>
 
@@ -30,13 +30,14 @@ static void remove_done(struct os_job *j, void *owner)
     free(x);
 }
 
-static void fire(struct timer *t, struct shard *s)
+static void fire(struct timer *timer, struct shard *s)
 {
+    struct trash *t = CONTAINER_OF(timer, struct trash, timer);
     int64_t now = os_mono_ns(s->os);
-    while (!list_empty(&s->trash.items)) {
-        struct trash_item *x = LIST_ENTRY(s->trash.items.next, struct trash_item, link);
+    while (!list_empty(&t->items)) {
+        struct trash_item *x = LIST_ENTRY(t->items.next, struct trash_item, link);
         if (x->due_ns > now) {
-            timer_set(s, t, x->due_ns);
+            timer_set(s, timer, x->due_ns);
             return;
         }
         list_remove(&x->link);
@@ -44,10 +45,17 @@ static void fire(struct timer *t, struct shard *s)
     }
 }
 
-void shard_trash(struct shard *s, char *path_take, bool tree, int64_t delay_ms)
+void trash_init(struct trash *t, struct shard *s)
 {
+    *t = (struct trash){.shard = s, .timer.fire = fire};
+    list_init(&t->items);
+}
+
+void trash_add(struct trash *t, char *path_take, bool tree, int64_t delay_ms)
+{
+    struct shard *s = t->shard;
     struct trash_item *x = xcalloc(1, sizeof *x);
-    struct list *at = &s->trash.items;
+    struct list *at = &t->items;
     list_init(&x->link);
     x->os = s->os;
     x->path = path_take;
@@ -56,9 +64,8 @@ void shard_trash(struct shard *s, char *path_take, bool tree, int64_t delay_ms)
     x->job.run = remove_run;
     x->job.done = remove_done;
     /* Delays are mostly the same, so the place is mostly the end. */
-    while (at->prev != &s->trash.items && LIST_ENTRY(at->prev, struct trash_item, link)->due_ns > x->due_ns)
+    while (at->prev != &t->items && LIST_ENTRY(at->prev, struct trash_item, link)->due_ns > x->due_ns)
         at = at->prev;
     list_insert_before(at, &x->link);
-    s->trash.timer.fire = fire;
-    timer_set(s, &s->trash.timer, LIST_ENTRY(s->trash.items.next, struct trash_item, link)->due_ns);
+    timer_set(s, &t->timer, LIST_ENTRY(t->items.next, struct trash_item, link)->due_ns);
 }

@@ -16,7 +16,9 @@ CFLAGS_verify := -O2 -g -DMOLDAU_VERIFY
 CFLAGS_asan := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DMOLDAU_VERIFY
 CFLAGS_tsan := -O1 -g -fsanitize=thread
 CFLAGS_fuzz := -O1 -g -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
-CFLAGS += -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE -DMOLDAU_VERSION='"$(VERSION)"' -Isrc -Iinclude -I$(B)/gen -pthread
+# An include names a room ("os/os.h"), not the place that the room is in.
+PLACES := -Isrc $(addprefix -Isrc/,io kafka broker watch cli)
+CFLAGS += -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE -DMOLDAU_VERSION='"$(VERSION)"' $(PLACES) -Iinclude -I$(B)/gen -pthread
 LDFLAGS += $(filter -fsanitize=%,$(CFLAGS_$(V))) -pthread
 # The codecs come into the executable where their archives are installed: each shared one costs a broker memory and time
 # to load, snappy's brings all of C++. What a sanitizer watches stays shared.
@@ -38,7 +40,7 @@ ALL_C := $(shell find src -name '*.c' | sort)
 TEST_C := $(filter %_test.c,$(ALL_C))
 FUZZ_C := $(filter %_fuzz.c,$(ALL_C))
 LIB_C := $(filter-out src/main%.c $(TEST_C) $(FUZZ_C),$(ALL_C))
-TOOL_C := $(filter src/cli/% src/msk/% src/lag/% src/history/% src/monitor/% src/cloudwatch/% src/scale/% src/experiment/% src/listen/% src/rk/% src/app/% src/os/child.c src/os/local.c,$(LIB_C))
+TOOL_C := $(filter src/cli/% src/watch/% src/listen/% src/kafka/rk/% src/io/os/child.c src/io/os/local.c,$(LIB_C))
 SERVER_O := $(patsubst %.c,$(B)/o/%.o,$(filter-out $(TOOL_C),$(LIB_C)))
 TOOL_O := $(TOOL_C:%.c=$(B)/o/%.o)
 UNIT := $(TEST_C:src/%.c=$(B)/unit/%)
@@ -102,10 +104,10 @@ $(B)/tests/lib/%: tests/lib/%.c
 # Programs that use the library know it by its header and its file alone.
 $(B)/tests/library/%: tests/library/%.c $(B)/lib/libmoldau-listen.a
 	@mkdir -p $(@D)
-	@$(CC) $(filter-out -Isrc,$(CFLAGS)) $(LDFLAGS) -o $@ $^ $(LISTEN_LIBS)
+	@$(CC) $(filter-out $(PLACES),$(CFLAGS)) $(LDFLAGS) -o $@ $^ $(LISTEN_LIBS)
 $(B)/tests/spring/%: tests/spring/%.c $(B)/lib/libmoldau-listen.a
 	@mkdir -p $(@D)
-	@$(CC) $(filter-out -Isrc,$(CFLAGS)) $(LDFLAGS) -o $@ $^ $(LISTEN_LIBS)
+	@$(CC) $(filter-out $(PLACES),$(CFLAGS)) $(LDFLAGS) -o $@ $^ $(LISTEN_LIBS)
 $(B)/tests/%.so: tests/%.c
 	@mkdir -p $(@D)
 	@$(CC) -std=c17 -O1 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -o $@ $<
@@ -115,9 +117,9 @@ $(B)/bench/%: benchmarks/%.c benchmarks/bench.h $(SERVER_A)
 # Beside each other: a program on the library, one on librdkafka alone.
 $(B)/bench/listeners/%: benchmarks/listeners/%.c benchmarks/listeners/measure.h $(B)/lib/libmoldau-listen.a
 	@mkdir -p $(@D)
-	@$(CC) $(filter-out -Isrc,$(CFLAGS)) $(LDFLAGS) -o $@ $(filter-out %.h,$^) $(LISTEN_LIBS)
+	@$(CC) $(filter-out $(PLACES),$(CFLAGS)) $(LDFLAGS) -o $@ $(filter-out %.h,$^) $(LISTEN_LIBS)
 
-# The simulator: the server's archive, with its own loops, disk and network in place of src/os/linux.c.
+# The simulator: the server's archive, with its own loops, disk and network in place of src/io/os/linux.c.
 EXPERIMENT_C := sim/experiment.c sim/acks_lab.c sim/jobs.c sim/lab.c
 WORLD_C := sim/world.c sim/node.c sim/os_sim.c sim/wire.c sim/disk.c sim/damage.c
 SIM_O := $(patsubst %.c,$(B)/o/%.o,$(sort $(filter-out $(EXPERIMENT_C),$(wildcard sim/*.c))))
@@ -139,8 +141,8 @@ $(B)/o/%.o: %.c | $(GEN_STAMP)
 	@echo "  CC    $<"
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
 # The pages are bytes of the program (.incbin), which the compiler's list of headers does not tell.
-$(B)/o/src/app/pages.o: $(wildcard src/app/page/*)
-$(B)/o/src/experiment/scenarios.o: $(wildcard src/experiment/scenarios/* src/experiment/page/*)
+$(B)/o/src/cli/app/pages.o: $(wildcard src/cli/app/page/*)
+$(B)/o/src/cli/experiment/scenarios.o: $(wildcard src/cli/experiment/scenarios/* src/cli/experiment/page/*)
 $(B)/gen/%.o: $(B)/gen/%.c
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
 -include $(shell find $(B) -name '*.d' 2>/dev/null)
@@ -148,8 +150,9 @@ $(B)/gen/%.o: $(B)/gen/%.c
 # libmoldau-listen: what listeners need, compiled for sharing; nothing but the public header's names can be seen. The
 # static one is one object, so that its inner names meet nobody's.
 LIB_SO := libmoldau-listen.so.0
-LISTEN_C := $(filter-out $(TEST_C) $(FUZZ_C) src/rk/spring%.c src/rk/setting.c src/rk/yaml%.c src/rk/profile.c,$(wildcard src/listen/*.c src/rk/*.c src/base/*.c)) src/os/linux.c src/os/confine.c src/os/os_util.c src/os/blocking.c src/os/child.c \
-	$(addprefix src/,auth/aws.c auth/aws_ask.c auth/aws_find.c auth/aws_profile.c auth/jansson.c auth/base64.c auth/bearer.c auth/ini.c auth/jaas.c auth/jwks.c auth/jwt.c auth/kerberos.c auth/local_names.c auth/pcre.c auth/policy.c auth/sasl.c auth/scram.c tls/ciphers.c tls/openssl.c tls/pem.c tls/store.c os/curl.c os/library.c)
+LISTEN_C := $(filter-out $(TEST_C) $(FUZZ_C) src/kafka/rk/spring%.c src/kafka/rk/setting.c src/kafka/rk/yaml%.c src/kafka/rk/profile.c,$(wildcard src/listen/*.c src/kafka/rk/*.c src/base/*.c)) \
+	$(patsubst %,src/io/os/%.c,linux confine os_util blocking child curl library) $(patsubst %,src/io/tls/%.c,ciphers openssl pem store) \
+	$(patsubst %,src/kafka/auth/%.c,aws aws_ask aws_find aws_profile jansson base64 bearer ini jaas jwks jwt kerberos local_names pcre policy sasl scram)
 LISTEN_O := $(LISTEN_C:%.c=$(B)/pic/%.o)
 $(B)/pic/%.o: %.c
 	@mkdir -p $(@D)

@@ -1,4 +1,4 @@
-/* A client in the simulated world, made apart from src/client: one connection, one request at a time, every
+/* A client in the simulated world, made apart from src/kafka/client: one connection, one request at a time, every
  * answer decoded by the generated code. */
 #ifndef MOLDAU_SIM_PROBE_H
 #define MOLDAU_SIM_PROBE_H

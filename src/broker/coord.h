@@ -1,5 +1,5 @@
-/* One shell for every coordinator. Each partition of an internal topic is the log of a pure core (src/grp for
- * groups, src/txn for transactions), which lives on the partition's shard: the shell loads it from the log,
+/* One shell for every coordinator. Each partition of an internal topic is the log of a pure core (src/broker/grp for
+ * groups, src/broker/txn for transactions), which lives on the partition's shard: the shell loads it from the log,
  * appends what it decides, tells it what became of that, wakes it at its deadlines, and carries requests to
  * it and answers home.
  *

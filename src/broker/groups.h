@@ -1,4 +1,4 @@
-/* Group coordinators: the cores of src/grp in the shell of coord.h, one for each partition of
+/* Group coordinators: the cores of src/broker/grp in the shell of coord.h, one for each partition of
  * __consumer_offsets. */
 #ifndef MOLDAU_GROUPS_H
 #define MOLDAU_GROUPS_H

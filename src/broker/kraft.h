@@ -1,4 +1,4 @@
-/* This node in a metadata quorum with other nodes (KIP-595): src/raft between this node's metadata log and
+/* This node in a metadata quorum with other nodes (KIP-595): src/broker/raft between this node's metadata log and
  * its connections. A node that is alone has none of it (controller.c).
  *
  * Everything here is on shard 0, and so are the connections of controller listeners. */

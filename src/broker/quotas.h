@@ -1,4 +1,4 @@
-/* Quotas of users and client ids (src/quota) on the shards.
+/* Quotas of users and client ids (src/broker/quota) on the shards.
  *
  * Every shard knows the limits, from its image. What a client uses is counted on one shard, which its name
  * says: before a limited client's answer leaves, a message goes there and comes back with the throttle time.

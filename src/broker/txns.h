@@ -1,4 +1,4 @@
-/* Transaction coordinators: the cores of src/txn in the shell of coord.h, one for each partition of
+/* Transaction coordinators: the cores of src/broker/txn in the shell of coord.h, one for each partition of
  * __transaction_state. */
 #ifndef MOLDAU_TXNS_H
 #define MOLDAU_TXNS_H

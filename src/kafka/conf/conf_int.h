@@ -1,4 +1,4 @@
-/* Private to src/conf. */
+/* Private to src/kafka/conf. */
 #ifndef MOLDAU_CONF_INT_H
 #define MOLDAU_CONF_INT_H
 

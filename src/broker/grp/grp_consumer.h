@@ -1,5 +1,5 @@
 /* Consumer groups (KIP-848): members say what they read, the coordinator says who has which partition, and
- * each member moves to its new share by itself. Private to src/grp.
+ * each member moves to its new share by itself. Private to src/broker/grp.
  *
  *   group:   Empty, Assigning (its epoch is ahead of the assignment's), Reconciling (a member is behind),
  * Stable

@@ -1,4 +1,4 @@
-/* DescribeAcls, CreateAcls, DeleteAcls: the entries are facts of the metadata; src/auth/acl.h judges by them.
+/* DescribeAcls, CreateAcls, DeleteAcls: the entries are facts of the metadata; src/kafka/auth/acl.h judges by them.
  */
 #include "api/handlers.h"
 #include "api/seen.h"

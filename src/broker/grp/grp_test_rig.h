@@ -1,4 +1,4 @@
-/* For the tests of src/grp: a shard with a log behind it, and requests that remember their answers. */
+/* For the tests of src/broker/grp: a shard with a log behind it, and requests that remember their answers. */
 #ifndef MOLDAU_GRP_TEST_RIG_H
 #define MOLDAU_GRP_TEST_RIG_H
 

@@ -3,7 +3,7 @@
 
 #define X(name, file, type)                                                                                  \
     __asm__(".pushsection .rodata\n"                                                                         \
-            "page_" #name ": .incbin \"src/app/page/" file "\"\n"                                            \
+            "page_" #name ": .incbin \"src/cli/app/page/" file "\"\n"                                            \
             "page_" #name "_end: .byte 0\n"                                                                  \
             ".global page_" #name ", page_" #name "_end\n"                                                   \
             ".popsection\n");                                                                                \

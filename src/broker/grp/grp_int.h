@@ -1,4 +1,4 @@
-/* Private to src/grp. */
+/* Private to src/broker/grp. */
 #ifndef MOLDAU_GRP_INT_H
 #define MOLDAU_GRP_INT_H
 

@@ -1,4 +1,4 @@
-/* Private to src/cloudwatch. */
+/* Private to src/watch/cloudwatch. */
 #ifndef MOLDAU_CLOUDWATCH_INT_H
 #define MOLDAU_CLOUDWATCH_INT_H
 

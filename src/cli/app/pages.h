@@ -1,4 +1,4 @@
-/* The files of src/app/page, as bytes of the program. */
+/* The files of src/cli/app/page, as bytes of the program. */
 #ifndef MOLDAU_APP_PAGES_H
 #define MOLDAU_APP_PAGES_H
 

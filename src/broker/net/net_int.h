@@ -1,4 +1,4 @@
-/* Private to src/net: accept.c lets connections in on loop 0, net.c has them. */
+/* Private to src/broker/net: accept.c lets connections in on loop 0, net.c has them. */
 #ifndef MOLDAU_NET_INT_H
 #define MOLDAU_NET_INT_H
 

@@ -1,5 +1,5 @@
 /* The seam to the world: clock, entropy, files, sockets, mailboxes, a pool for blocking work. Everything
- * outside src/os reaches the world through here, so that a simulator can supply another one.
+ * outside src/io/os reaches the world through here, so that a simulator can supply another one.
  *
  * One `struct os` belongs to one shard and is used by that shard's thread only, except where a line says "any
  * thread". Functions return 0 or a count, or a negative ERR_*; after an ERR_ from a file call os_why() names

@@ -3,7 +3,7 @@
  *   UNKNOWN --SaslHandshake--> mechanism chosen --SaslAuthenticate…--> KNOWN --again, in time--> KNOWN
  *                                     \--refused, after a while--> closed
  *
- * The mechanisms are in src/auth. What KIP-152 and KIP-368 say of errors and of sessions holds here. */
+ * The mechanisms are in src/kafka/auth. What KIP-152 and KIP-368 say of errors and of sessions holds here. */
 #include "api/handlers.h"
 #include "auth/jwks.h"
 #include "auth/sasl.h"

@@ -3,7 +3,7 @@
 /* The assembler puts each file between two labels; it is looked for from where make runs. */
 #define BYTES(label, file)                                                                                   \
     __asm__(".pushsection .rodata\n"                                                                         \
-            "scenario_" #label ": .incbin \"src/experiment/" file "\"\n"                                     \
+            "scenario_" #label ": .incbin \"src/cli/experiment/" file "\"\n"                                     \
             "scenario_" #label "_end: .byte 0\n"                                                             \
             ".global scenario_" #label ", scenario_" #label "_end\n"                                         \
             ".popsection\n");                                                                                \

@@ -1,4 +1,4 @@
-/* Private to src/history: a task is something for the file, run on the pool. */
+/* Private to src/watch/history: a task is something for the file, run on the pool. */
 #ifndef MOLDAU_HISTORY_INT_H
 #define MOLDAU_HISTORY_INT_H
 

@@ -1,4 +1,4 @@
-/* For the tests of src/raft: a metadata log in memory, and where the nodes live. */
+/* For the tests of src/broker/raft: a metadata log in memory, and where the nodes live. */
 #ifndef MOLDAU_RAFT_TEST_RIG_H
 #define MOLDAU_RAFT_TEST_RIG_H
 

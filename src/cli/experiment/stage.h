@@ -1,5 +1,5 @@
 /* The course of an experiment's phases: when records are sent, how many consumers there should be, when a
- * phase is over. Whoever runs it (sim/lab.c in simulated time, cli/experiment.c with real processes) says
+ * phase is over. Whoever runs it (sim/lab.c in simulated time, experiment/experiment.c with real processes) says
  * what the time is and does what is asked for. */
 #ifndef MOLDAU_EXPERIMENT_STAGE_H
 #define MOLDAU_EXPERIMENT_STAGE_H

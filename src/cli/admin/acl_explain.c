@@ -1,0 +1,185 @@
+/* moldau acl explain: whether a principal may do something, and which rule says so. The entries come from the
+ * cluster, and are judged by the broker's own code. */
+#include "auth/aws.h"
+#include "auth/policy.h"
+#include "admin/acls_int.h"
+#include "conf/conf.h"
+#include "kp/describe_configs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* What the brokers' settings say of it. */
+struct settings {
+    const char *authorizer, *super_users, *open, *keys, *cluster;
+};
+static int read_settings(struct admin *a, struct settings *out)
+{
+    static const char *const names[] = {"authorizer.class.name", "super.users",
+                                        "allow.everyone.if.no.acl.found", "moldau.iam.credentials.file",
+                                        "moldau.iam.cluster.arn"};
+    const char **to[] = {&out->authorizer, &out->super_users, &out->open, &out->keys, &out->cluster};
+    struct kp_describe_configs_request req;
+    struct kp_describe_configs_response resp;
+    struct kp_metadata_response meta;
+    int rc = caller_metadata(&a->c, NULL, 0, &meta, &a->why);
+    if (rc) return rc;
+    if (meta.brokers_n == 0)
+        return admin_fail(a, "java.lang.IllegalStateException", "the cluster tells of no broker");
+    int32_t node = meta.brokers[0].node_id;
+    struct slice keys[NELEMS(names)];
+    for (size_t i = 0; i < NELEMS(names); i++) keys[i] = slice_cstr(names[i]);
+    struct kp_describe_configs_request_describe_configs_resource of = {
+        .resource_type = 4,
+        .resource_name = slice_cstr(arena_printf(&a->c.arena, "%d", node)),
+        .configuration_keys = keys,
+        .configuration_keys_n = NELEMS(names)};
+    kp_describe_configs_request_init(&req);
+    req.resources = &of;
+    req.resources_n = 1;
+    rc = caller_call(&a->c, node, KP_API_DESCRIBE_CONFIGS, -1, &req, &resp, &a->why);
+    if (rc) return rc;
+    if (resp.results_n != 1)
+        return admin_fail(a, "java.lang.IllegalStateException", "the broker did not tell its settings");
+    if (resp.results[0].error_code)
+        return admin_fail_code(a, resp.results[0].error_code, resp.results[0].error_message);
+    for (int32_t i = 0; i < resp.results[0].configs_n; i++)
+        for (size_t k = 0; k < NELEMS(names); k++)
+            if (slice_eq(resp.results[0].configs[i].name, keys[k]) && resp.results[0].configs[i].value.n)
+                *to[k] = arena_strndup(&a->c.arena, resp.results[0].configs[i].value.p,
+                                       resp.results[0].configs[i].value.n);
+    return 0;
+}
+
+/* topic:orders, group:g, transactional-id:x, delegation-token:t, user-principal:User:a, cluster. */
+static void read_resource(const char *text, struct acl_ask *q)
+{
+    const char *colon = strchr(text, ':');
+    size_t n = colon ? (size_t)(colon - text) : strlen(text);
+    for (size_t i = 0; i < NELEMS(acl_kinds); i++)
+        if (strlen(acl_kinds[i].option) == n && memcmp(acl_kinds[i].option, text, n) == 0)
+            q->resource = acl_kinds[i].type;
+    if (!q->resource || (q->resource != ACL_CLUSTER && (!colon || !colon[1])))
+        tool_usage_error("%s is no resource: write topic:NAME, group:NAME, transactional-id:NAME or cluster",
+                         text);
+    q->name = slice_cstr(q->resource == ACL_CLUSTER ? ACL_CLUSTER_NAME : colon + 1);
+}
+
+static int by_policies(struct admin *a, const struct settings *s, const struct acl_ask *q, bool *allowed,
+                       struct strbuf *why)
+{
+    struct sasl_rules r = {0};
+    const char *arn = (const char *)q->principal.p + 4, *action = policy_action(q->resource, q->operation);
+    if (!s->keys)
+        return admin_fail(a, "java.lang.IllegalStateException",
+                          "the brokers know no identities of AWS: moldau.iam.credentials.file is not set");
+    int rc = openssl_load(&r.crypto, &a->why);
+    if (rc == 0) rc = aws_keys_open(NULL, s->keys, &r, &a->why);
+    const struct aws_key *k = rc ? NULL : sasl_identity(&r, arn);
+    if (rc == 0 && !k) strbuf_printf(why, "%s has no access key of it", s->keys);
+    else if (rc == 0 && !k->policies_n) {
+        *allowed = !s->authorizer;
+        strbuf_printf(why, "its access key names no policy, and authorizer.class.name is %s",
+                      *allowed ? "not set" : "set");
+    } else if (rc == 0 && !action) strbuf_add_cstr(why, "IAM has no action for it");
+    else if (rc == 0) {
+        const struct policy_ask p = {.action = action,
+                                     .type = q->resource,
+                                     .name = q->name,
+                                     .cluster = s->cluster,
+                                     .principal = arn,
+                                     .host = q->host,
+                                     .encrypted = true,
+                                     .now_ms = os_wall_ms(NULL)};
+        int file, statement = 0;
+        *allowed = policies_decide(k->policies, k->policies_n, &p, false, &file, &statement) == POLICY_ALLOWS;
+        if (file < 0) strbuf_printf(why, "no policy of it allows kafka-cluster:%s", action);
+        else
+            strbuf_printf(why, "statement %d of %s is about kafka-cluster:%s", statement,
+                          k->policy_files[file], action);
+    }
+    if (r.crypto.OPENSSL_cleanse) sasl_rules_fini(&r);
+    return rc;
+}
+static int by_lists(struct admin *a, const struct settings *s, const struct acl_ask *q, bool *allowed,
+                    struct strbuf *why)
+{
+    struct kp_describe_acls_response resp;
+    struct acls acls;
+    uint32_t id = 0;
+    if (!s->authorizer) {
+        *allowed = true;
+        strbuf_add_cstr(why, "authorizer.class.name is not set, so everybody may do everything");
+        return 0;
+    }
+    int rc = acls_describe(a, (int)q->resource, (const char *)q->name.p, ACL_MATCH, NULL, &resp);
+    if (rc) return rc;
+    acls_init(&acls, 0);
+    acls_super_users(&acls, s->super_users);
+    acls.allow_unlisted = s->open && strcmp(s->open, "true") == 0;
+    for (int32_t i = 0; i < resp.resources_n; i++)
+        for (int32_t k = 0; k < resp.resources[i].acls_n; k++) {
+            struct acl_id key = {{0}};
+            const struct acl e = {
+                resp.resources[i].resource_type,     resp.resources[i].pattern_type,
+                resp.resources[i].acls[k].operation, resp.resources[i].acls[k].permission_type,
+                resp.resources[i].resource_name,     resp.resources[i].acls[k].principal,
+                resp.resources[i].acls[k].host};
+            id++;
+            memcpy(key.b, &id, sizeof id);
+            acls_put(&acls, &key, &e);
+        }
+    const struct acl_answer v = acls_decide(&acls, q);
+    *allowed = v.allowed;
+    acl_answer_say(&v, why);
+    acls_fini(&acls);
+    return 0;
+}
+
+int acl_main(int argc, char **argv)
+{
+    struct cli_option o[] = {
+        {"bootstrap-server", true, "host:port of a broker (default: localhost:9092)", NULL, 0},
+        {"command-config", true, "a properties file for the client", NULL, 0},
+        {"host", true, "the address it would come from (default: 127.0.0.1)", NULL, 0},
+        {NULL, false, NULL, NULL, 0},
+    };
+    char **rest;
+    int rest_n;
+    cli_parse(argc, argv,
+              "moldau acl explain PRINCIPAL OPERATION RESOURCE: may it, and which rule says so?\n"
+              "  moldau acl explain User:alice Read topic:orders\n"
+              "The exit code is 0 if it may, 3 if not. Lists are shown and changed by moldau acls.",
+              o, &rest, &rest_n);
+    if (rest_n != 4 || strcmp(rest[0], "explain") != 0)
+        tool_usage_error(
+            "Write: moldau acl explain PRINCIPAL OPERATION RESOURCE, such as User:alice Read topic:orders");
+    int operation = acl_number_of(rest[2], acl_operation_name, ACL_OPERATIONS_END);
+    if (operation <= ACL_ALL)
+        tool_usage_error("%s is no operation that is asked for; moldau acls --help names them", rest[2]);
+    if (!strchr(rest[1], ':')) tool_usage_error("%s has no type; write User:%s", rest[1], rest[1]);
+    const char *host = cli_value(o, "host"), *bootstrap = cli_value(o, "bootstrap-server");
+    struct acl_ask q = {.operation = (enum acl_operation)operation,
+                        .principal = slice_cstr(rest[1]),
+                        .host = slice_cstr(host ? host : "127.0.0.1")};
+    struct settings s = {0};
+    struct strbuf why;
+    struct admin a;
+    bool allowed = false;
+    read_resource(rest[3], &q);
+    strbuf_init(&why);
+    int rc = admin_open(&a, o, bootstrap ? bootstrap : "localhost:9092", NULL);
+    if (rc == 0) rc = read_settings(&a, &s);
+    if (rc == 0)
+        rc = strncmp(rest[1], "IAM:", 4) == 0 ? by_policies(&a, &s, &q, &allowed, &why)
+                                              : by_lists(&a, &s, &q, &allowed, &why);
+    if (rc) fprintf(stderr, "moldau acl: %s\n", strbuf_cstr(&a.why));
+    else
+        tool_line("%s %s %s on %s from %s: %s", rest[1], allowed ? "may" : "may not",
+                  acl_operation_name(operation), rest[3], (const char *)q.host.p, strbuf_cstr(&why));
+    strbuf_fini(&why);
+    admin_close(&a);
+    free(rest);
+    cli_options_free(o);
+    return rc ? 1 : allowed ? 0 : 3;
+}

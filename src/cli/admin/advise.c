@@ -1,0 +1,136 @@
+/* moldau advise: measures what arrives in a topic and what its consumers get done, and says how many
+ * partitions and consumers that takes. */
+#include "admin/group_pace.h"
+#include "os/blocking.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define TEXT(s) (int)(s).n, (const char *)(s).p
+
+static struct cli_option options[] = {
+    {.name = "bootstrap-server", .takes_value = true, .help = "the cluster: host:port,host:port"},
+    {.name = "command-config", .takes_value = true, .help = "properties file of the client"},
+    {.name = "group",
+     .takes_value = true,
+     .help = "only this group (default: every one that reads the topic)"},
+    {.name = "seconds", .takes_value = true, .help = "how long to measure (default: 10)"},
+    {0},
+};
+
+/* 1st, 2nd, 3rd, 4th, 11th, 21st */
+static const char *ordinal(int32_t n)
+{
+    static const char *const ends[] = {"th", "st", "nd", "rd"};
+    return n % 10 > 3 || n / 10 % 10 == 1 ? "th" : ends[n % 10];
+}
+static void advise(const struct group_pace *p)
+{
+    double arrives = (double)p->arrived / p->seconds, done = (double)p->done / p->seconds;
+    int32_t parts = p->n, members = p->group.members_n, busy = p->busy;
+    tool_line("group %.*s: %d consumers, %d of them with partitions; %.1f records a second done, lag %lld",
+              TEXT(p->group.id), members, busy, done, (long long)p->lag);
+    if (members > busy)
+        printf("  %d consumers have nothing to do: there are %d partitions, and each has one consumer of a "
+               "group.\n",
+               members - busy, parts);
+    if (!members) {
+        printf("  Nobody consumes. Start one consumer and ask again: what one gets done is what counts.\n");
+        return;
+    }
+    if (p->lag <= p->done) {
+        printf("  It keeps up. More consumers would change nothing.\n");
+        return;
+    }
+    if (!p->done) {
+        tool_line(
+            "  Nothing was committed while this measured. Measure longer (--seconds), or ask moldau lag "
+            "explain %.*s.",
+            TEXT(p->group.id));
+        return;
+    }
+    double each = done / busy;
+    int64_t need = (int64_t)ceil(arrives / each * 1.2); /* a fifth more, to get rid of what has piled up */
+    if (need <= busy) {
+        printf("  Its lag shrinks: %.1f a second more are done than arrive; it is gone in %.0f s.\n",
+               done - arrives, (double)p->lag / (done - arrives));
+        return;
+    }
+    printf("  Each gets %.1f records a second done. To keep up and catch up it takes %lld consumers", each,
+           (long long)need);
+    if (need > parts)
+        printf(", and %lld partitions for them: it has %d. Without more partitions the %d%s consumer stands "
+               "idle; with keys, "
+               "added partitions send a key's new records elsewhere than its old ones. moldau listen --order "
+               "key lets "
+               "one consumer work on many records of a partition at once.\n",
+               (long long)need, parts, parts + 1, ordinal(parts + 1));
+    else printf("; there are partitions enough.\n");
+}
+
+/* A group may end while this measures, and one may be kept from us: that is said, and the others go on. */
+static bool left_out(struct admin *a, struct slice group, int rc)
+{
+    if (rc != ERR_GROUP_ID_NOT_FOUND && rc != ERR_GROUP_AUTHORIZATION_FAILED) return false;
+    tool_line("group %.*s is left out: %s", TEXT(group),
+              rc == ERR_GROUP_ID_NOT_FOUND ? "it was deleted while this measured" : strbuf_cstr(&a->why));
+    return true;
+}
+/* All in the same seconds. others: a group that cannot be measured is left out. */
+static int measure(struct admin *a, const struct slice *groups, int n, struct slice topic, int64_t ms,
+                   bool others)
+{
+    struct group_pace *v = xcalloc((size_t)n + 1, sizeof *v);
+    int rc = 0, told = 0;
+    for (int i = 0; rc == 0 && i < n; i++) {
+        rc = group_pace_begin(a, groups[i], topic, &v[i]);
+        if (!rc || !others || !left_out(a, groups[i], rc)) continue;
+        v[i] = (struct group_pace){0};
+        rc = 0;
+    }
+    if (rc == 0 && n) os_sleep_ms(ms);
+    for (int i = 0; rc == 0 && i < n; i++) {
+        if (!v[i].first.ms) continue; /* left out */
+        rc = group_pace_end(a, groups[i], topic, &v[i]);
+        if (rc && others && left_out(a, groups[i], rc)) rc = 0;
+        if (rc || !v[i].n) continue;
+        if (!told++) printf("%.1f records a second arrive\n", (double)v[i].arrived / v[i].seconds);
+        advise(&v[i]);
+    }
+    if (rc == 0 && !told)
+        printf("No group has read it, so there is nothing to compare with: start a consumer first.\n");
+    free(v);
+    return rc;
+}
+
+int advise_main(int argc, char **argv)
+{
+    struct admin a;
+    char **rest;
+    int rest_n, n = 0;
+    cli_parse(argc, argv,
+              "usage: moldau advise TOPIC --bootstrap-server HOST:PORT\n"
+              "Measures both sides of a topic and says how many partitions and consumers it takes.",
+              options, &rest, &rest_n);
+    if (rest_n != 1) tool_usage_error("Name one topic.");
+    setvbuf(stdout, NULL, _IOLBF, 0); /* a file or a pipe is read while this measures, too */
+    struct slice topic = slice_cstr(rest[0]), *groups = NULL, one = slice_cstr(cli_value(options, "group"));
+    int64_t ms = tool_number(options, "seconds", 10, 1, 3600) * 1000;
+    struct kp_metadata_response meta;
+    int rc = admin_open(&a, options, cli_bootstrap(options), NULL);
+    if (rc == 0) rc = caller_metadata(&a.c, &topic, 1, &meta, &a.why);
+    if (rc == 0 && meta.topics[0].error_code)
+        rc = admin_fail_code(&a, meta.topics[0].error_code, (struct slice){0});
+    if (rc == 0 && one.p) {
+        groups = &one;
+        n = 1;
+    } else if (rc == 0) rc = group_list_ids(&a, &groups, &n);
+    if (rc == 0) printf("topic %s: %d partitions\n", rest[0], meta.topics[0].partitions_n);
+    if (rc == 0) rc = measure(&a, groups, n, topic, ms, !one.p);
+    if (rc) fprintf(stderr, "moldau advise: %s\n", strbuf_cstr(&a.why));
+    admin_close(&a);
+    cli_options_free(options);
+    free(rest);
+    return rc ? 1 : 0;
+}

@@ -1,0 +1,169 @@
+/* moldau doctor: asks a cluster how it is and says what is wrong, one sentence each, with what helps. Exit
+ * code 0: all is well. Any Kafka cluster will do; what an older one does not tell is not judged. */
+#include "admin/doctor_int.h"
+#include "cli/tools.h"
+#include "kp/describe_configs.h"
+#include "os/blocking.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define TEXT(s) (int)(s).n, (const char *)(s).p
+#define PATIENCE_MS 5000 /* with one node or the quorum: an election takes a second or two */
+enum { RESOURCE_TOPIC = 2 };
+
+static void *room(struct admin *a, size_t n, size_t size)
+{
+    return arena_zalloc(&a->c.arena, n, size);
+}
+
+static _Noreturn void die(const struct admin *a)
+{
+    cli_die("The cluster does not answer (%s): see whether its brokers run, and whether --bootstrap-server "
+            "and --command-config are right.",
+            strbuf_cstr(&a->why));
+}
+
+/* Fenced brokers are told since Kafka 4.0. */
+static const struct kp_describe_cluster_response *cluster_of(struct admin *a)
+{
+    struct kp_describe_cluster_response *r = room(a, 1, sizeof *r);
+    int rc = admin_cluster(a, true, r);
+    if (rc == ERR_UNSUPPORTED_VERSION || (rc == 0 && a->c.version < 2)) rc = admin_cluster(a, false, r);
+    if (rc) die(a);
+    return r;
+}
+
+static const struct kp_metadata_response *topics_of(struct admin *a)
+{
+    struct kp_metadata_response *r = room(a, 1, sizeof *r);
+    strbuf_reset(&a->why);
+    if (caller_metadata(&a->c, NULL, -1, r, &a->why)) die(a);
+    return r;
+}
+
+static int32_t min_isr_in(const struct kp_describe_configs_response_describe_configs_result *r)
+{
+    int64_t v;
+    char text[16];
+    for (int32_t i = 0; i < r->configs_n; i++) {
+        if (!slice_eq_cstr(r->configs[i].name, "min.insync.replicas") || r->configs[i].value.n >= sizeof text)
+            continue;
+        snprintf(text, sizeof text, "%.*s", TEXT(r->configs[i].value));
+        if (parse_i64(text, &v) && v > 0 && v <= INT32_MAX) return (int32_t)v;
+    }
+    return 0;
+}
+
+static const int32_t *min_isr_of(struct admin *a, const struct kp_metadata_response *m)
+{
+    struct kp_describe_configs_request q;
+    struct kp_describe_configs_response r;
+    static const char name[] = "min.insync.replicas";
+    int32_t *out = room(a, (size_t)m->topics_n, sizeof *out);
+    kp_describe_configs_request_init(&q);
+    q.resources = room(a, (size_t)m->topics_n, sizeof *q.resources);
+    for (int32_t i = 0; i < m->topics_n; i++) {
+        struct kp_describe_configs_request_describe_configs_resource *x = &q.resources[q.resources_n++];
+        kp_describe_configs_request_describe_configs_resource_init(x);
+        x->resource_type = RESOURCE_TOPIC;
+        x->resource_name = m->topics[i].name;
+        x->configuration_keys = room(a, 1, sizeof *x->configuration_keys);
+        x->configuration_keys[0] = slice_cstr(name);
+        x->configuration_keys_n = 1;
+    }
+    if (!m->topics_n || admin_call(a, KP_API_DESCRIBE_CONFIGS, -1, &q, &r)) return out;
+    for (int32_t i = 0; i < r.results_n; i++)
+        for (int32_t t = 0; t < m->topics_n; t++)
+            if (slice_eq(m->topics[t].name, r.results[i].resource_name)) {
+                out[t] = min_isr_in(&r.results[i]);
+                break;
+            }
+    return out;
+}
+
+static int16_t moves_code(const void *resp)
+{
+    return ((const struct kp_list_partition_reassignments_response *)resp)->error_code;
+}
+
+/* What only the controller tells. Without a leader the answer does not come; a refusal is no answer either.
+ */
+static void ask_controller(struct admin *a, struct exam *x)
+{
+    struct kp_list_partition_reassignments_request q;
+    struct kp_list_partition_reassignments_response *moves = room(a, 1, sizeof *moves);
+    struct kp_describe_quorum_response *quorum = room(a, 1, sizeof *quorum);
+    x->asked_ms = os_now_wall_ms();
+    int rc = admin_quorum(a, quorum);
+    x->answered_ms = os_now_wall_ms();
+    x->has_quorum = rc == 0 || rc == ERR_REQUEST_TIMED_OUT || rc == -1000 - KERR_NOT_LEADER_OR_FOLLOWER;
+    if (rc == 0) x->quorum = quorum;
+    kp_list_partition_reassignments_request_init(&q);
+    q.topics_n = -1;
+    if (!rc && !admin_decide(a, KP_API_LIST_PARTITION_REASSIGNMENTS, &q, moves, moves_code) &&
+        !moves->error_code)
+        x->moves = moves;
+}
+
+static void ask_broker(struct admin *a, struct exam_broker *b)
+{
+    struct kp_describe_log_dirs_request q;
+    struct kp_describe_log_dirs_response *dirs = room(a, 1, sizeof *dirs);
+    strbuf_reset(&a->why);
+    if (caller_api_versions(&a->c, b->id, &b->versions, &a->why)) {
+        b->silent = arena_strndup(&a->c.arena, strbuf_cstr(&a->why), a->why.n);
+        b->versions = NULL;
+        return;
+    }
+    kp_describe_log_dirs_request_init(&q);
+    q.topics_n = 0; /* only the directories themselves */
+    strbuf_reset(&a->why);
+    if (!caller_call(&a->c, b->id, KP_API_DESCRIBE_LOG_DIRS, -1, &q, dirs, &a->why) && !dirs->error_code)
+        b->dirs = dirs;
+}
+
+static void examine(struct admin *a, struct exam *x)
+{
+    x->cluster = cluster_of(a);
+    x->meta = topics_of(a);
+    x->min_isr = min_isr_of(a, x->meta);
+    if (a->timeout_ms > PATIENCE_MS) a->timeout_ms = PATIENCE_MS;
+    a->c.timeout_ms = a->timeout_ms;
+    ask_controller(a, x);
+    struct exam_broker *b = room(a, (size_t)x->cluster->brokers_n, sizeof *b);
+    for (int32_t i = 0; i < x->cluster->brokers_n; i++) {
+        if (x->cluster->brokers[i].is_fenced) continue;
+        b[x->brokers_n].id = x->cluster->brokers[i].broker_id;
+        ask_broker(a, &b[x->brokers_n++]);
+    }
+    x->brokers = b;
+}
+
+int doctor_main(int argc, char **argv)
+{
+    struct cli_option o[] = {
+        {"bootstrap-server", true, "host:port of a broker, several with commas between", NULL, 0},
+        {"command-config", true, "a properties file for the client", NULL, 0},
+        {0},
+    };
+    struct admin a;
+    struct exam x = {0};
+    struct findings f = {0};
+    int64_t partitions = 0;
+    cli_parse(argc, argv, "moldau doctor: say what is wrong with a cluster, and what helps", o, NULL, NULL);
+    x.bootstrap = cli_bootstrap(o);
+    if (admin_open(&a, o, x.bootstrap, NULL)) die(&a);
+    examine(&a, &x);
+    strbuf_init(&f.text);
+    doctor_judge(&x, &f);
+    for (int32_t i = 0; i < x.meta->topics_n; i++) partitions += x.meta->topics[i].partitions_n;
+    if (f.n) printf("%s", strbuf_cstr(&f.text));
+    else
+        printf("All is well with cluster %.*s: brokers %d, topics %d, partitions %lld.\n",
+               TEXT(x.cluster->cluster_id), x.brokers_n, x.meta->topics_n, (long long)partitions);
+    strbuf_fini(&f.text);
+    admin_close(&a);
+    cli_options_free(o);
+    return f.n > 0;
+}

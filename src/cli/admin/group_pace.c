@@ -1,0 +1,147 @@
+#include "admin/group_pace.h"
+#include "kp/fetch.h"
+#include "monitor/tail.h"
+#include "os/blocking.h"
+
+/* What members have counts, too, where nothing is committed yet. */
+static int look(struct admin *a, const struct group_state *g, struct slice topic, struct pace_look *out)
+{
+    struct group_offsets committed;
+    out->ms = os_now_mono_ms();
+    int rc = group_committed(a, g->id, g->coordinator, &committed);
+    if (rc) return rc;
+    for (int32_t i = 0; i < g->members_n; i++)
+        for (int32_t k = 0; k < g->members[i].parts_n; k++)
+            if (!group_offset_find(&committed, g->members[i].parts[k]))
+                group_offset_add(a, &committed, g->members[i].parts[k]);
+    out->at = (struct group_offsets){0};
+    for (int32_t i = 0; i < committed.n; i++)
+        if (!topic.p || slice_eq(topic, committed.v[i].tp.topic))
+            *group_offset_add(a, &out->at, committed.v[i].tp) = committed.v[i];
+    out->start = arena_alloc(&a->c.arena, (size_t)out->at.n * sizeof(int64_t));
+    out->end = arena_alloc(&a->c.arena, (size_t)out->at.n * sizeof(int64_t));
+    rc = offsets_of_partitions(a, &out->at, TIME_EARLIEST);
+    for (int32_t i = 0; rc == 0 && i < out->at.n; i++)
+        out->start[i] = out->at.v[i].error ? -1 : out->at.v[i].answer;
+    if (rc == 0) rc = offsets_of_partitions(a, &out->at, TIME_LATEST);
+    for (int32_t i = 0; rc == 0 && i < out->at.n; i++)
+        out->end[i] = out->at.v[i].error ? -1 : out->at.v[i].answer;
+    return rc;
+}
+static const struct group_member *owner(const struct group_state *g, struct topic_part tp)
+{
+    for (int32_t i = 0; i < g->members_n; i++)
+        for (int32_t k = 0; k < g->members[i].parts_n; k++)
+            if (topic_part_cmp(&g->members[i].parts[k], &tp) == 0) return &g->members[i];
+    return NULL;
+}
+
+/* ---- markers of transactions in front of a log end are no lag ---- */
+#define FETCH_VERSION_MAX 12 /* topics by name */
+#define FETCH_BYTES 16384
+
+static int32_t leader_of(const struct kp_metadata_response *m, struct topic_part tp)
+{
+    for (int32_t i = 0; i < m->topics_n; i++)
+        for (int32_t k = 0; slice_eq(m->topics[i].name, tp.topic) && k < m->topics[i].partitions_n; k++)
+            if (m->topics[i].partitions[k].partition_index == tp.part)
+                return m->topics[i].partitions[k].leader_id;
+    return -1;
+}
+/* Who may not read the records is told the difference of the offsets. */
+static bool only_markers(struct admin *a, int32_t leader, const struct pace_partition *x)
+{
+    struct kp_fetch_request req;
+    struct kp_fetch_request_fetch_topic topic;
+    struct kp_fetch_request_fetch_partition part;
+    struct kp_fetch_response resp;
+    struct strbuf why = {0};
+    kp_fetch_request_init(&req);
+    kp_fetch_request_fetch_topic_init(&topic);
+    kp_fetch_request_fetch_partition_init(&part);
+    part.partition = x->tp.part;
+    part.fetch_offset = x->committed;
+    part.partition_max_bytes = FETCH_BYTES;
+    topic.topic = x->tp.topic;
+    topic.partitions = &part;
+    topic.partitions_n = 1;
+    req.replica_id = -1;
+    req.max_bytes = FETCH_BYTES;
+    req.session_epoch = -1;
+    req.topics = &topic;
+    req.topics_n = 1;
+    int rc = caller_call(&a->c, leader, KP_API_FETCH, FETCH_VERSION_MAX, &req, &resp, &why);
+    strbuf_fini(&why);
+    if (rc || resp.responses_n != 1 || resp.responses[0].partitions_n != 1) return false;
+    const struct kp_fetch_response_partition_data *p = &resp.responses[0].partitions[0];
+    struct tail t = tail_of(p->records.s, x->committed);
+    return !p->error_code && t.time_ms < 0 && t.markers_end >= x->end;
+}
+static bool may_be_markers(const struct pace_partition *x)
+{
+    return x->committed >= 0 && x->end > x->committed && x->end - x->committed <= TAIL_MARKERS_MAX;
+}
+static void leave_out_markers(struct admin *a, struct group_pace *g)
+{
+    struct kp_metadata_response m;
+    struct strbuf why = {0};
+    struct slice *names = arena_zalloc(&a->c.arena, (size_t)g->n + 1, sizeof *names);
+    int32_t n = 0;
+    for (int32_t i = 0; i < g->n; i++)
+        if (may_be_markers(&g->v[i]) && (!n || !slice_eq(names[n - 1], g->v[i].tp.topic)))
+            names[n++] = g->v[i].tp.topic;
+    bool well = n && caller_metadata(&a->c, names, n, &m, &why) == 0;
+    for (int32_t i = 0; well && i < g->n; i++) {
+        struct pace_partition *x = &g->v[i];
+        int32_t leader = may_be_markers(x) ? leader_of(&m, x->tp) : -1;
+        if (leader >= 0 && only_markers(a, leader, x)) x->end = x->committed;
+    }
+    strbuf_fini(&why);
+}
+
+int group_pace_begin(struct admin *a, struct slice group, struct slice topic, struct group_pace *out)
+{
+    struct group_state before;
+    *out = (struct group_pace){0};
+    int rc = group_describe(a, group, &before);
+    return rc ? rc : look(a, &before, topic, &out->first);
+}
+int group_pace_end(struct admin *a, struct slice group, struct slice topic, struct group_pace *out)
+{
+    const struct pace_look *first = &out->first;
+    struct pace_look second;
+    int rc = group_describe(a, group, &out->group);
+    if (rc == 0) rc = look(a, &out->group, topic, &second);
+    if (rc) return rc;
+    out->seconds = (double)max_i64(second.ms - first->ms, 1) / 1000;
+    out->v = arena_zalloc(&a->c.arena, (size_t)second.at.n + 1, sizeof *out->v);
+    for (int32_t i = 0; i < second.at.n; i++) {
+        const struct group_offset *now = &second.at.v[i], *was = NULL;
+        int32_t k = 0;
+        while (k < first->at.n && topic_part_cmp(&first->at.v[k].tp, &now->tp) != 0) k++;
+        if (k < first->at.n) was = &first->at.v[k];
+        struct pace_partition *p = &out->v[out->n++];
+        *p = (struct pace_partition){.tp = now->tp,
+                                     .start = second.start[i],
+                                     .end = second.end[i],
+                                     .committed = now->committed,
+                                     .member = owner(&out->group, now->tp)};
+        if (was && p->end >= 0 && first->end[k] >= 0) p->arrived = max_i64(p->end - first->end[k], 0);
+        if (was && was->committed >= 0 && p->committed >= 0)
+            p->done = max_i64(p->committed - was->committed, 0);
+        out->arrived += p->arrived;
+        out->done += p->done;
+    }
+    leave_out_markers(a, out);
+    for (int32_t i = 0; i < out->n; i++)
+        if (out->v[i].committed >= 0) out->lag += max_i64(out->v[i].end - out->v[i].committed, 0);
+    for (int32_t i = 0; i < out->group.members_n; i++) out->busy += out->group.members[i].parts_n > 0;
+    return 0;
+}
+int group_pace(struct admin *a, struct slice group, struct slice topic, int64_t ms, struct group_pace *out)
+{
+    int rc = group_pace_begin(a, group, topic, out);
+    if (rc) return rc;
+    os_sleep_ms(ms);
+    return group_pace_end(a, group, topic, out);
+}

@@ -1,0 +1,187 @@
+/* moldau up --status, --start, --stop and --restart: what another terminal asks of a cluster that runs. A
+ * restart goes node by node from here, so that it can be broken off at any time with no node left half way.
+ */
+#include "up/up_int.h"
+#include "os/blocking.h"
+#include "os/exec.h"
+#include "os/local.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define IN_SYNC_MS 120000
+#define BEGINS_MS 60000
+#define LOOK_MS 100
+
+static int connect_to(const struct up_cluster *c)
+{
+    int fd = os_local_connect(c->path, UP_SOCKET);
+    if (fd < 0) cli_die("The cluster in %s does not run; moldau up --dir '%s' starts it.", c->path, c->path);
+    return fd;
+}
+
+/* Prints what is answered; false: it ended without saying that it is done. */
+static bool request(const struct up_cluster *c, const char *text)
+{
+    char m[1025];
+    int fd = connect_to(c);
+    ssize_t n = os_local_send(fd, text, strlen(text));
+    while (n >= 0 && (n = os_local_recv(fd, m, sizeof m - 1)) > 0 && *m == UP_TEXT)
+        printf("%.*s\n", (int)n - 1, m + 1);
+    os_close_wait(fd);
+    if (n > 0 && *m == UP_SORRY) cli_die("%.*s", (int)n - 1, m + 1);
+    return n > 0;
+}
+
+/* ---- restart ---- */
+/* Partitions without a leader, or with a replica that lacks records; -1: nobody can tell, and why. */
+static int lagging(const char *bootstrap, const struct client_security *security, struct strbuf *why)
+{
+    struct caller caller;
+    struct kp_metadata_response m;
+    const struct client_conf conf = {.bootstrap = bootstrap, .timeout_ms = 10000, .security = security};
+    int n = 0;
+    strbuf_reset(why);
+    if (caller_open(&caller, &conf, why)) return -1;
+    if (caller_metadata(&caller, NULL, -1, &m, why)) n = -1;
+    for (int32_t i = 0; n >= 0 && i < m.topics_n; i++)
+        for (int32_t k = 0; k < m.topics[i].partitions_n; k++) {
+            const struct kp_metadata_response_metadata_response_partition *p = &m.topics[i].partitions[k];
+            n += p->leader_id < 0 || p->isr_nodes_n < p->replica_nodes_n;
+        }
+    caller_close(&caller);
+    return n;
+}
+static void wait_in_sync(const char *bootstrap, const struct client_security *security)
+{
+    struct strbuf why;
+    int64_t end = os_now_mono_ms() + IN_SYNC_MS;
+    strbuf_init(&why);
+    for (int n; (n = lagging(bootstrap, security, &why)) != 0; os_sleep_ms(LOOK_MS)) {
+        if (os_now_mono_ms() < end) continue;
+        if (n < 0) cli_die("No broker answers, so no other node is restarted: %s", strbuf_cstr(&why));
+        cli_die(
+            "%d partitions are still not in sync, so no other node is restarted; moldau topics --describe "
+            "--under-replicated-partitions --bootstrap-server %s names them.",
+            n, bootstrap);
+    }
+    strbuf_fini(&why);
+}
+
+/* As the file says that lies there for it; NULL: nobody has to log in. */
+static struct client_security *login(const struct up_cluster *c)
+{
+    char path[4200];
+    struct os_stat st;
+    snprintf(path, sizeof path, "%s/" UP_ADMIN, c->path);
+    const char *file = path;
+    const struct cli_option option[] = {{"command-config", true, NULL, &file, 1}, {0}};
+    return os_stat(NULL, path, &st) ? NULL : tool_security(option);
+}
+
+/* only: numbers with commas between; NULL: all nodes. */
+static bool is_asked_for(const char *only, int id)
+{
+    for (const char *p = only; p && *p; p += strcspn(p, ",") + (strchr(p, ',') != NULL))
+        if (atoi(p) == id) return true;
+    return !only;
+}
+static int restart(const struct up_cluster *c, const char *only)
+{
+    struct strbuf bootstrap;
+    struct client_security *security = login(c);
+    strbuf_init(&bootstrap);
+    up_bootstrap(c, &bootstrap);
+    os_close_wait(connect_to(c)); /* says so if it does not run */
+    wait_in_sync(strbuf_cstr(&bootstrap), security);
+    int restarted = 0;
+    for (int i = 0; i < c->nodes_n; i++) {
+        char text[32];
+        int64_t began = os_now_mono_ms();
+        if (!is_asked_for(only, c->nodes[i].id)) continue;
+        snprintf(text, sizeof text, "restart %d", c->nodes[i].id);
+        if (!request(c, text)) cli_die("The cluster was stopped meanwhile.");
+        wait_in_sync(strbuf_cstr(&bootstrap), security);
+        printf("node-%d is back after %.1f s, and all partitions are in sync\n", c->nodes[i].id,
+               (double)(os_now_mono_ms() - began) / 1000);
+        fflush(stdout);
+        restarted++;
+    }
+    if (!restarted) cli_die("The cluster has no node %s.", only);
+    strbuf_fini(&bootstrap);
+    client_security_free(security);
+    return 0;
+}
+
+/* ---- start ---- */
+/* Who has just begun to run the cluster listens in a moment. */
+static int start(struct up_cluster *c)
+{
+    char self[4096];
+    int fd;
+    for (int64_t end = os_now_mono_ms() + BEGINS_MS; (fd = os_local_connect(c->path, UP_SOCKET)) < 0;) {
+        if (os_now_mono_ms() > end) os_close_wait(connect_to(c));
+        os_sleep_ms(LOOK_MS);
+    }
+    os_close_wait(fd);
+    if (os_self_path(self, sizeof self)) up_fail("this program's path");
+    up_cluster_format(c, self);
+    if (!request(c, "start")) cli_die("The cluster was stopped meanwhile.");
+    return 0;
+}
+
+/* ---- all clusters of moldau up --msk ---- */
+static bool has_several(const char *path)
+{
+    char state[4200];
+    struct os_stat st;
+    snprintf(state, sizeof state, "%s/" UP_MSK_STATE, path);
+    return os_stat(NULL, state, &st) == 0;
+}
+struct several {
+    struct up_cluster *c; /* each in its turn */
+    char all[4096];
+    const struct cli_option *o;
+    int rc;
+};
+static int ask(struct up_cluster *c, const struct cli_option *o)
+{
+    if (cli_given(o, "restart")) return restart(c, cli_value(o, "only"));
+    if (cli_given(o, "start")) return start(c);
+    return request(c, "status") ? 0 : 1;
+}
+static int ask_one(void *arg, const char *name, bool is_dir)
+{
+    struct several *s = arg;
+    (void)is_dir;
+    snprintf(s->c->path, sizeof s->c->path, "%.3800s/%.200s", s->all, name);
+    if (!up_cluster_read(s->c)) return 0;
+    printf("%s\n", name);
+    fflush(stdout);
+    s->rc |= ask(s->c, s->o);
+    return 0;
+}
+static int ask_several(struct up_cluster *c, const struct cli_option *o)
+{
+    struct several s = {.c = c, .o = o};
+    snprintf(s.all, sizeof s.all, "%.3800s/clusters", c->path);
+    if (os_list_dir(NULL, s.all, ask_one, &s)) up_fail(s.all);
+    return s.rc;
+}
+
+int up_ask(const struct cli_option *o)
+{
+    static struct up_cluster c; /* some kilobytes */
+    const char *dir = cli_given(o, "dir") ? cli_value(o, "dir") : UP_DIR;
+    bool there = realpath(dir, c.path) != NULL, several = there && has_several(c.path);
+    if (!several && (!there || !up_cluster_read(&c)))
+        cli_die("There is no cluster in %s; --dir says where it is.", dir);
+    int fd = several ? os_local_connect(c.path, UP_SOCKET) : -1;
+    if (several && fd < 0)
+        cli_die("The clusters in %s do not run; moldau up --msk --dir '%s' starts them.", dir, dir);
+    if (fd >= 0) os_close_wait(fd);
+    if (!cli_given(o, "stop")) return several ? ask_several(&c, o) : ask(&c, o);
+    request(&c, "stop"); /* its end is the answer */
+    printf("The cluster%s stopped.\n", several ? "s have" : " has");
+    return 0;
+}

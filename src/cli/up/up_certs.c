@@ -1,0 +1,130 @@
+#include "up/up_certs.h"
+
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/rsa.h>
+#include <openssl/sha.h>
+#include <openssl/x509v3.h>
+#include <stdlib.h>
+
+#define YEARS 10
+#define JKS_PASSWORD "changeit"
+
+static X509 *certificate(const char *name, EVP_PKEY *key, X509 *by, EVP_PKEY *by_key,
+                         const char *const *extensions)
+{
+    X509 *x = X509_new();
+    X509_NAME *n = X509_get_subject_name(x);
+    X509V3_CTX ctx;
+    uint64_t serial;
+    ASSERT(x && RAND_bytes((uint8_t *)&serial, sizeof serial) == 1);
+    X509_set_version(x, X509_VERSION_3);
+    ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), serial >> 1);
+    X509_gmtime_adj(X509_getm_notBefore(x), -3600);
+    X509_gmtime_adj(X509_getm_notAfter(x), (long)YEARS * 365 * 86400);
+    X509_NAME_add_entry_by_txt(n, "CN", MBSTRING_ASC, (const uint8_t *)name, -1, -1, 0);
+    X509_set_issuer_name(x, by ? X509_get_subject_name(by) : n);
+    X509_set_pubkey(x, key);
+    X509V3_set_ctx(&ctx, by ? by : x, x, NULL, NULL, 0);
+    for (; *extensions; extensions += 2) {
+        X509_EXTENSION *e = X509V3_EXT_conf(NULL, &ctx, extensions[0], extensions[1]);
+        ASSERT(e);
+        X509_add_ext(x, e, -1);
+        X509_EXTENSION_free(e);
+    }
+    int bytes = X509_sign(x, by ? by_key : key, EVP_sha256());
+    ASSERT(bytes > 0);
+    return x;
+}
+static void take(BIO *b, struct strbuf *out)
+{
+    char *p;
+    long n = BIO_get_mem_data(b, &p);
+    strbuf_add(out, p, (size_t)n);
+    BIO_free(b);
+}
+static void add_certificate(struct strbuf *out, X509 *x)
+{
+    BIO *b = BIO_new(BIO_s_mem());
+    PEM_write_bio_X509(b, x);
+    take(b, out);
+}
+
+/* Java's own format, which every version reads: one certificate, then a digest over the password and all. */
+static void add_u32(struct strbuf *b, uint32_t v)
+{
+    uint8_t p[4];
+    store_be32(p, v);
+    strbuf_add(b, p, 4);
+}
+static void add_text(struct strbuf *b, const char *s)
+{
+    strbuf_add_char(b, 0);
+    strbuf_add_char(b, (char)strlen(s));
+    strbuf_add_cstr(b, s);
+}
+static void write_jks(struct strbuf *out, X509 *x)
+{
+    uint8_t *der = NULL, digest[SHA_DIGEST_LENGTH];
+    int n = i2d_X509(x, &der);
+    struct strbuf all;
+    ASSERT(n > 0);
+    add_u32(out, 0xfeedfeed);
+    add_u32(out, 2); /* version */
+    add_u32(out, 1); /* entries */
+    add_u32(out, 2); /* a trusted certificate */
+    add_text(out, "authority");
+    add_u32(out, 0);
+    add_u32(out, 0); /* made in 1970 */
+    add_text(out, "X.509");
+    add_u32(out, (uint32_t)n);
+    strbuf_add(out, der, (size_t)n);
+    OPENSSL_free(der);
+    strbuf_init(&all);
+    for (const char *p = JKS_PASSWORD; *p; p++) {
+        strbuf_add_char(&all, 0);
+        strbuf_add_char(&all, *p);
+    }
+    strbuf_add_cstr(&all, "Mighty Aphrodite");
+    strbuf_add_slice(&all, strbuf_slice(out));
+    SHA1((const uint8_t *)all.s, all.n, digest);
+    strbuf_add(out, digest, sizeof digest);
+    strbuf_fini(&all);
+}
+
+void up_certs_make(struct up_certs *c)
+{
+    static const char *const authority[] = {"basicConstraints",
+                                            "critical,CA:TRUE",
+                                            "keyUsage",
+                                            "critical,keyCertSign",
+                                            "subjectKeyIdentifier",
+                                            "hash",
+                                            NULL},
+                             *const server[] = {"subjectAltName", "DNS:localhost,IP:127.0.0.1",
+                                                "extendedKeyUsage", "serverAuth", NULL};
+    EVP_PKEY *ca_key = EVP_RSA_gen(2048), *key = EVP_RSA_gen(2048);
+    ASSERT(ca_key && key);
+    X509 *ca = certificate("moldau's local authority", ca_key, NULL, NULL, authority),
+         *x = certificate("localhost", key, ca, ca_key, server);
+    BIO *b = BIO_new(BIO_s_mem());
+    *c = (struct up_certs){0};
+    PEM_write_bio_PrivateKey(b, key, NULL, NULL, 0, NULL, NULL);
+    take(b, &c->server);
+    add_certificate(&c->server, x);
+    add_certificate(&c->server, ca);
+    add_certificate(&c->authority, ca);
+    write_jks(&c->jks, ca);
+    X509_free(ca);
+    X509_free(x);
+    EVP_PKEY_free(ca_key);
+    EVP_PKEY_free(key);
+}
+void up_certs_fini(struct up_certs *c)
+{
+    if (c->server.n) OPENSSL_cleanse(c->server.s, c->server.n);
+    strbuf_fini(&c->authority);
+    strbuf_fini(&c->server);
+    strbuf_fini(&c->jks);
+}

@@ -1,0 +1,148 @@
+/* The control plane's door: requests come on the thread of HTTP, wait in the inbox, and are answered by the
+ * one who owns the state. */
+#include "up/up_fleet.h"
+#include "auth/aws_http.h"
+#include "os/blocking.h"
+#include "os/local.h"
+#include "server/machine.h"
+#include "web/web.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define BODY_BYTES_MAX (512 << 10)
+#define KEYS_BYTES_MAX (1 << 20)
+
+static void came(void *arg, struct web_request *q)
+{
+    struct fleet *f = arg;
+    struct letter *l = xmalloc(sizeof *l);
+    *l = (struct letter){atomic_load(&f->inbox), q};
+    while (!atomic_compare_exchange_weak(&f->inbox, &l->next, l)) {
+    }
+    os_event_set(f->wake);
+}
+/* All that has come, the oldest first. */
+static struct letter *take(struct fleet *f)
+{
+    struct letter *l = atomic_exchange(&f->inbox, NULL), *out = NULL;
+    while (l) {
+        struct letter *next = l->next;
+        l->next = out;
+        out = l;
+        l = next;
+    }
+    return out;
+}
+
+void door_open(struct fleet *f)
+{
+    struct web_route routes[MACHINE_ROUTES + 1] = {0};
+    char arn[128]; /* of which the region and the account count */
+    snprintf(arn, sizeof arn, "arn:aws:kafka:%.60s:%.12s:", msk_text(f->m.state, "region"),
+             msk_text(f->m.state, "account"));
+    machine_routes(arn, routes);
+    routes[MACHINE_ROUTES] = (struct web_route){.body_bytes_max = BODY_BYTES_MAX, .answer = came, .arg = f};
+    const struct web_config c = {.setting = "the control plane",
+                                 .host = "localhost",
+                                 .port = f->port,
+                                 .routes = routes,
+                                 .routes_n = NELEMS(routes)};
+    struct strbuf why;
+    f->signals = os_stop_signals_open(); /* before there is another thread, which would get them */
+    f->wake = os_event_new();
+    if (f->signals < 0 || f->wake < 0) up_fail(f->home);
+    strbuf_init(&why);
+    if (web_start(&c, &f->port, &f->web, &why))
+        cli_die("%s. End what listens there, or take --free-ports.", strbuf_cstr(&why));
+    strbuf_fini(&why);
+}
+
+static const char *header(const void *arg, const char *name)
+{
+    return web_header(arg, name);
+}
+/* The keys are read each time: who changes them need not tell anybody. Their policies are about what is in a
+ * cluster. */
+static int read_keys(const struct fleet *f, struct sasl_rules *r, struct strbuf *why)
+{
+    struct strbuf text;
+    char path[4200];
+    snprintf(path, sizeof path, "%s/" FLEET_KEYS, f->home);
+    strbuf_init(&text);
+    int rc = openssl_load(&r->crypto, why);
+    if (rc == 0 && (rc = os_read_file(NULL, path, KEYS_BYTES_MAX, &text)) != 0)
+        strbuf_printf(why, "%s cannot be read: %s", path, os_why());
+    if (rc == 0) rc = aws_keys_read(strbuf_slice(&text), r, why);
+    if (text.s) explicit_bzero(text.s, text.n);
+    strbuf_fini(&text);
+    return rc;
+}
+static bool is_let_in(const struct fleet *f, struct web_request *q, int64_t now_ms, struct msk_reply *out)
+{
+    const struct aws_http h = {q->method, q->target, q->body, header, q};
+    struct sasl_rules rules = {.refs = 1};
+    struct strbuf why;
+    const char *error = "InternalServerErrorException";
+    strbuf_init(&why);
+    bool well = read_keys(f, &rules, &why) == 0 && aws_http_verify(&rules, &h, "kafka", now_ms, &error, &why);
+    if (!well) {
+        msk_refuse(out, error, NULL, "%s", strbuf_cstr(&why));
+        if (strncmp(error, "Internal", 8) != 0) out->status = 403;
+    }
+    sasl_rules_fini(&rules);
+    strbuf_fini(&why);
+    return well;
+}
+
+static void reply(struct web_request *q, struct msk_reply *r)
+{
+    char *text = r->body ? json_dumps(r->body, JSON_COMPACT) : NULL;
+    if (text) strbuf_add_cstr(&q->text, text);
+    q->status = r->status;
+    q->content_type = "application/json";
+    if (r->error) web_reply_header(q, "x-amzn-ErrorType", r->error);
+    free(text);
+    json_decref(r->body);
+    web_reply(q);
+}
+
+/* true: it may have changed the state. */
+static bool answer(struct fleet *f, struct web_request *q)
+{
+    struct msk_request r = {
+        .method = q->method, .target = q->target, .body = q->body, .now_ms = os_now_wall_ms()};
+    struct msk_reply out = {.status = 200};
+    struct msk_live_call live = {0};
+    bool asks = strcmp(q->method, "GET") == 0 || strcmp(q->method, "HEAD") == 0;
+    os_entropy(NULL, r.dice, sizeof r.dice);
+    if (f->stopping) msk_refuse(&out, "ServiceUnavailableException", NULL, "The control plane is stopping.");
+    else if (is_let_in(f, q, r.now_ms, &out)) msk_answer(&f->m, &r, &out, &live);
+    if (live.what) live_answer(f, &live, &out);
+    json_decref(live.body);
+    bool changed = !asks && !out.error;
+    if (changed) fleet_save(f);
+    reply(q, &out);
+    return changed;
+}
+
+void door_serve(struct fleet *f, void (*changed)(struct fleet *f))
+{
+    for (struct letter *l = take(f), *next; l; l = next) {
+        next = l->next;
+        if (answer(f, l->q)) changed(f);
+        free(l);
+    }
+}
+
+static void nothing(struct fleet *f)
+{
+    (void)f;
+}
+void door_close(struct fleet *f)
+{
+    web_stop(f->web);
+    while (web_busy(f->web)) door_serve(f, nothing);
+    web_free(f->web);
+    os_event_free(f->wake);
+}

@@ -1,0 +1,90 @@
+#include "up/up_int.h"
+#include "os/blocking.h"
+#include "os/child.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+extern char **environ;
+
+void up_fail(const char *what)
+{
+    fprintf(stderr, "moldau up: %s: %s\n", what, os_why());
+    exit(1);
+}
+
+void up_put(const char *dir, const char *name, const void *p, size_t n)
+{
+    char path[4200];
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    if (os_write_file_atomic(NULL, path, p, n)) up_fail(path);
+}
+
+void up_put_text(const char *dir, const char *name, const char *fmt, ...)
+{
+    struct strbuf b;
+    va_list ap;
+    strbuf_init(&b);
+    va_start(ap, fmt);
+    strbuf_vprintf(&b, fmt, ap);
+    va_end(ap);
+    up_put(dir, name, b.s, b.n);
+    explicit_bzero(b.s, b.n);
+    strbuf_fini(&b);
+}
+
+void up_put_tools(const char *dir, const char *self)
+{
+    static const char *const tools[] = {
+        "topics",  "console-producer", "console-consumer", "consumer-groups",
+        "configs", "get-offsets",      "log-dirs",         "delete-records",
+        "acls",    "dump-log",         "storage",          "broker-api-versions",
+        "groups",  "transactions",     "features",         "delegation-tokens",
+        "cluster", "metadata-quorum",  "leader-election",  "reassign-partitions"};
+    char path[4200];
+    snprintf(path, sizeof path, "%s/bin", dir);
+    if (os_mkdir_p(NULL, path)) up_fail(path);
+    for (size_t i = 0; i < NELEMS(tools); i++) {
+        char name[64];
+        snprintf(name, sizeof name, "bin/kafka-%s.sh", tools[i]);
+        up_put_text(dir, name, "#!/bin/sh\nexec '%s' %s \"$@\"\n", self, tools[i]);
+        snprintf(path, sizeof path, "%s/%s", dir, name);
+        if (chmod(path, 0700)) up_fail(path);
+    }
+}
+
+void up_random_text(char *out, size_t n, const char *letters)
+{
+    uint8_t bytes[64];
+    size_t many = strlen(letters);
+    ASSERT(n <= sizeof bytes);
+    os_entropy(NULL, bytes, n);
+    for (size_t i = 0; i < n; i++) out[i] = letters[bytes[i] % many];
+    out[n] = 0;
+}
+
+void up_cluster_id(char out[UUID_TEXT_BYTES])
+{
+    struct uuid id;
+    os_entropy(NULL, id.b, sizeof id.b);
+    id.b[0] &= 0x7f; /* no dash in front, which would be an option */
+    uuid_format(id, out);
+}
+
+int up_run_tool(char *argv[])
+{
+    struct os_child c;
+    if (os_child_start(&c, argv, environ, true)) up_fail(argv[0]);
+    os_child_close_input(&c);
+    char nobodys[4096];
+    for (ssize_t n; (n = os_child_read(&c, nobodys, sizeof nobodys)) > 0 || n == ERR_BUSY;)
+        if (n == ERR_BUSY) os_event_wait(c.out_fd, -1);
+    return os_child_ended(&c);
+}
+
+void up_open_folder(const char *dir, char out[4096])
+{
+    if (os_mkdir_p(NULL, dir) || !realpath(dir, out)) up_fail(dir);
+    if (strpbrk(out, "'\n")) tool_usage_error("--dir must not have a quote in its name.");
+}

@@ -1,0 +1,268 @@
+/* moldau up --msk: Amazon MSK on this machine: its control plane, and clusters with its ways in, ports and
+ * words. All that clients need is made in one folder; a second start finds it there and keeps it, data
+ * included.
+ *
+ *   control.json               the last file that is made: with it the folder is whole. What the control
+ * plane knows credentials, policy.json   the keys, and what they may do secrets/NAME.json          names and
+ * passwords for SCRAM clusters/NAME-xxxxxxxx/    each a folder of moldau up --brokers */
+#include "auth/base64.h"
+#include "up/up_certs.h"
+#include "up/up_fleet.h"
+#include "msk/nodes.h"
+#include "os/blocking.h"
+#include "os/exec.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define USER "tutorial"
+#define SECRET "AmazonMSK_" USER
+#define CONTROL_PORT 9099
+#define BROKERS_MAX 9 /* of a cluster, if nothing else is said */
+
+struct up {
+    const char *name, *region, *account, *racks; /* racks NULL: the region's zones */
+    long brokers;
+    char path[4096], password[33];
+    uint16_t port; /* of the control plane, which plays the machine's metadata service, too */
+};
+
+/* ---- what is made once ---- */
+static void put_clients(struct up *u)
+{
+    static const char iam[] = "security.protocol=SASL_SSL\n"
+                              "sasl.mechanism=AWS_MSK_IAM\n"
+                              "sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required;\n"
+                              "sasl.client.callback.handler.class="
+                              "software.amazon.msk.auth.iam.IAMClientCallbackHandler\n";
+    static const char trust[] =
+        "ssl.truststore.location=%s/truststore.jks\nssl.truststore.password=changeit\n";
+    char store[4300], id[17], secret[41];
+    snprintf(store, sizeof store, trust, u->path);
+    up_random_text(id, 16, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567");
+    up_random_text(secret, 40, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789");
+    up_put_text(u->path, "client.properties", "%s", iam);
+    up_put_text(u->path, "client-iam.properties", "%s%s", iam, store);
+    up_put_text(u->path, "client-tls.properties", "security.protocol=SSL\n%s", store);
+    up_put_text(u->path, "client-scram.properties",
+                "security.protocol=SASL_SSL\n"
+                "sasl.mechanism=SCRAM-SHA-512\n"
+                "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required "
+                "username=\"" USER "\" password=\"%s\";\n%s",
+                u->password, store);
+    up_put_text(u->path, "credentials",
+                "[" USER "]\naws_access_key_id = AKIA%s\naws_secret_access_key = %s\n"
+                "arn = arn:aws:iam::%s:user/" USER "\npolicy = policy.json\n",
+                id, secret, u->account);
+    up_put_text(u->path, "policy.json",
+                "{\n  \"Version\": \"2012-10-17\",\n  \"Statement\": [\n    {\n      \"Effect\": \"Allow\",\n"
+                "      \"Action\": \"kafka-cluster:*\",\n      \"Resource\": \"*\"\n    }\n  ]\n}\n");
+    up_put_text(
+        u->path, "env",
+        "# . ./env: the keys of " USER ", and trust in this cluster's certificates\n"
+        "export AWS_SHARED_CREDENTIALS_FILE='%s/credentials' AWS_PROFILE=" USER " AWS_REGION=%s\n"
+        "export AWS_DEFAULT_REGION=%s AWS_ENDPOINT_URL_KAFKA=http://localhost:%u\n"
+        "export AWS_ENDPOINT_URL_CLOUDWATCH=http://localhost:8000 # moldau lag, where it runs\n"
+        "export AWS_EC2_METADATA_SERVICE_ENDPOINT=http://localhost:%u AWS_EC2_METADATA_DISABLED=false\n"
+        "export SSL_CERT_FILE='%s/ca.pem'\n"
+        "export KAFKA_OPTS='-Djavax.net.ssl.trustStore=%s/truststore.jks "
+        "-Djavax.net.ssl.trustStorePassword=changeit'\n"
+        "export JAVA_TOOL_OPTIONS=\"$KAFKA_OPTS\" # what plain `java -jar` reads\n",
+        u->path, u->region, u->region, u->port, u->port, u->path, u->path);
+    explicit_bzero(secret, sizeof secret);
+}
+static void put_certificates(struct up *u)
+{
+    struct up_certs c;
+    up_certs_make(&c);
+    up_put(u->path, "ca.pem", c.authority.s, c.authority.n);
+    up_put(u->path, "server.pem", c.server.s, c.server.n);
+    up_put(u->path, "truststore.jks", c.jks.s, c.jks.n);
+    up_certs_fini(&c);
+}
+
+/* The request that makes the first cluster: every way in is open, and topics come by themselves, as programs
+ * are used to from a broker of their own. */
+static void first_cluster(struct up *u, struct fleet *f)
+{
+    static const char settings[] = "auto.create.topics.enable=true\nunclean.leader.election.enable=false\n";
+    struct strbuf coded;
+    struct msk_reply r;
+    strbuf_init(&coded);
+    base64_add(&coded, settings, sizeof settings - 1);
+    fleet_ask(f, "/v1/configurations",
+              json_pack("{s:s, s:s, s:s}", "name", USER, "description",
+                        "What the first cluster has beside MSK's defaults", "serverProperties",
+                        strbuf_cstr(&coded)),
+              &r);
+    json_t *conf = json_pack("{s:O, s:i}", "arn", json_object_get(r.body, "arn"), "revision", 1),
+           *subnets = json_array();
+    json_decref(r.body);
+    json_t *zones = json_array();
+    for (long i = 0; i < min_i64(u->brokers, 3); i++)
+        json_array_append_new(subnets, json_sprintf("subnet-%c", "abc"[i]));
+    for (const char *p = u->racks; p; p = p[strcspn(p, ",")] ? p + strcspn(p, ",") + 1 : NULL)
+        json_array_append_new(zones, json_stringn(p, strcspn(p, ",")));
+    fleet_ask(
+        f, "/v1/clusters",
+        json_pack("{s:s, s:s, s:i, s:{s:o, s:o, s:s}, s:o, s:{s:{s:{s:b}, s:{s:b}}, s:{s:b}}, s:{s:{s:s}}}",
+                  "clusterName", u->name, "kafkaVersion", "3.7.x", "numberOfBrokerNodes", (int)u->brokers,
+                  "brokerNodeGroupInfo", "clientSubnets", subnets, "zoneIds", zones, "instanceType",
+                  "kafka.t3.small", "configurationInfo", conf, "clientAuthentication", "sasl", "iam",
+                  "enabled", 1, "scram", "enabled", 1, "unauthenticated", "enabled", 1, "encryptionInfo",
+                  "encryptionInTransit", "clientBroker", "TLS_PLAINTEXT"),
+        &r);
+    if (r.error) tool_usage_error("%s", msk_text(r.body, "message"));
+    json_decref(r.body);
+    strbuf_fini(&coded);
+    json_t *k = json_array_get(msk_clusters(&f->m), 0);
+    json_array_append_new(
+        json_object_get(k, "secrets"),
+        json_sprintf("arn:aws:secretsmanager:%s:%s:secret:" SECRET "-moldau", u->region, u->account));
+    f->strict = true;
+    (void)fleet_give_ports(f, k);
+    f->strict = false;
+}
+static void put_secret(const struct up *u)
+{
+    char path[4200];
+    snprintf(path, sizeof path, "%s/secrets", u->path);
+    if (os_mkdir_p(NULL, path)) up_fail(path);
+    up_put_text(path, SECRET ".json", "{\"username\": \"" USER "\", \"password\": \"%s\"}\n", u->password);
+}
+
+static void make(struct up *u, struct fleet *f)
+{
+    up_random_text(u->password, 32, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789");
+    u->port = f->port;
+    first_cluster(u, f);
+    put_certificates(u);
+    put_clients(u);
+    put_secret(u);
+    up_put_tools(u->path, f->self);
+    json_object_set_new(f->m.state, "port", json_integer(f->port));
+    json_object_set_new(f->m.state, "freePorts", json_boolean(f->free_ports));
+    fleet_save(f);
+    explicit_bzero(u->password, sizeof u->password);
+}
+
+/* ---- what is told ---- */
+static void tell_control(const struct fleet *f)
+{
+    printf("\nAmazon MSK's control plane: http://localhost:%u\n\n"
+           "  cd '%s' && . ./env\n"
+           "  aws kafka list-clusters --endpoint-url http://localhost:%u\n\n",
+           f->port, f->home, f->port);
+    fflush(stdout);
+}
+static void tell(void *arg, const json_t *k)
+{
+    static const char *const words[MSK_WAYS_N] = {"BootstrapBrokerString", "BootstrapBrokerStringTls",
+                                                  "BootstrapBrokerStringSaslScram",
+                                                  "BootstrapBrokerStringSaslIam"};
+    const struct fleet *f = arg;
+    size_t brokers = json_array_size(json_object_get(k, "nodes"));
+    struct strbuf at;
+    strbuf_init(&at);
+    printf("\nCluster %s, %zu broker%s:\n\n", msk_text(k, "info.clusterName"), brokers,
+           brokers == 1 ? "" : "s");
+    printf("  %-32s %s\n", "ClusterArn", msk_text(k, "info.clusterArn"));
+    for (enum msk_way w = 0; w < MSK_WAYS_N; w++) {
+        strbuf_reset(&at);
+        if (msk_way_open(k, w)) msk_servers(k, w, &at);
+        if (at.n) printf("  %-32s %s\n", words[w], strbuf_cstr(&at));
+    }
+    const json_t *ports = json_object_get(json_array_get(json_object_get(k, "nodes"), 0), "ports");
+    printf("  %-32s localhost:%ld\n\n", "ZookeeperConnectString", msk_number(ports, "PLAINTEXT"));
+    printf(
+        "In another terminal:\n\n"
+        "  cd '%s' && . ./env\n"
+        "  bin/kafka-topics.sh --create --bootstrap-server localhost:%ld --command-config client.properties "
+        "\\\n"
+        "      --replication-factor %d --partitions 1 --topic MSKTutorialTopic\n"
+        "  bin/kafka-console-producer.sh --broker-list localhost:%ld --producer.config client.properties \\\n"
+        "      --topic MSKTutorialTopic\n\n"
+        "Settings for each way in: client-iam.properties, client-scram.properties, client-tls.properties.\n"
+        "What IAM lets " USER " do is in policy.json; a change holds within 10 seconds.\n"
+        "What brokers say is in clusters/NAME/node-N/log.\n"
+        "Ctrl-C stops everything; the same command starts it again.\n\n",
+        f->home, msk_number(ports, "IAM"), brokers > 1 ? 2 : 1, msk_number(ports, "IAM"));
+    fflush(stdout);
+    strbuf_fini(&at);
+}
+
+/* ---- a folder that is there ---- */
+static bool has(const char *dir, const char *name)
+{
+    char path[4200];
+    struct os_stat st;
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    return os_stat(NULL, path, &st) == 0;
+}
+static bool read_state(struct fleet *f)
+{
+    char path[4200];
+    json_error_t e;
+    snprintf(path, sizeof path, "%s/" UP_MSK_STATE, f->home);
+    if (!has(f->home, UP_MSK_STATE)) return false;
+    f->m.state = json_load_file(path, 0, &e);
+    if (!json_is_object(f->m.state)) cli_die("%s, line %d: %s", path, e.line, e.text);
+    f->port = (uint16_t)msk_number(f->m.state, "port");
+    f->free_ports = msk_is(f->m.state, "freePorts");
+    return true;
+}
+/* What is there stays as it is; where it cannot be what is asked for, that is told. */
+static void refuse_changes(const struct fleet *f, const struct up *u, const struct cli_option *o)
+{
+    const char *region = msk_text(f->m.state, "region"), *account = msk_text(f->m.state, "account");
+    if ((cli_given(o, "region") && strcmp(u->region, region) != 0) ||
+        (cli_given(o, "account") && strcmp(u->account, account) != 0))
+        cli_die("%s belongs to account %s in %s; name another folder with --dir for another one.", f->home,
+                account, region);
+    if (cli_given(o, "brokers") || cli_given(o, "name") || cli_given(o, "racks"))
+        printf("%s is there already: --brokers, --name and --racks would be for a new one.\n", f->home);
+}
+/* One at a time; the handle stays open as long as this process. */
+static void hold(const struct fleet *f)
+{
+    char path[4200];
+    snprintf(path, sizeof path, "%s/.lock", f->home);
+    int fd = os_open(NULL, path, OS_WRITE | OS_CREATE);
+    if (fd < 0) up_fail(path);
+    if (os_lock(NULL, fd)) cli_die("%s is in use: moldau up --msk runs there already.", f->home);
+}
+
+int up_msk(const struct cli_option *o)
+{
+    static struct fleet f; /* some kilobytes */
+    struct up u = {.name = "MSKTutorialCluster", .region = "ap-northeast-1", .account = "123456789012"};
+    f.ready = tell;
+    f.arg = &f;
+    f.m.brokers_max = (int)tool_number(o, "max-brokers", BROKERS_MAX, 1, UP_BROKERS_MAX);
+    u.brokers = (long)tool_number(o, "brokers", min_i64(3, f.m.brokers_max), 1, f.m.brokers_max);
+    if (cli_given(o, "name")) u.name = cli_value(o, "name");
+    if (cli_given(o, "region")) u.region = cli_value(o, "region");
+    if (cli_given(o, "racks")) u.racks = cli_value(o, "racks");
+    if (cli_given(o, "account")) u.account = cli_value(o, "account");
+    umask(077); /* there are keys in it */
+    if (os_self_path(f.self, sizeof f.self)) up_fail("this program's path");
+    up_open_folder(cli_given(o, "dir") ? cli_value(o, "dir") : "msk", f.home);
+    if (has(f.home, "server.properties") || has(f.home, UP_MARK))
+        cli_die("%s has a cluster of another kind, without a control plane; name another folder with --dir.",
+                f.home);
+    hold(&f);
+    snprintf(u.path, sizeof u.path, "%s", f.home);
+    if (!read_state(&f)) {
+        f.free_ports = cli_given(o, "free-ports");
+        f.port = f.free_ports ? 0 : CONTROL_PORT;
+        msk_init(&f.m, u.region, u.account);
+        door_open(&f); /* it says so if it cannot, and nothing was made yet */
+        make(&u, &f);
+    } else {
+        refuse_changes(&f, &u, o);
+        door_open(&f);
+    }
+    tell_control(&f);
+    return fleet_run(&f);
+}

@@ -1,0 +1,425 @@
+/* The supervisor: each node is a process of its own, whose log it prints and which it starts again.
+ *
+ *   node_start -> STARTING --" is ready"--> READY
+ *                    |                        |
+ *                    '------- it ends --------+--> DOWN --a second later--> node_start
+ *                    |                        '--> ALONE: too many quick ends; only a restart that is asked
+ * for helps
+ *                    '- node_stop -> STOPPING --it ends--> DOWN
+ *
+ * Nodes write into their own files, so they do not wait for a terminal that stands still, and this loop looks
+ * there for what is new. It asks the cluster nothing: who restarts all nodes (up_ask.c) looks after the
+ * order. */
+#include "up/up_int.h"
+#include "os/blocking.h"
+#include "os/child.h"
+#include "os/exec.h"
+#include "os/local.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define LOOK_MS 100 /* for new lines */
+#define AGAIN_MS 1000
+#define QUICK_MS 10000
+#define QUICK_ENDS_MAX 5
+#define STOP_MAX_MS 60000
+#define LOG_BYTES_MAX (64 << 20) /* one that is longer is put aside at the next start */
+#define ASKERS_MAX 8
+
+enum state { STARTING, READY, STOPPING, DOWN, ALONE };
+static const char *const state_names[] = {"starting", "ready", "stopping", "down", "left alone"};
+
+struct running {
+    const struct up_node *node;
+    enum state state;
+    struct os_child child;
+    bool alive, wanted; /* wanted: started again as soon as it has ended */
+    int quick_ends;
+    int64_t since_ms;   /* wall: of its state */
+    int64_t started_ms; /* mono, as the next */
+    int64_t due_ms;     /* when it is started, or made to end; INT64_MAX: never */
+    int64_t log_at;     /* what was printed of its log */
+    char log[4200], config[4200], name[16];
+    int asker; /* who waits until it is ready; -1: nobody */
+};
+struct supervisor {
+    struct up_cluster *c;
+    char *server; /* the executable */
+    struct running nodes[UP_NODES_MAX];
+    int signals, listener, askers[ASKERS_MAX];
+    bool for_all[ASKERS_MAX]; /* who waits until all nodes are ready */
+    bool stopping, told;
+    int name_n; /* width of the longest name */
+};
+
+static void say(const struct supervisor *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
+static void say(const struct supervisor *s, const char *fmt, ...)
+{
+    va_list ap;
+    printf("%-*s | ", s->name_n, "up");
+    va_start(ap, fmt);
+    vprintf(fmt, ap);
+    va_end(ap);
+    printf("\n");
+    fflush(stdout);
+}
+
+/* ---- who asks ---- */
+static void asker_close(struct supervisor *s, int fd)
+{
+    for (int i = 0; i < ASKERS_MAX; i++)
+        if (s->askers[i] == fd) {
+            s->askers[i] = -1;
+            s->for_all[i] = false;
+        }
+    for (int i = 0; i < s->c->nodes_n; i++)
+        if (s->nodes[i].asker == fd) s->nodes[i].asker = -1;
+    os_close_wait(fd);
+}
+static void answer(int fd, char kind, const char *text)
+{
+    char m[1024];
+    size_t n = (size_t)snprintf(m, sizeof m, "%c%s", kind, text);
+    (void)!os_local_send(fd, m, min_size(n, sizeof m - 1)); /* who has gone needs none */
+}
+/* The same to all who wait for all nodes. */
+static void answer_starters(struct supervisor *s, char kind, const char *text)
+{
+    for (int i = 0; i < ASKERS_MAX; i++) {
+        if (!s->for_all[i]) continue;
+        answer(s->askers[i], kind, text);
+        asker_close(s, s->askers[i]);
+    }
+}
+static void answer_asker(struct supervisor *s, struct running *r, char kind, const char *text)
+{
+    if (r->asker < 0) return;
+    answer(r->asker, kind, text);
+    asker_close(s, r->asker);
+}
+
+/* ---- nodes ---- */
+static void node_set(struct running *r, enum state state)
+{
+    r->state = state;
+    r->since_ms = os_now_wall_ms();
+    r->due_ms = INT64_MAX;
+}
+
+static void node_leave_alone(struct supervisor *s, struct running *r)
+{
+    char text[4400];
+    node_set(r, ALONE);
+    say(s, "%s ended %d times soon after its start and is left alone; the end of its log says why", r->name,
+        r->quick_ends);
+    snprintf(text, sizeof text, "%s does not start; the end of %s says why.", r->name, r->log);
+    answer_asker(s, r, UP_SORRY, text);
+    answer_starters(s, UP_SORRY, text);
+}
+
+static void node_start(struct supervisor *s, struct running *r)
+{
+    struct os_stat st;
+    char old[4300];
+    snprintf(old, sizeof old, "%s.1", r->log);
+    r->log_at = os_stat(NULL, r->log, &st) ? 0 : st.size;
+    if (r->log_at > LOG_BYTES_MAX && os_rename(NULL, r->log, old) == 0) r->log_at = 0;
+    r->started_ms = os_now_mono_ms();
+    r->wanted = false;
+    node_set(r, STARTING);
+    r->alive = os_child_start_bound(&r->child, (char *[]){s->server, "server", r->config, NULL}, r->log) == 0;
+    if (r->alive) return;
+    say(s, "%s cannot be started: %s", r->name, os_why());
+    node_set(r, DOWN);
+    r->due_ms = r->started_ms + AGAIN_MS;
+}
+
+static void node_stop(struct running *r)
+{
+    if (!r->alive || r->state == STOPPING) return;
+    os_child_signal(&r->child, SIGTERM);
+    node_set(r, STOPPING);
+    r->due_ms = os_now_mono_ms() + STOP_MAX_MS;
+}
+
+static void all_ready(struct supervisor *s)
+{
+    struct strbuf b;
+    for (int i = 0; i < s->c->nodes_n; i++)
+        if (s->nodes[i].state != READY) return;
+    answer_starters(s, UP_DONE, "");
+    if (s->told || s->c->quiet) return;
+    s->told = true;
+    strbuf_init(&b);
+    up_bootstrap(s->c, &b);
+    const char *all = strbuf_cstr(&b);
+    int one = (int)strcspn(all, ",");
+    printf("\nbootstrap: %s\n\n"
+           "In another terminal:\n\n"
+           "  cd '%s'\n"
+           "  bin/kafka-topics.sh --bootstrap-server %.*s --create --topic hello --partitions 3\n"
+           "  echo world | bin/kafka-console-producer.sh --bootstrap-server %.*s --topic hello\n"
+           "  bin/kafka-console-consumer.sh --bootstrap-server %.*s --topic hello --from-beginning "
+           "--max-messages 1\n\n"
+           "moldau up --status, --restart and --stop with --dir '%s' tell how it is, restart node by node, "
+           "and stop it,\n"
+           "as Ctrl-C does. The same command starts it again, with its data.\n\n",
+           all, s->c->path, one, all, one, all, one, all, s->c->path);
+    fflush(stdout);
+    strbuf_fini(&b);
+}
+
+static void node_says(struct supervisor *s, struct running *r, const char *line, size_t n)
+{
+    if (!s->c->quiet) printf("%-*s | %.*s\n", s->name_n, r->name, (int)n, line);
+    if (r->state != STARTING || !memmem(line, n, " is ready: ", 11)) return;
+    node_set(r, READY);
+    answer_asker(s, r, UP_DONE, "");
+    all_ready(s);
+}
+
+/* Prints the whole lines that are new; the last words of one that has ended need no line's end. */
+static void node_follow(struct supervisor *s, struct running *r, bool ended)
+{
+    static char buf[64 << 10];
+    int fd = os_open(NULL, r->log, OS_READ);
+    if (fd < 0) return;
+    for (ssize_t n; (n = os_pread(NULL, fd, buf, sizeof buf, r->log_at)) > 0;) {
+        size_t at = 0, len = (size_t)n;
+        for (const char *end; (end = memchr(buf + at, '\n', len - at)) != NULL; at = (size_t)(end - buf) + 1)
+            node_says(s, r, buf + at, (size_t)(end - buf) - at);
+        if (at < len && (at == 0 && (ended || len == sizeof buf))) {
+            node_says(s, r, buf, len);
+            at = len;
+        }
+        r->log_at += (int64_t)at;
+        if (at == 0) break;
+    }
+    os_close(NULL, fd);
+    fflush(stdout);
+}
+
+static void node_ended(struct supervisor *s, struct running *r)
+{
+    int code = os_child_ended(&r->child);
+    int64_t now = os_now_mono_ms();
+    r->alive = false;
+    node_follow(s, r, true);
+    if (r->state == STOPPING) {
+        node_set(r, DOWN);
+        if (code) say(s, "%s ended with exit code %d when it was stopped", r->name, code);
+        if (r->wanted && !s->stopping) node_start(s, r);
+        return;
+    }
+    r->quick_ends = now - r->started_ms < QUICK_MS ? r->quick_ends + 1 : 0;
+    if (r->quick_ends >= QUICK_ENDS_MAX) {
+        node_leave_alone(s, r);
+        return;
+    }
+    node_set(r, DOWN);
+    r->due_ms = now + AGAIN_MS;
+    if (code > 128) say(s, "%s was ended by signal %d; it is started again", r->name, code - 128);
+    else say(s, "%s ended with exit code %d; it is started again", r->name, code);
+}
+
+/* ---- stop ---- */
+/* Brokers ask the controllers before they leave. So those that are nothing else go first, and last of all
+ * those that only are controllers. Nodes that are both go together: whatever their order, the last of them
+ * has no majority to ask and leaves after broker.session.timeout.ms. */
+static int turn_to_leave(const struct up_node *n)
+{
+    return !n->controller ? 0 : n->broker ? 1 : 2;
+}
+static void stop_on(struct supervisor *s)
+{
+    int now = INT_MAX;
+    for (int i = 0; i < s->c->nodes_n; i++)
+        if (s->nodes[i].alive) now = (int)min_i64(now, turn_to_leave(s->nodes[i].node));
+    for (int i = 0; i < s->c->nodes_n; i++)
+        if (turn_to_leave(s->nodes[i].node) == now) node_stop(&s->nodes[i]);
+}
+static void stop(struct supervisor *s)
+{
+    if (s->stopping) return;
+    say(s, "stopping");
+    s->stopping = true;
+    os_close_wait(s->listener); /* by which a next start sees that it has to wait, not to give up */
+    s->listener = -1;
+    stop_on(s);
+}
+static void stop_signal(struct supervisor *s)
+{
+    if (!os_stop_signals_take(s->signals)) return;
+    if (s->stopping) /* a second one means it */
+        for (int i = 0; i < s->c->nodes_n; i++)
+            if (s->nodes[i].alive) os_child_signal(&s->nodes[i].child, SIGKILL);
+    stop(s);
+}
+
+/* ---- requests ---- */
+static void tell_status(const struct supervisor *s, int fd)
+{
+    char line[200], since[32], pid[16];
+    snprintf(line, sizeof line, "%-8s %-18s %-8s %-6s %-11s %s", "NODE", "ROLES", "PID", "PORT", "STATE",
+             "SINCE");
+    answer(fd, UP_TEXT, line);
+    for (int i = 0; i < s->c->nodes_n; i++) {
+        const struct running *r = &s->nodes[i];
+        time_t sec = (time_t)(r->since_ms / 1000);
+        struct tm tm;
+        strftime(since, sizeof since, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&sec, &tm));
+        snprintf(pid, sizeof pid, r->alive ? "%d" : "-", r->child.pid);
+        snprintf(line, sizeof line, "%-8s %-18s %-8s %-6u %-11s %s", r->name, up_node_roles(r->node), pid,
+                 r->node->port ? r->node->port : r->node->controller_port, state_names[r->state], since);
+        answer(fd, UP_TEXT, line);
+    }
+    answer(fd, UP_DONE, "");
+}
+
+/* One node at a time, or the others could lose their majority. */
+static void restart(struct supervisor *s, int fd, long id)
+{
+    const char *no = s->stopping ? "The cluster is stopping." : NULL;
+    if (id < 1 || id > s->c->nodes_n) no = "The cluster had no such node when it was started.";
+    for (int i = 0; i < s->c->nodes_n; i++)
+        if (s->nodes[i].asker >= 0) no = "Somebody else restarts the cluster now.";
+    if (no) {
+        answer(fd, UP_SORRY, no);
+        asker_close(s, fd);
+        return;
+    }
+    struct running *r = &s->nodes[id - 1];
+    r->asker = fd;
+    r->quick_ends = 0;
+    r->wanted = true;
+    if (r->alive) node_stop(r);
+    else node_start(s, r);
+}
+
+static void open_node(struct supervisor *s, struct running *r, const struct up_node *n)
+{
+    *r = (struct running){.node = n, .asker = -1};
+    snprintf(r->name, sizeof r->name, "node-%d", n->id);
+    snprintf(r->log, sizeof r->log, "%s/%s/log", s->c->path, r->name);
+    snprintf(r->config, sizeof r->config, "%s/%s/server.properties", s->c->path, r->name);
+    s->name_n = (int)max_i64(s->name_n, (int64_t)strlen(r->name));
+}
+/* Nodes that came into the folder since; who asks has made them ready to run. */
+static void start_new(struct supervisor *s, int fd)
+{
+    int had = s->c->nodes_n;
+    up_cluster_read_more(s->c);
+    for (int i = had; i < s->c->nodes_n; i++) open_node(s, &s->nodes[i], &s->c->nodes[i]);
+    for (int i = had; i < s->c->nodes_n; i++) node_start(s, &s->nodes[i]);
+    for (int i = 0; i < ASKERS_MAX; i++) s->for_all[i] |= s->askers[i] == fd;
+    for (int i = 0; i < had; i++) {
+        if (s->nodes[i].state != ALONE) continue;
+        s->nodes[i].quick_ends = 0;
+        node_start(s, &s->nodes[i]);
+    }
+    all_ready(s);
+}
+
+static void asked(struct supervisor *s, int fd)
+{
+    char m[64];
+    ssize_t n = os_local_recv(fd, m, sizeof m - 1);
+    if (n == ERR_BUSY) return;
+    m[n > 0 ? n : 0] = 0;
+    if (strcmp(m, "stop") == 0) {
+        stop(s);
+        return; /* the end of the connection, and of this process, is the answer */
+    }
+    if (strcmp(m, "start") == 0) {
+        start_new(s, fd);
+        return;
+    }
+    if (strncmp(m, "restart ", 8) == 0) {
+        restart(s, fd, strtol(m + 8, NULL, 10));
+        return;
+    }
+    if (strcmp(m, "status") == 0) tell_status(s, fd);
+    else if (n > 0)
+        answer(fd, UP_SORRY, "The cluster was started by another version, which does not know this.");
+    asker_close(s, fd);
+}
+
+static void accept_asker(struct supervisor *s)
+{
+    int fd = s->listener < 0 ? ERR_IO : os_local_accept(s->listener), i = 0;
+    if (fd < 0) return;
+    while (i < ASKERS_MAX && s->askers[i] >= 0) i++;
+    if (i < ASKERS_MAX) s->askers[i] = fd;
+    else os_close_wait(fd);
+}
+
+/* ---- the loop ---- */
+static void node_due(struct supervisor *s, struct running *r)
+{
+    if (os_now_mono_ms() < r->due_ms) return;
+    r->due_ms = INT64_MAX;
+    if (r->state == DOWN && !s->stopping) node_start(s, r);
+    else if (r->state == STOPPING) {
+        say(s, "%s does not stop and is made to", r->name);
+        os_child_signal(&r->child, SIGKILL);
+    }
+}
+
+static void turn(struct supervisor *s)
+{
+    struct pollfd p[2 + ASKERS_MAX + UP_NODES_MAX];
+    int n = s->c->nodes_n;
+    p[0] = (struct pollfd){.fd = s->signals, .events = POLLIN};
+    p[1] = (struct pollfd){.fd = s->listener, .events = POLLIN};
+    for (int i = 0; i < ASKERS_MAX; i++) p[2 + i] = (struct pollfd){.fd = s->askers[i], .events = POLLIN};
+    struct pollfd *ends = p + 2 + ASKERS_MAX;
+    for (int i = 0; i < n; i++)
+        ends[i] = (struct pollfd){.fd = s->nodes[i].alive ? s->nodes[i].child.pid_fd : -1, .events = POLLIN};
+    if (poll(p, (nfds_t)(2 + ASKERS_MAX + n), LOOK_MS) < 0) return;
+    for (int i = 0; i < n; i++) {
+        struct running *r = &s->nodes[i];
+        if (ends[i].revents) node_ended(s, r);
+        else if (r->alive) node_follow(s, r, false);
+        node_due(s, r);
+    }
+    if (p[0].revents) stop_signal(s);
+    for (int i = 0; i < ASKERS_MAX; i++)
+        if (p[2 + i].revents && s->askers[i] == p[2 + i].fd) asked(s, s->askers[i]);
+    if (p[1].revents) accept_asker(s);
+    if (s->stopping) stop_on(s);
+}
+
+/* Something runs, or will. */
+static bool goes_on(const struct supervisor *s)
+{
+    for (int i = 0; i < s->c->nodes_n; i++)
+        if (s->nodes[i].alive || (!s->stopping && s->nodes[i].state != ALONE)) return true;
+    return false;
+}
+
+int up_run(struct up_cluster *c)
+{
+    static struct supervisor s; /* as long as the process */
+    s.c = c;
+    struct strbuf why;
+    strbuf_init(&why);
+    s.server = os_find_beside("moldau", &why);
+    if (!s.server) cli_die("moldau up: %s", strbuf_cstr(&why));
+    s.signals = os_stop_signals_open();
+    s.listener = os_local_listen(c->path, UP_SOCKET);
+    if (s.signals < 0 || s.listener < 0) up_fail(c->path);
+    for (int i = 0; i < ASKERS_MAX; i++) s.askers[i] = -1;
+    for (int i = 0; i < c->nodes_n; i++) open_node(&s, &s.nodes[i], &c->nodes[i]);
+    for (int i = 0; i < c->nodes_n; i++) node_start(&s, &s.nodes[i]);
+    while (goes_on(&s)) turn(&s);
+    say(&s, s.stopping ? "all nodes have stopped" : "no node runs any more");
+    bool stopped = s.stopping;
+    free(s.server);
+    strbuf_fini(&why);
+    return stopped ? 0 : 1;
+}

@@ -1,0 +1,254 @@
+/* moldau lag: watches the consumer groups of clusters and answers about them over HTTP. */
+#include "watchers/client_profile.h"
+#include "watchers/lag_int.h"
+#include "base/logline.h"
+#include "cloudwatch/cloudwatch.h"
+#include "monitor/record.h"
+#include "monitor/send.h"
+#include "monitor/serve.h"
+#include "shard/alone.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define FILE_BYTES_MAX (1 << 20)
+extern char **environ;
+
+static struct cli_option options[] = {
+    {.name = "bootstrap-server", .takes_value = true, .help = "the cluster: host:port,host:port"},
+    {.name = "cluster", .takes_value = true, .help = "what it is called in answers (default: local)"},
+    {.name = "listen",
+     .takes_value = true,
+     .help = "where questions are answered: host:port (default: 127.0.0.1:8000)"},
+    {.name = "history",
+     .takes_value = true,
+     .help = "keeps what was in this file: charts, and a restart that goes on where it was"},
+    {.name = "config",
+     .takes_value = true,
+     .help = "several clusters, notices and everything else: a file as Burrow's burrow.toml"},
+    {.name = "watch", .help = "show a table that goes on, instead of answering over HTTP"},
+    {.name = "record",
+     .takes_value = true,
+     .help = "append what consumer-groups --describe says of this group to GROUP_consumer_group_offset.log "
+             "every 10 s"},
+    {.name = "seconds",
+     .takes_value = true,
+     .help = "for --record and --watch: between two looks; for explain: how long it looks"},
+    {.name = "metrics",
+     .takes_value = true,
+     .help = "for explain: the metrics of a moldau broker, host:port"},
+    {.name = "command-config",
+     .takes_value = true,
+     .help = "properties file of the client: TLS, logins (docs/SECURITY.md)"},
+    {0},
+};
+
+static bool read_text(void *arg, const char *path, struct strbuf *out, struct strbuf *why)
+{
+    (void)arg;
+    if (os_read_file(NULL, path, FILE_BYTES_MAX, out) == 0) return true;
+    strbuf_add_cstr(why, os_why());
+    return false;
+}
+
+/* What the options say, as a configuration file would. */
+static void options_text(struct strbuf *out)
+{
+    const char *servers = cli_value(options, "bootstrap-server"), *name = cli_value(options, "cluster"),
+               *listen = cli_value(options, "listen"), *history = cli_value(options, "history"),
+               *client = cli_value(options, "command-config");
+    if (!name) name = "local";
+    if (client) {
+        strbuf_add_cstr(out, "[client-profile.options]\ncommand-config = ");
+        strbuf_add_json(out, slice_cstr(client));
+        strbuf_add_char(out, '\n');
+    }
+    strbuf_add_cstr(out, "[cluster.");
+    strbuf_add_json(out, slice_cstr(name));
+    strbuf_add_cstr(out, "]\nclass-name = \"kafka\"\nservers = [");
+    for (const char *p = servers; *p;) {
+        size_t n = strcspn(p, ",");
+        if (n) {
+            strbuf_add_json(out, slice_of(p, n));
+            strbuf_add_char(out, ',');
+        }
+        p += n + (p[n] == ',');
+    }
+    strbuf_add_cstr(out, client ? "]\nclient-profile = \"options\"\n[consumer." : "]\n[consumer.");
+    strbuf_add_json(out, slice_cstr(name));
+    strbuf_add_cstr(out, "]\nclass-name = \"kafka\"\ncluster = ");
+    strbuf_add_json(out, slice_cstr(name));
+    strbuf_add_cstr(out, "\nservers = [\"unused:1\"]\n");
+    if (listen) {
+        strbuf_add_cstr(out, "[httpserver.default]\naddress = ");
+        strbuf_add_json(out, slice_cstr(listen));
+        strbuf_add_char(out, '\n');
+    }
+    if (!history) return;
+    strbuf_add_cstr(out, "[history]\nfile = ");
+    strbuf_add_json(out, slice_cstr(history));
+    strbuf_add_char(out, '\n');
+}
+
+static void configure(struct lag_config *c)
+{
+    struct strbuf text, notes, why;
+    const char *path = cli_value(options, "config");
+    strbuf_init(&text);
+    strbuf_init(&notes);
+    strbuf_init(&why);
+    if (!path == !cli_given(options, "bootstrap-server"))
+        tool_usage_error("Give either --bootstrap-server or --config.");
+    if (path && cli_given(options, "command-config"))
+        tool_usage_error("In %s each cluster's client-profile has a command-config of its own.", path);
+    if (!path) options_text(&text);
+    else if (!read_text(NULL, path, &text, &why))
+        tool_usage_error("%s cannot be read: %s", path, strbuf_cstr(&why));
+    struct lag_config_from from = {.path = path ? path : "the options",
+                                   .text = strbuf_slice(&text),
+                                   .firm = !path,
+                                   .environment = (const char *const *)environ,
+                                   .read = read_text};
+    int rc = lag_config_read(c, &from, &notes, &why);
+    /* Names in a file are in lower case, as Burrow has it; this one is as somebody has just typed it. */
+    if (rc == 0 && !path && cli_given(options, "cluster"))
+        c->clusters[0].name = c->consumers[0].name = cli_value(options, "cluster");
+    if (rc || lag_log_begin(c, &why)) tool_usage_error("%s", strbuf_cstr(&why));
+    for (char *save, *line = notes.n ? strtok_r(notes.s, "\n", &save) : NULL; line;
+         line = strtok_r(NULL, "\n", &save))
+        logline(LOG_WARN, "config", "%s", line);
+    strbuf_fini(&text);
+    strbuf_fini(&notes);
+    strbuf_fini(&why);
+}
+
+static void stop(struct os_msg *m, void *owner)
+{
+    (void)m;
+    ((struct shard *)owner)->stopping = true;
+}
+
+/* ---- what the monitor leaves to others ---- */
+struct outside {
+    struct monitor monitor;
+    struct sender *sender;
+    struct record *record;
+    struct cloudwatch *cloudwatch;
+    struct os *os;
+};
+static void on_notice(void *arg, struct lag_message *m)
+{
+    struct outside *o = arg;
+    if (o->record) {
+        struct strbuf text = {0};
+        strbuf_printf(&text, "%s is told that incident %s %s", m->to->name, m->id,
+                      m->close ? "is over" : "is there");
+        record_decided(o->record, os_wall_ms(o->os), "notice", strbuf_cstr(&m->about), strbuf_cstr(&text));
+        strbuf_fini(&text);
+    }
+    sender_take(o->sender, m);
+}
+static void on_minute(void *arg, int64_t now_ms)
+{
+    struct outside *o = arg;
+    if (o->record) record_minute(o->record, &o->monitor, now_ms);
+    cloudwatch_minute(o->cloudwatch, now_ms);
+}
+static void on_decision(void *arg, int64_t now_ms, const char *source, const char *subject, const char *text)
+{
+    struct outside *o = arg;
+    if (o->record) record_decided(o->record, now_ms, source, subject, text);
+}
+
+/* Alarms lie beside the history. */
+static int begin_cloudwatch(struct outside *o, const struct lag_config *c, struct strbuf *why)
+{
+    struct strbuf file = {0};
+    if (*c->history.file) strbuf_printf(&file, "%s.alarms", c->history.file);
+    int rc = cloudwatch_new(&o->monitor, record_history(o->record), file.s, &o->cloudwatch, why);
+    strbuf_fini(&file);
+    return rc;
+}
+
+static int secure(const struct lag_config *c, struct client_security **out, struct strbuf *why)
+{
+    int rc = 0;
+    for (int i = 0; i < c->clusters_n && rc == 0; i++)
+        rc = client_profile_security(&c->clusters[i].profile, &out[i], why);
+    return rc;
+}
+static int run(struct shard *shard, const struct lag_config *config, struct client_security **security,
+               struct strbuf *why)
+{
+    struct outside o = {.os = shard->os, .sender = sender_new(shard, config, why)};
+    struct monitor_world world = {.notice = o.sender ? on_notice : NULL,
+                                  .notice_arg = &o,
+                                  .minute = on_minute,
+                                  .decided = on_decision,
+                                  .arg = &o,
+                                  .security = security};
+    struct serve serve = {0};
+    struct os_msg stopped = {.run = stop};
+    int rc = why->n ? ERR_NOENT : monitor_init(&o.monitor, shard, config, &world, why);
+    if (rc == 0) {
+        o.record = record_new(shard, config);
+        rc = begin_cloudwatch(&o, config, why);
+        const struct serve_guest guest = {cloudwatch_answer, o.cloudwatch};
+        if (rc == 0) rc = serve_start(&serve, &o.monitor, record_history(o.record), &guest, why);
+        for (int i = 0; i < serve.webs_n; i++)
+            logline(LOG_INFO, config->https[i].name, "answers at port %u, such as /v3/kafka", serve.ports[i]);
+        if (rc == 0) {
+            os_on_stop_signal(shard->os, &stopped);
+            shard_run(shard);
+            serve_stop(&serve);
+            record_end(o.record, &o.monitor);
+        }
+        cloudwatch_free(o.cloudwatch);
+        monitor_fini(&o.monitor);
+        record_free(o.record);
+    }
+    sender_free(o.sender);
+    return rc;
+}
+
+int lag_main(int argc, char **argv)
+{
+    struct lag_config config;
+    struct alone loop;
+    struct strbuf why;
+    char **rest;
+    int rest_n;
+    cli_parse(argc, argv,
+              "usage: moldau lag --bootstrap-server HOST:PORT | --config FILE\n"
+              "       moldau lag explain GROUP --bootstrap-server HOST:PORT\n"
+              "Watches how far consumer groups are behind, and answers over HTTP as Burrow does; or says why "
+              "one is stuck.",
+              options, &rest, &rest_n);
+    if (rest_n == 2 && strcmp(rest[0], "explain") == 0) return lag_explain(options, rest[1]);
+    if (rest_n) tool_usage_error("Write moldau lag explain GROUP, or no words at all.");
+    if (cli_given(options, "record")) return lag_record(options, cli_value(options, "record"));
+    if (cli_given(options, "watch")) return lag_watch(options);
+    configure(&config);
+    strbuf_init(&why);
+    os_block_stop_signals();
+    os_tune_heap();
+    alone_init(&loop);
+    struct client_security **security = xcalloc((size_t)config.clusters_n + 1, sizeof *security);
+    int rc = *config.history.file ? history_check(loop.shard.os, config.history.file, &why) : 0;
+    if (rc == 0) rc = secure(&config, security, &why);
+    if (rc == 0) rc = lag_pid_begin(&config, &why);
+    os_files_private(); /* the history and the alarms, not the log and the process id */
+    if (rc == 0) {
+        rc = run(&loop.shard, &config, security, &why);
+        lag_pid_end(&config);
+    }
+    if (rc) fprintf(stderr, "moldau lag: %s\n", strbuf_cstr(&why));
+    alone_fini(&loop);
+    for (int i = 0; i < config.clusters_n; i++) client_security_free(security[i]);
+    free(security);
+    lag_config_fini(&config);
+    strbuf_fini(&why);
+    cli_options_free(options);
+    free(rest);
+    return rc ? 1 : 0;
+}

@@ -1,0 +1,167 @@
+/* moldau lag explain GROUP: why a group is behind or stuck, and what to change. */
+#include "watchers/lag_int.h"
+#include "admin/group_pace.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define TEXT(s) (int)(s).n, (const char *)(s).p
+
+struct findings {
+    int n;
+};
+static void found(struct findings *f, const char *fmt, ...) PRINTF_LIKE(2, 3);
+static void found(struct findings *f, const char *fmt, ...)
+{
+    va_list ap;
+    f->n++;
+    printf("- ");
+    va_start(ap, fmt);
+    tool_vline(fmt, ap);
+    va_end(ap);
+}
+
+static void of_members(struct findings *f, const struct group_pace *p)
+{
+    const struct group_state *g = &p->group;
+    if (!g->members_n)
+        found(f, "It has no member: nobody consumes. Its offsets are kept for offsets.retention.minutes (7 "
+                 "days unless set) after "
+                 "the last one left; then auto.offset.reset decides where the next one begins.");
+    else if (!slice_eq_cstr(g->state, "Stable"))
+        found(f,
+              "It is rebalancing (%.*s). If that lasts, a member does not come back from its work: each has "
+              "max.poll.interval.ms "
+              "(5 minutes unless set) for the records of one poll.",
+              TEXT(g->state));
+    if (g->members_n > p->busy && slice_eq_cstr(g->state, "Stable"))
+        found(f,
+              "%d of its %d members have no partition: there are %d partitions, and one member reads each.",
+              g->members_n - p->busy, g->members_n, p->n);
+}
+static void of_partitions(struct findings *f, const struct group_pace *p)
+{
+    int32_t none = 0, stuck = 0, nobodys = 0;
+    const struct pace_partition *example = NULL;
+    for (int32_t i = 0; i < p->n; i++) {
+        const struct pace_partition *x = &p->v[i];
+        int64_t lag = x->committed >= 0 && x->end >= 0 ? x->end - x->committed : 0;
+        none += x->committed < 0;
+        if (x->committed >= 0 && x->start > x->committed)
+            found(f,
+                  "%.*s-%d: retention has deleted %lld records that it never read (it stands at %lld, the "
+                  "log begins at %lld). "
+                  "Raise retention.ms or retention.bytes of the topic, or consume faster; the next poll "
+                  "begins by "
+                  "auto.offset.reset.",
+                  TEXT(x->tp.topic), x->tp.part, (long long)(x->start - x->committed),
+                  (long long)x->committed, (long long)x->start);
+        if (x->committed >= 0 && x->end >= 0 && x->committed > x->end)
+            found(f,
+                  "%.*s-%d: its offset %lld lies behind the log's end %lld: the topic was made anew. Reset "
+                  "the offsets "
+                  "(consumer-groups --reset-offsets).",
+                  TEXT(x->tp.topic), x->tp.part, (long long)x->committed, (long long)x->end);
+        if (lag <= 0 || x->done) continue;
+        if (!x->member) nobodys++;
+        else if (!stuck++) example = x;
+    }
+    if (none && none == p->n && p->group.members_n)
+        found(
+            f,
+            "It has members and has never committed an offset: the first records fail, or take longer "
+            "than anyone has waited, or nobody commits (enable.auto.commit=false). A member that takes over "
+            "begins by auto.offset.reset.");
+    else if (none)
+        found(f,
+              "%d partitions have no committed offset: what is in them is read from where auto.offset.reset "
+              "says.",
+              none);
+    if (nobodys && p->group.members_n) found(f, "%d partitions with lag belong to no member.", nobodys);
+    if (stuck)
+        found(f,
+              "%d partitions have lag, a member, and no commit in %.0f s; %.*s-%d is at offset %lld with "
+              "%.*s%.*s. Either one record "
+              "or one poll takes longer than that, or commits are refused because the member was put out "
+              "meanwhile "
+              "(max.poll.interval.ms): take fewer records a poll (max.poll.records), commit after each, or "
+              "allow more time.",
+              stuck, p->seconds, TEXT(example->tp.topic), example->tp.part, (long long)example->committed,
+              TEXT(example->member->client_id), TEXT(example->member->host));
+}
+static void of_pace(struct findings *f, const struct group_pace *p)
+{
+    double in = (double)p->arrived / p->seconds, out = (double)p->done / p->seconds;
+    if (p->lag && p->done && in > out)
+        found(f,
+              "%.1f records a second arrive and %.1f are done: the lag grows. moldau advise TOPIC says how "
+              "many consumers it takes.",
+              in, out);
+    else if (p->lag && p->done && out > in)
+        found(f, "It catches up: the lag is gone in %.0f s at this pace.", (double)p->lag / (out - in));
+}
+
+/* Counters of moldau's brokers about this group, each with what it means. */
+static void of_metrics(struct findings *f, const char *page, const char *group)
+{
+    static const struct {
+        const char *name, *means;
+    } known[] = {
+        {"moldau_group_commits_refused_total",
+         "commits were refused: the member had been put out, or the group had rebalanced. Its "
+         "records went to others and were done twice"},
+        {"moldau_group_members_idle_total",
+         "times a member left because its application did not poll for max.poll.interval.ms: take "
+         "fewer records a poll (max.poll.records) or allow more time"},
+        {"moldau_group_members_absent_total",
+         "members were put out because they did not come to a rebalance in time "
+         "(max.poll.interval.ms)"},
+        {"moldau_group_members_silent_total",
+         "members were put out because no heartbeat came for session.timeout.ms: processes that "
+         "died, or stood still"},
+        {"moldau_group_offsets_expired_total",
+         "committed offsets have expired (offsets.retention.minutes): the group began by "
+         "auto.offset.reset again"},
+    };
+    struct strbuf want;
+    strbuf_init(&want);
+    for (size_t i = 0; i < NELEMS(known); i++) {
+        strbuf_reset(&want);
+        strbuf_printf(&want, "\n%s{group=\"", known[i].name);
+        strbuf_add_label(&want, slice_cstr(group));
+        strbuf_add_cstr(&want, "\",} ");
+        const char *at = strstr(page, strbuf_cstr(&want));
+        if (at) found(f, "Since the broker started, %.0f %s.", strtod(at + want.n, NULL), known[i].means);
+    }
+    strbuf_fini(&want);
+}
+
+int lag_explain(const struct cli_option *options, const char *group)
+{
+    struct admin a;
+    struct group_pace p;
+    struct findings f = {0};
+    struct strbuf page;
+    strbuf_init(&page);
+    int64_t ms = tool_number(options, "seconds", 5, 1, 3600) * 1000;
+    int rc = admin_open(&a, options, cli_bootstrap(options), NULL);
+    if (rc == 0) rc = group_pace(&a, slice_cstr(group), (struct slice){0}, ms, &p);
+    if (rc == 0 && cli_given(options, "metrics"))
+        rc = lag_get_page(cli_value(options, "metrics"), &page, &a.why);
+    if (rc == 0) {
+        bool known = false;
+        for (int32_t i = 0; i < p.n; i++) known |= p.v[i].committed >= 0;
+        char lag[40] = "lag not known";
+        if (known) snprintf(lag, sizeof lag, "lag %lld", (long long)p.lag);
+        tool_line("%s: %.*s, %d members, %d partitions, %s", group, TEXT(p.group.state), p.group.members_n,
+                  p.n, lag);
+        of_members(&f, &p);
+        of_partitions(&f, &p);
+        of_pace(&f, &p);
+        if (page.n) of_metrics(&f, strbuf_cstr(&page), group);
+        if (!f.n) printf("- Nothing is wrong with it.\n");
+    } else fprintf(stderr, "moldau lag: %s\n", strbuf_cstr(&a.why));
+    strbuf_fini(&page);
+    admin_close(&a);
+    return rc ? 1 : 0;
+}

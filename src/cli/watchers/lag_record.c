@@ -1,0 +1,98 @@
+#include "watchers/lag_int.h"
+#include "os/blocking.h"
+#include "os/child.h"
+#include "cli/rk_tool.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define EVERY_MS 10000
+#define PAGE_BYTES_MAX (64 << 20)
+extern char **environ;
+
+/* What the same program prints for consumer-groups --describe. */
+static int describe(const struct cli_option *options, const char *group, struct strbuf *out)
+{
+    const char *server = cli_bootstrap(options), *config = cli_value(options, "command-config");
+    char *argv[] = {"/proc/self/exe",
+                    "consumer-groups",
+                    "--bootstrap-server",
+                    (char *)(uintptr_t)server,
+                    "--describe",
+                    "--group",
+                    (char *)(uintptr_t)group,
+                    config ? "--command-config" : NULL,
+                    (char *)(uintptr_t)config,
+                    NULL};
+    struct os_child c;
+    char buf[4096];
+    int rc = os_child_start(&c, argv, environ, true);
+    if (rc) return rc;
+    os_child_close_input(&c);
+    for (ssize_t n; (n = os_child_read(&c, buf, sizeof buf)) != 0;) {
+        if (n == ERR_BUSY) os_event_wait_two(c.out_fd, c.out_fd, -1);
+        else if (n < 0) break;
+        else strbuf_add(out, buf, (size_t)n);
+    }
+    return os_child_ended(&c);
+}
+
+int lag_record(const struct cli_option *options, const char *group)
+{
+    char path[512], stamp[32];
+    snprintf(path, sizeof path, "%s_consumer_group_offset.log", group);
+    for (char *p = path; (p = strchr(p, '/')) != NULL;)
+        *p = '_'; /* a group may be called so, a file may not */
+    int64_t every = tool_number(options, "seconds", EVERY_MS / 1000, 1, 86400) * 1000;
+    rk_catch_signals();
+    while (!rk_signal) {
+        struct strbuf text;
+        time_t now = (time_t)(os_now_wall_ms() / 1000);
+        struct tm tm;
+        strbuf_init(&text);
+        localtime_r(&now, &tm);
+        strftime(stamp, sizeof stamp, "%Y-%m-%d %H:%M:%S", &tm);
+        describe(options, group, &text); /* a failure stands in the file, or on our error stream */
+        FILE *f = fopen(path, "a");
+        if (!f || fprintf(f, "%s\n%s\n", stamp, strbuf_cstr(&text)) < 0 || fclose(f)) {
+            fprintf(stderr, "moldau lag: %s cannot be written: %s\n", path, os_why());
+            strbuf_fini(&text);
+            return 1;
+        }
+        strbuf_fini(&text);
+        int64_t until = os_now_mono_ms() + every;
+        while (!rk_signal && os_now_mono_ms() < until) os_sleep_ms(min_i64(until - os_now_mono_ms(), 100));
+    }
+    return 0;
+}
+
+int lag_get_page(const char *where, struct strbuf *out, struct strbuf *why)
+{
+    const char *host = strncmp(where, "http://", 7) == 0 ? where + 7 : where, *path = strchr(host, '/');
+    size_t n = path ? (size_t)(path - host) : strlen(host);
+    char *name = xstrndup(host, n), *colon = strrchr(name, ':');
+    long port = colon ? strtol(colon + 1, NULL, 10) : 80;
+    struct strbuf ask;
+    char buf[16384];
+    strbuf_init(&ask);
+    strbuf_printf(&ask, "GET %s HTTP/1.0\r\nHost: %s\r\n\r\n", path ? path : "/metrics", name);
+    if (colon) *colon = 0;
+    int fd = port > 0 && port < 65536 ? os_connect_wait(name, (uint16_t)port, 10000) : ERR_IO,
+        rc = fd < 0 ? fd : 0;
+    if (rc == 0) rc = os_send_wait(fd, ask.s, ask.n, 10000);
+    for (ssize_t got = 1; rc == 0 && got && out->n < PAGE_BYTES_MAX;) {
+        got = os_recv_some_wait(fd, buf, sizeof buf, 10000);
+        if (got < 0) rc = (int)got;
+        else strbuf_add(out, buf, (size_t)got);
+    }
+    if (fd >= 0) os_close_wait(fd);
+    if (rc) strbuf_printf(why, "%s does not answer: %s", where, os_why());
+    else if (!strstr(strbuf_cstr(out), " 200 ")) {
+        strbuf_printf(why, "%s has no such page", where);
+        rc = ERR_NOENT;
+    }
+    free(name);
+    strbuf_fini(&ask);
+    return rc;
+}

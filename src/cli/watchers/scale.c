@@ -1,0 +1,316 @@
+/* moldau scale: keeps as many consumers running as their lag asks for, and raises alarms. */
+#include "cli/tools.h"
+#include "base/logline.h"
+#include "watchers/scale_int.h"
+#include "history/history.h"
+#include "lag/outlook.h"
+#include "monitor/watch.h"
+#include "scale/post.h"
+#include "shard/alone.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define FILE_BYTES_MAX (1 << 20)
+#define MISSING_TOLD_MS 60000
+#define MISSING_LOOK_MS 10000
+
+static struct cli_option options[] = {
+    {.name = "bootstrap-server", .takes_value = true, .help = "the cluster: host:port,host:port"},
+    {.name = "command-config",
+     .takes_value = true,
+     .help = "properties file of the client: TLS, logins (docs/SECURITY.md)"},
+    {.name = "config",
+     .takes_value = true,
+     .help = "a file with [alarm.NAME] and [scale.NAME] sections (docs/SCALE.md)"},
+    {.name = "group", .takes_value = true, .help = "the consumer group to scale"},
+    {.name = "topic",
+     .takes_value = true,
+     .help = "its topic; may be given several times (default: all of the group)"},
+    {.name = "min", .takes_value = true, .help = "fewest consumers (default: 0)"},
+    {.name = "max",
+     .takes_value = true,
+     .help = "most consumers (default: 100, and never more than partitions)"},
+    {.name = "lag-threshold", .takes_value = true, .help = "records of lag for each consumer (default: 10)"},
+    {.name = "polling-interval", .takes_value = true, .help = "seconds between two looks (default: 30)"},
+    {.name = "cooldown-period",
+     .takes_value = true,
+     .help = "seconds without lag before it goes to the fewest (default: 300)"},
+    {.name = "dry-run", .help = "say what would be done, and do nothing"},
+    {.name = "history",
+     .takes_value = true,
+     .help = "a file that keeps each decision, and from which --replay takes the lag; `moldau lag --history` "
+             "writes the same"},
+    {.name = "replay",
+     .takes_value = true,
+     .help = "hours that are gone: say what would have been done in them, and do nothing"},
+    {.name = "cluster", .takes_value = true, .help = "of --replay: its name in the history (default: local)"},
+    {0},
+};
+
+struct program {
+    struct alone loop;
+    struct lag_store store;
+    struct watch *watch;
+    struct scale_conf conf;
+    struct rule **rules;
+    struct scaler **scalers;
+    struct target **targets;
+    struct timer drained;
+    struct history *history; /* NULL: decisions are only told */
+    struct named_topic {
+        const char *name;
+        bool missing;
+    } * topics; /* that the settings name, each once */
+    int topics_n;
+    int64_t minute_ms, missing_told_ms, missing_looked_ms;
+    bool begun;
+};
+
+static void decided(struct program *p, enum log_level level, const char *source, const char *name,
+                    const char *text)
+{
+    logline(level, name, "%s", text);
+    if (p->history)
+        history_decide(p->history, &(struct history_decision){.time_ms = os_wall_ms(p->loop.shard.os),
+                                                              .source = source,
+                                                              .subject = name,
+                                                              .text = text});
+}
+static void scaled(void *arg, const char *name, int32_t from, int32_t to, const char *why)
+{
+    char text[SCALE_TEXT_MAX];
+    snprintf(text, sizeof text, "%d -> %d consumers: %s", from, to, why);
+    decided(arg, LOG_INFO, "scale", name, text);
+}
+static void alarmed(void *arg, const char *name, enum alarm_state from, enum alarm_state to, const char *why)
+{
+    struct program *p = arg;
+    char text[SCALE_TEXT_MAX];
+    snprintf(text, sizeof text, "%s -> %s: %s", alarm_state_name(from), alarm_state_name(to), why);
+    decided(p, to == ALARM_ALARM ? LOG_WARN : LOG_INFO, "alarm", name, text);
+    for (int i = 0; i < p->conf.scalers_n; i++)
+        if (scale_goes_by(&p->conf.scalers[i].scaler, name))
+            scaler_at(p->scalers[i], os_wall_ms(p->loop.shard.os));
+}
+
+/* ---- topics that are not there (yet) ---- */
+static void topic_add(struct program *p, const char *name)
+{
+    for (int i = 0; i < p->topics_n; i++)
+        if (strcmp(p->topics[i].name, name) == 0) return;
+    p->topics = xrealloc(p->topics, (size_t)(p->topics_n + 1) * sizeof *p->topics);
+    p->topics[p->topics_n++] = (struct named_topic){.name = name};
+}
+static void topics_collect(struct program *p)
+{
+    for (int i = 0; i < p->conf.rules_n; i++) topic_add(p, p->conf.rules[i].topic);
+    for (int i = 0; i < p->conf.scalers_n; i++)
+        for (int k = 0; k < p->conf.scalers[i].scaler.topics_n; k++)
+            topic_add(p, p->conf.scalers[i].scaler.topics[k]);
+}
+/* Without a topic there is no lag, and without lag not a word: a name that is spelled wrong would never be
+ * found. It may also be made later, so it is looked for more often than metadata is read otherwise. */
+static void topics_check(struct program *p, struct watch *w, int64_t now_ms)
+{
+    bool tell = now_ms - p->missing_told_ms >= MISSING_TOLD_MS, missing = false;
+    for (int i = 0; i < p->topics_n; i++) {
+        struct named_topic *t = &p->topics[i];
+        bool was = t->missing;
+        t->missing = !watch_topic(w, slice_cstr(t->name));
+        missing |= t->missing;
+        if (t->missing && (tell || !was))
+            logline(LOG_WARN, "scale", "there is no topic %s: nothing is done for its lag until it is made",
+                    t->name);
+        if (was && !t->missing) logline(LOG_INFO, "scale", "topic %s is there now", t->name);
+    }
+    if (tell) p->missing_told_ms = now_ms;
+    if (!missing || now_ms - p->missing_looked_ms < MISSING_LOOK_MS) return;
+    p->missing_looked_ms = now_ms;
+    watch_look(w);
+}
+
+static const struct rule *rule_of(const struct program *p, const struct rule_conf *c)
+{
+    return c ? p->rules[c - p->conf.rules] : NULL;
+}
+static void begin(struct program *p, int64_t now_ms)
+{
+    struct shard *s = &p->loop.shard;
+    int cluster = watch_cluster(p->watch);
+    p->begun = true;
+    for (int i = 0; i < p->conf.rules_n; i++)
+        p->rules[i] = rule_new(s, &p->conf.rules[i], &p->store, cluster, now_ms, alarmed, p);
+    for (int i = 0; i < p->conf.scalers_n; i++) {
+        const struct scaler_conf *c = &p->conf.scalers[i].scaler;
+        p->targets[i] = target_new(s, &p->conf.scalers[i].target);
+        p->scalers[i] = scaler_new(s, c, &p->store, cluster, p->targets[i], rule_of(p, c->up),
+                                   rule_of(p, c->down), now_ms, scaled, p);
+    }
+}
+static void refreshed(void *arg, struct watch *w, int64_t now_ms)
+{
+    struct program *p = arg;
+    topics_check(p, w, now_ms);
+    if (watch_ready(w) && now_ms - p->minute_ms >= 60000) {
+        p->minute_ms = now_ms;
+        outlook_minute(&p->store, now_ms);
+    }
+}
+/* Decisions begin when the first offsets are known, and which of them are of markers only. */
+static void looked(void *arg, struct watch *w, int64_t now_ms)
+{
+    struct program *p = arg;
+    if (!p->begun && watch_ready(w)) begin(p, now_ms);
+}
+
+/* ---- the end: consumers finish what they do ---- */
+static void drained(struct timer *t, struct shard *s)
+{
+    struct program *p = CONTAINER_OF(t, struct program, drained);
+    bool all = true;
+    for (int i = 0; i < p->conf.scalers_n; i++)
+        if (p->targets[i]) all &= target_stop(p->targets[i]);
+    all &= !post_under_way() && !(p->history && history_busy(p->history));
+    if (all) s->stopping = true;
+    else timer_set_ms(s, t, 100);
+}
+static void stop(struct os_msg *m, void *owner)
+{
+    struct shard *s = owner;
+    struct program *p = CONTAINER_OF(CONTAINER_OF(s, struct alone, shard), struct program, loop);
+    (void)m;
+    for (int i = 0; i < p->conf.rules_n; i++)
+        if (p->rules[i]) rule_free(p->rules[i]);
+    for (int i = 0; i < p->conf.scalers_n; i++)
+        if (p->scalers[i]) scaler_free(p->scalers[i]);
+    drained(&p->drained, s);
+}
+/* Work is never killed: who does not want to wait hears what goes on without us. */
+static void leave(struct os_msg *m, void *owner)
+{
+    struct shard *s = owner;
+    struct program *p = CONTAINER_OF(CONTAINER_OF(s, struct alone, shard), struct program, loop);
+    struct strbuf pids;
+    (void)m;
+    strbuf_init(&pids);
+    for (int i = 0; i < p->conf.scalers_n; i++)
+        if (p->targets[i]) target_processes(p->targets[i], &pids);
+    if (pids.n)
+        logline(LOG_WARN, "scale", "ends without waiting, and leaves running: process %s",
+                strbuf_cstr(&pids));
+    os_exit(1);
+}
+
+/* ---- what was asked for ---- */
+static void read_file(struct program *p, const char *path)
+{
+    struct strbuf text, why;
+    strbuf_init(&text);
+    strbuf_init(&why);
+    if (os_read_file(NULL, path, FILE_BYTES_MAX, &text))
+        tool_usage_error("%s cannot be read: %s", path, os_why());
+    if (scale_conf_read(&p->conf, path, strbuf_slice(&text), &why)) tool_usage_error("%s", strbuf_cstr(&why));
+    strbuf_fini(&text);
+    strbuf_fini(&why);
+}
+static void read_options(struct program *p, char **argv)
+{
+    struct scale_one *s = xcalloc(1, sizeof *s);
+    scale_conf_defaults(s, "scale");
+    arena_init(&p->conf.arena);
+    s->scaler.group = cli_value(options, "group");
+    for (int i = 0; options[i].name; i++)
+        if (strcmp(options[i].name, "topic") == 0) {
+            s->scaler.topics = options[i].values;
+            s->scaler.topics_n = options[i].n;
+        }
+    s->scaler.least = (int32_t)tool_number(options, "min", 0, 0, 10000);
+    s->scaler.most = (int32_t)tool_number(options, "max", 100, 1, 10000);
+    s->scaler.keda.lag_threshold = tool_number(options, "lag-threshold", 10, 1, INT32_MAX);
+    s->scaler.poll_ms = tool_number(options, "polling-interval", 30, 1, 86400) * 1000;
+    s->scaler.cooldown_ms = tool_number(options, "cooldown-period", 300, 0, 86400) * 1000;
+    s->target.dry = cli_given(options, "dry-run");
+    s->target.argv = argv;
+    if (!s->scaler.group) tool_usage_error("Give a --group to scale, or a --config file.");
+    if ((!argv || !*argv) && !s->target.dry)
+        tool_usage_error(
+            "Say behind -- which program is a consumer, such as -- moldau app consumer; or give --dry-run.");
+    if (s->scaler.most < s->scaler.least) tool_usage_error("--max is at least --min.");
+    p->conf.scalers = s;
+    p->conf.scalers_n = 1;
+}
+
+int scale_main(int argc, char **argv)
+{
+    static struct program p; /* the loop's messages lead here */
+    struct strbuf why;
+    struct os_msg stopped = {.run = stop}, left = {.run = leave};
+    int options_n = 0;
+    while (options_n < argc && strcmp(argv[options_n], "--") != 0) options_n++;
+    char **program = options_n < argc ? argv + options_n + 1 : NULL;
+    cli_parse(options_n, argv,
+              "usage: moldau scale --bootstrap-server HOST:PORT --group GROUP [OPTION]... -- PROGRAM "
+              "[ARGUMENT]...\n"
+              "       moldau scale --config FILE\n"
+              "Keeps as many consumers running as the group's lag asks for.",
+              options, NULL, NULL);
+    const char *path = cli_value(options, "config"), *servers = cli_value(options, "bootstrap-server"),
+               *history = cli_value(options, "history"), *cluster = cli_value(options, "cluster");
+    if (path) read_file(&p, path);
+    else read_options(&p, program);
+    if (!history) history = p.conf.history;
+    strbuf_init(&why);
+    if (history && history_check(NULL, history, &why)) tool_usage_error("%s", strbuf_cstr(&why));
+    if (cli_given(options, "replay")) {
+        if (!history) tool_usage_error("--replay needs --history FILE, as `moldau lag --history` writes it.");
+        return scale_replay(&p.conf, history, cluster ? cluster : "local",
+                            tool_number(options, "replay", 24, 1, 24 * 366));
+    }
+    if (!servers) servers = p.conf.servers;
+    if (!servers) tool_usage_error("--bootstrap-server is missing.");
+    struct client_security *security = tool_security(options);
+    if (history) os_make_private(history);
+    logline_setup(LOG_INFO, os_write_stderr, os_boot_wall_ms);
+    os_block_stop_signals();
+    alone_init(&p.loop);
+    struct lag_store_config store = {.intervals = 10};
+    os_entropy(p.loop.shard.os, &store.seed, sizeof store.seed);
+    lag_store_init(&p.store, &store);
+    p.rules = xcalloc((size_t)p.conf.rules_n + 1, sizeof(struct rule *));
+    p.scalers = xcalloc((size_t)p.conf.scalers_n + 1, sizeof(struct scaler *));
+    p.targets = xcalloc((size_t)p.conf.scalers_n + 1, sizeof(struct target *));
+    p.drained.fire = drained;
+    topics_collect(&p);
+    if (history)
+        p.history = history_new(p.loop.shard.os, &(struct history_conf){.path = history,
+                                                                        .minutes_s = 86400,
+                                                                        .tens_s = 14 * 86400,
+                                                                        .hours_s = 366 * 86400});
+    int64_t poll = 10000;
+    for (int i = 0; i < p.conf.scalers_n; i++) poll = min_i64(poll, p.conf.scalers[i].scaler.poll_ms);
+    struct watch_conf w = {
+        .name = "scale",
+        .client = {.bootstrap = servers, .client_id = "moldau-scale", .security = security},
+        .ends_ms = poll};
+    struct watch_events events = {.refreshed = refreshed, .looked = looked, .arg = &p};
+    bool posts = false;
+    for (int i = 0; i < p.conf.rules_n; i++) posts |= p.conf.rules[i].url != NULL;
+    for (int i = 0; i < p.conf.scalers_n; i++) posts |= p.conf.scalers[i].target.url != NULL;
+    int rc = posts ? post_setup(&why) : 0;
+    if (rc == 0) rc = watch_new(&p.loop.shard, &p.store, &w, &events, &p.watch, &why);
+    if (rc == 0) {
+        os_on_stop_signals(p.loop.shard.os, &stopped, &left);
+        shard_run(&p.loop.shard);
+        watch_free(p.watch);
+    } else fprintf(stderr, "moldau scale: %s\n", strbuf_cstr(&why));
+    for (int i = 0; i < p.conf.scalers_n; i++)
+        if (p.targets[i]) target_free(p.targets[i]);
+    free(p.topics);
+    lag_store_fini(&p.store);
+    if (p.history) history_free(p.history);
+    alone_fini(&p.loop);
+    client_security_free(security);
+    strbuf_fini(&why);
+    return rc ? 1 : 0;
+}

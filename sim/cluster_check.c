@@ -7,8 +7,8 @@
  *
  * 1 and 2 are looked at after each turn of a loop, 3 and 4 now and then. */
 #include "cluster_int.h"
-#include "broker/controller_int.h"
-#include "broker/kraft.h"
+#include "controller/controller_int.h"
+#include "controller/kraft.h"
 #include "part/part.h"
 #include "base/hash.h"
 #include "base/logline.h"

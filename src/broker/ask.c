@@ -1,5 +1,5 @@
 #include "broker/ask.h"
-#include "broker/kraft.h"
+#include "controller/kraft.h"
 
 static void home(struct os_msg *m, void *owner)
 {

@@ -1,7 +1,7 @@
 /* Names and labels are those of Amazon MSK's open monitoring, that is of Prometheus' JMX exporter in front of
  * Apache Kafka; what Kafka has no name for begins with moldau_. */
 #include "broker/gauges.h"
-#include "broker/groups.h"
+#include "coord/groups.h"
 #include "broker/unopened.h"
 
 #include <stdlib.h>

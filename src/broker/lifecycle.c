@@ -1,5 +1,5 @@
 #include "broker/lifecycle.h"
-#include "broker/kraft.h"
+#include "controller/kraft.h"
 #include "client/client.h"
 #include "ctl/feature.h"
 #include "kp/broker_heartbeat.h"

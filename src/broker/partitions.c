@@ -14,7 +14,7 @@
 #include "broker/broker.h"
 #include "broker/checkpoint.h"
 #include "broker/followers.h"
-#include "broker/groups.h"
+#include "coord/groups.h"
 #include "broker/insync.h"
 #include "broker/throttle.h"
 #include "broker/strays.h"

@@ -1,7 +1,7 @@
 /* DescribeCluster and DescribeTopicPartitions: the image, page by page. */
 #include "api/handlers.h"
 #include "base/topic_name.h"
-#include "broker/kraft.h"
+#include "controller/kraft.h"
 #include "ctl/feature.h"
 #include "kp/describe_cluster.h"
 #include "kp/describe_topic_partitions.h"

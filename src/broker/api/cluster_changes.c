@@ -1,6 +1,6 @@
 /* UnregisterBroker and UpdateFeatures: decided by the controller (ctl/cluster.c). */
 #include "api/handlers.h"
-#include "broker/kraft.h"
+#include "controller/kraft.h"
 #include "kp/unregister_broker.h"
 #include "kp/update_features.h"
 

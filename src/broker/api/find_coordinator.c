@@ -1,8 +1,8 @@
 /* FindCoordinator. */
 #include "api/create.h"
 #include "api/handlers.h"
-#include "broker/groups.h"
-#include "broker/txns.h"
+#include "coord/groups.h"
+#include "coord/txns.h"
 #include "kp/find_coordinator.h"
 
 struct finding {

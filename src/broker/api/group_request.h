@@ -3,7 +3,7 @@
 #define MOLDAU_GROUP_REQUEST_H
 
 #include "api/handlers.h"
-#include "broker/groups.h"
+#include "coord/groups.h"
 
 struct group_request {
     struct req *r;

@@ -1,7 +1,7 @@
 /* InitProducerId: an idempotent producer gets an id that nobody has; one with a transactional id asks its
  * coordinator, which fences whoever had it before. */
 #include "api/handlers.h"
-#include "broker/txns.h"
+#include "coord/txns.h"
 #include "kp/init_producer_id.h"
 
 struct producer_init {

@@ -2,7 +2,7 @@
 #include "api/handlers.h"
 #include "api/led_by.h"
 #include "api/seen.h"
-#include "broker/admission.h"
+#include "coord/admission.h"
 #include "broker/hosted.h"
 #include "kp/batch_head.h"
 #include "kp/produce.h"

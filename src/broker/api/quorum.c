@@ -1,9 +1,9 @@
 /* What nodes of the metadata quorum ask each other: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and
  * FetchSnapshot of the metadata log, AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter. The core of the quorum
- * answers (broker/kraft.h); here its answers get Kafka's form. Only on controller listeners, whose
+ * answers (controller/kraft.h); here its answers get Kafka's form. Only on controller listeners, whose
  * connections live on shard 0. */
 #include "api/handlers.h"
-#include "broker/kraft.h"
+#include "controller/kraft.h"
 #include "kp/add_raft_voter.h"
 #include "kp/begin_quorum_epoch.h"
 #include "kp/end_quorum_epoch.h"

@@ -4,7 +4,7 @@
 #include "api/seen.h"
 #include "api/turns.h"
 #include "broker/pattern.h"
-#include "broker/txns.h"
+#include "coord/txns.h"
 #include "kp/describe_transactions.h"
 #include "kp/list_transactions.h"
 

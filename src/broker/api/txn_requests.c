@@ -1,7 +1,7 @@
 /* AddPartitionsToTxn, AddOffsetsToTxn, EndTxn: rights and names here, the rest is the coordinator's. */
 #include "api/handlers.h"
-#include "broker/groups.h"
-#include "broker/txns.h"
+#include "coord/groups.h"
+#include "coord/txns.h"
 #include "kp/add_offsets_to_txn.h"
 #include "kp/add_partitions_to_txn.h"
 #include "kp/end_txn.h"

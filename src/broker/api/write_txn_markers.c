@@ -2,7 +2,7 @@
  * for it, and whoever ends by hand what was left open (Admin.abortTransaction). */
 #include "api/handlers.h"
 #include "api/turns.h"
-#include "broker/markers.h"
+#include "coord/markers.h"
 #include "kp/write_txn_markers.h"
 
 struct markers;

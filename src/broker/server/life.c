@@ -2,7 +2,7 @@
 #include "server/life.h"
 #include "api/api.h"
 #include "auth/sasl.h"
-#include "broker/kraft.h"
+#include "controller/kraft.h"
 #include "broker/nodes.h"
 #include "broker/old_names.h"
 #include "server/peers.h"

@@ -6,7 +6,7 @@
  * 1. One event at a time: the next one is stepped when the effects of the last are all carried out. What
  * comes meanwhile waits in `events`.
  * 2. No answer and no request leaves before the election that came with it is on the disk. */
-#include "broker/kraft_int.h"
+#include "controller/kraft_int.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef MOLDAU_TXNS_H
 #define MOLDAU_TXNS_H
 
-#include "broker/coord.h"
+#include "coord/coord.h"
 #include "broker/producer_ids.h"
 #include "txn/txn.h"
 

@@ -3,7 +3,7 @@
 #ifndef MOLDAU_GROUPS_H
 #define MOLDAU_GROUPS_H
 
-#include "broker/coord.h"
+#include "coord/coord.h"
 #include "broker/tally.h"
 #include "grp/grp.h"
 

@@ -1,5 +1,5 @@
-#include "broker/markers.h"
-#include "broker/coord.h"
+#include "coord/markers.h"
+#include "coord/coord.h"
 #include "broker/hosted.h"
 #include "broker/nodes.h"
 #include "kp/batch.h"

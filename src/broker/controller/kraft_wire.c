@@ -1,6 +1,6 @@
 /* Between the core's requests and Kafka's messages, as this node sends them. Those that come are read in
  * api/quorum.c. */
-#include "broker/kraft_int.h"
+#include "controller/kraft_int.h"
 #include "kp/add_raft_voter.h"
 #include "kp/begin_quorum_epoch.h"
 #include "kp/end_quorum_epoch.h"

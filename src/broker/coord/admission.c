@@ -1,6 +1,6 @@
-#include "broker/admission.h"
+#include "coord/admission.h"
 #include "broker/nodes.h"
-#include "broker/txns.h"
+#include "coord/txns.h"
 #include "kp/add_partitions_to_txn.h"
 
 #include <stdlib.h>

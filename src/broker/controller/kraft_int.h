@@ -3,8 +3,8 @@
 #ifndef MOLDAU_KRAFT_INT_H
 #define MOLDAU_KRAFT_INT_H
 
-#include "broker/controller_int.h"
-#include "broker/kraft.h"
+#include "controller/controller_int.h"
+#include "controller/kraft.h"
 #include "client/client.h"
 
 /* A request to another node. */

@@ -2,7 +2,7 @@
  * first replicas, every unclean.leader.election.interval.ms topics that may lose records get whatever leader
  * there is. While this node's own broker is the only one that lives, there is nothing to choose and no timer.
  */
-#include "broker/controller_int.h"
+#include "controller/controller_int.h"
 
 #define ELECTIONS_MAX 1000 /* in one change; the next one follows at once */
 

@@ -1,5 +1,5 @@
-#include "broker/txns.h"
-#include "broker/markers.h"
+#include "coord/txns.h"
+#include "coord/markers.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
-#include "broker/coord.h"
-#include "broker/groups.h"
-#include "broker/txns.h"
+#include "coord/coord.h"
+#include "coord/groups.h"
+#include "coord/txns.h"
 #include "base/hash.h"
 
 #include <stdlib.h>

@@ -7,7 +7,7 @@
  * 1. applied <= the high watermark: nothing that is applied is ever cut.
  * 2. The log is cut only while no sync of it runs, and replaced by a snapshot only while no shard takes in
  *    records of it either. */
-#include "broker/kraft_int.h"
+#include "controller/kraft_int.h"
 #include "kp/kraft_version_record.h"
 #include "kp/leader_change_message.h"
 #include "kp/voters_record.h"

@@ -7,8 +7,8 @@
  *
  * A failed write or sync of the metadata log ends the process: a controller that cannot remember must not
  * decide. A full disk leaves the log as it was, so only the change is refused. */
-#include "broker/controller_int.h"
-#include "broker/kraft_int.h"
+#include "controller/controller_int.h"
+#include "controller/kraft_int.h"
 #include "kp/abort_transaction_record.h"
 
 #include <stdio.h>

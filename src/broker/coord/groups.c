@@ -1,6 +1,6 @@
-#include "broker/groups.h"
+#include "coord/groups.h"
 #include "base/xxh3.h"
-#include "broker/admission.h"
+#include "coord/admission.h"
 
 #include <stdlib.h>
 #include <strings.h>

@@ -50,16 +50,16 @@ Opening the data with an older version again is not tested.
 
 def write(port, matrix):
     have, want = advertised(port), kafka()
-    out = ["# Compatibility", "", "Written by `./test clients`; not by hand.", "", *PROMISES.split("\n"), "## APIs", "",
-           "Versions that this broker answers, beside those of Apache Kafka 4.3.1. What is missing is not advertised.", "",
-           "| key | API | moldau | Apache Kafka 4.3.1 |", "|---|---|---|---|"]
+    out = ["# Compatibility", "", "Use this page to check whether an upgrade, an API version or a client is supported. `./test clients` generates it; do not edit it.", "", *PROMISES.split("\n"), "## APIs", "",
+           "The table compares moldau's API versions with Apache Kafka's. A dash marks an API that moldau neither supports nor advertises.", "",
+           "| Key | API | moldau | Apache Kafka 4.3.1 |", "|---|---|---|---|"]
     for key in sorted(want):
         name, (lo, hi), on_broker = want[key]
         if not on_broker or hi < lo:
             continue
         mine = "%d-%d" % have[key] if key in have else "–"
         out.append("| %d | %s | %s | %d-%d |" % (key, name, mine, lo, hi))
-    out += ["", "## Clients", "", "The same scenario through clients that nobody here wrote; a step that failed is marked.", ""]
+    out += ["", "## Clients", "", "The test suite runs these steps with each third-party client. Any step that fails is marked.", ""]
     for name in matrix:
         out += ["### " + name, ""]
         for step in matrix[name]:

@@ -46,10 +46,10 @@ class PageBroker(Broker):
     def __init__(self, d, *more, binary=None):
         self.dir = d
         self.moved = {p: str(free_port()) for p in PORTS}
-        certificates, server = pasted("The broker")
+        certificates, server = pasted("Configuring the broker")
         self.shell(certificates)
-        self.shell(pasted("The clients")[0])
-        self.write("keys", pasted("Identities of AWS")[0])
+        self.shell(pasted("Configuring clients")[0])
+        self.write("keys", pasted("AWS IAM")[0])
         self.write("alice.json", [b for b in pasted("IAM policies") if "Statement" in b][0])
         self.write("server.properties", self.here(server) + "\n".join(more))
         super().__init__(binary=binary, data=d + "/data", port=int(self.moved["9092"]))

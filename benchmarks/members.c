@@ -48,7 +48,7 @@ static void join(struct member *m)
 {
     struct kp_join_group_request q;
     struct kp_join_group_response r;
-    struct kp_join_group_request_join_group_request_protocol p = {slice_cstr("bench"), slice_cstr("all")};
+    struct kp_join_group_request_protocol p = {slice_cstr("bench"), slice_cstr("all")};
     kp_join_group_request_init(&q);
     q.group_id = slice_cstr(m->group);
     q.session_timeout_ms = 45000;
@@ -66,8 +66,7 @@ static void join(struct member *m)
 
     struct kp_sync_group_request s;
     struct kp_sync_group_response done;
-    struct kp_sync_group_request_sync_group_request_assignment *all =
-        xcalloc((size_t)r.members_n + 1, sizeof *all);
+    struct kp_sync_group_request_assignment *all = xcalloc((size_t)r.members_n + 1, sizeof *all);
     for (int32_t i = 0; i < r.members_n; i++) {
         all[i].member_id = r.members[i].member_id;
         all[i].assignment = slice_cstr("one");

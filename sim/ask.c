@@ -38,8 +38,8 @@ void ask_fetch(struct probe *c, const char *topic, int32_t partition, int32_t ep
                int32_t wait_ms, int32_t bytes_max, ask_done *done)
 {
     struct kp_fetch_request q;
-    struct kp_fetch_request_fetch_topic t;
-    struct kp_fetch_request_fetch_partition p;
+    struct kp_fetch_request_topic t;
+    struct kp_fetch_request_partition p;
     kp_fetch_request_init(&q);
     memset(&t, 0, sizeof t);
     memset(&p, 0, sizeof p);
@@ -100,8 +100,8 @@ void ask_commit(struct probe *c, const struct ask_member *m, const char *topic, 
                 int64_t offset, ask_done *done)
 {
     struct kp_offset_commit_request q;
-    struct kp_offset_commit_request_offset_commit_request_topic t;
-    struct kp_offset_commit_request_offset_commit_request_partition p;
+    struct kp_offset_commit_request_topic t;
+    struct kp_offset_commit_request_partition p;
     kp_offset_commit_request_init(&q);
     memset(&t, 0, sizeof t);
     memset(&p, 0, sizeof p);
@@ -124,7 +124,7 @@ void ask_commit(struct probe *c, const struct ask_member *m, const char *topic, 
 void ask_committed(struct probe *c, const char *group, const char *topic, int32_t partition, ask_done *done)
 {
     struct kp_offset_fetch_request q;
-    struct kp_offset_fetch_request_offset_fetch_request_topic t;
+    struct kp_offset_fetch_request_topic t;
     kp_offset_fetch_request_init(&q);
     memset(&t, 0, sizeof t);
     q.group_id = slice_cstr(group);

@@ -51,7 +51,7 @@ static void told_leaders(struct probe *x, const void *resp)
     const struct kp_metadata_response *r = resp;
     bool found = r && r->topics_n == 1 && !r->topics[0].error_code;
     for (int32_t i = 0, n = found ? r->topics[0].partitions_n : 0; i < n; i++) {
-        const struct kp_metadata_response_metadata_response_partition *p = &r->topics[0].partitions[i];
+        const struct kp_metadata_response_partition *p = &r->topics[0].partitions[i];
         if (p->partition_index >= CALLER_PARTS_MAX || p->leader_epoch < c->epoch[p->partition_index])
             continue;
         c->leader[p->partition_index] = p->leader_id;
@@ -63,7 +63,7 @@ static void told_leaders(struct probe *x, const void *resp)
 struct probe *caller_leader(struct caller *c, int32_t partition, caller_again *again)
 {
     struct kp_metadata_request q;
-    struct kp_metadata_request_metadata_request_topic t = {.name = slice_cstr(c->topic)};
+    struct kp_metadata_request_topic t = {.name = slice_cstr(c->topic)};
     if (c->leader[partition] >= 0) return at(c, c->leader[partition]);
     c->again = again;
     kp_metadata_request_init(&q);

@@ -188,8 +188,8 @@ static void mover_go(void *arg, uint64_t tag)
     static const char *const dirs[] = {"/d1", "/d2"}, *const topics[] = {TOPIC, KEPT, "__consumer_offsets"};
     if (mover.client.busy || world.failed || run.quiet) return;
     struct kp_alter_replica_log_dirs_request q;
-    struct kp_alter_replica_log_dirs_request_alter_replica_log_dir d;
-    struct kp_alter_replica_log_dirs_request_alter_replica_log_dir_topic t;
+    struct kp_alter_replica_log_dirs_request_dir d;
+    struct kp_alter_replica_log_dirs_request_topic t;
     int32_t partition = (int32_t)world_below(PARTITIONS);
     kp_alter_replica_log_dirs_request_init(&q);
     memset(&d, 0, sizeof d);

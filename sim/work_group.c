@@ -141,7 +141,7 @@ void member_join(struct member *m)
 {
     struct kp_consumer_protocol_subscription s;
     struct kp_join_group_request q;
-    struct kp_join_group_request_join_group_request_protocol p;
+    struct kp_join_group_request_protocol p;
     struct kp_writer w;
     struct slice topic = slice_cstr(TOPIC);
     kp_consumer_protocol_subscription_init(&s);
@@ -226,7 +226,7 @@ static void plan_for(const struct member *m, int k, struct kp_writer *w)
 void member_sync(struct member *m)
 {
     struct kp_sync_group_request q;
-    struct kp_sync_group_request_sync_group_request_assignment assignments[PLAN_MAX];
+    struct kp_sync_group_request_assignment assignments[PLAN_MAX];
     struct kp_writer w[PLAN_MAX];
     kp_sync_group_request_init(&q);
     q.group_id = slice_cstr(GROUP);

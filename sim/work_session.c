@@ -81,8 +81,8 @@ static void poll_go(void *arg, uint64_t tag)
     (void)tag;
     struct probe *c = &poller.clients[poller.at];
     struct kp_fetch_request q;
-    struct kp_fetch_request_fetch_topic t = {.topic = slice_cstr(TOPIC)};
-    struct kp_fetch_request_fetch_partition parts[PARTITIONS];
+    struct kp_fetch_request_topic t = {.topic = slice_cstr(TOPIC)};
+    struct kp_fetch_request_partition parts[PARTITIONS];
     if (c->busy || world.failed || run.quiet) return;
     poller.asked = run.machine->life;
     if (!run.topic_made) {
@@ -98,12 +98,12 @@ static void poll_go(void *arg, uint64_t tag)
     q.session_epoch = poller.epoch;
     for (int p = 0; p < PARTITIONS; p++) {
         if (poller.epoch && poller.told[p] == poller.offset[p]) continue;
-        parts[t.partitions_n++] = (struct kp_fetch_request_fetch_partition){.partition = p,
-                                                                            .current_leader_epoch = -1,
-                                                                            .fetch_offset = poller.offset[p],
-                                                                            .last_fetched_epoch = -1,
-                                                                            .log_start_offset = -1,
-                                                                            .partition_max_bytes = 1 << 20};
+        parts[t.partitions_n++] = (struct kp_fetch_request_partition){.partition = p,
+                                                                      .current_leader_epoch = -1,
+                                                                      .fetch_offset = poller.offset[p],
+                                                                      .last_fetched_epoch = -1,
+                                                                      .log_start_offset = -1,
+                                                                      .partition_max_bytes = 1 << 20};
         poller.told[p] = poller.offset[p];
     }
     t.partitions = parts;

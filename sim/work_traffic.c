@@ -105,7 +105,7 @@ static void produced(struct probe *c, const void *resp)
         world_fail("a produce request for one partition was answered for another number");
         return;
     }
-    const struct kp_produce_response_partition_produce_response *o = &r->responses[0].partition_responses[0];
+    const struct kp_produce_response_partition_produce *o = &r->responses[0].partition_responses[0];
     int err = o->error_code;
     world_trace(10 + p->id, (uint64_t)o->base_offset);
     if (err == 0) {

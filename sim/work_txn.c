@@ -167,7 +167,7 @@ static void ended(struct probe *c, const void *resp)
 static void ask_add(struct probe *to)
 {
     int32_t parts[SUMS_N] = {0, 1};
-    struct kp_add_partitions_to_txn_request_add_partitions_to_txn_topic t = {slice_cstr(SUMS), parts, SUMS_N};
+    struct kp_add_partitions_to_txn_request_topic t = {slice_cstr(SUMS), parts, SUMS_N};
     struct kp_add_partitions_to_txn_request q;
     kp_add_partitions_to_txn_request_init(&q);
     q.v3_and_below_transactional_id = slice_cstr(ID);
@@ -221,9 +221,8 @@ static void ask_write(struct probe *to, int32_t partition)
 }
 static void ask_offset(struct probe *to)
 {
-    struct kp_txn_offset_commit_request_txn_offset_commit_request_partition p = {0, loop.number, -1,
-                                                                                 slice_cstr("")};
-    struct kp_txn_offset_commit_request_txn_offset_commit_request_topic t = {slice_cstr(SUMS), &p, 1};
+    struct kp_txn_offset_commit_request_partition p = {0, loop.number, -1, slice_cstr("")};
+    struct kp_txn_offset_commit_request_topic t = {slice_cstr(SUMS), &p, 1};
     struct kp_txn_offset_commit_request q;
     kp_txn_offset_commit_request_init(&q);
     q.transactional_id = slice_cstr(ID);
@@ -355,8 +354,8 @@ static void fetched(struct probe *c, const void *resp)
 static void read_go(void *arg, uint64_t tag)
 {
     struct kp_fetch_request q;
-    struct kp_fetch_request_fetch_topic t;
-    struct kp_fetch_request_fetch_partition p;
+    struct kp_fetch_request_topic t;
+    struct kp_fetch_request_partition p;
     (void)arg, (void)tag;
     struct probe *to = caller_leader(&loop.client, loop.partition, read_go);
     if (!to) return;

@@ -42,6 +42,17 @@ def camel(name):
     return first + ''.join(w[:1].upper() + w[1:] for w in rest)
 
 
+def short_name(message: str, struct: str) -> str:
+    """A struct's name without the words that repeat its message's: in offset_delete_request,
+    offset_delete_request_partition is partition."""
+    words = [w for w in struct.split('_') if w not in ('request', 'response')]
+    for said in message.split('_'):
+        if len(words) == 1 or words[0].rstrip('s') != said.rstrip('s'):
+            break
+        del words[0]
+    return '_'.join(words)
+
+
 class SchemaError(Exception):
     pass
 
@@ -236,7 +247,9 @@ class Schema:
         m.all = ordered
         m.c = snake(m.name)
         for s in ordered:
-            s.c = 'kp_' + m.c + ('' if s is m.root else '_' + snake(s.name))
+            s.c = 'kp_' + m.c + ('' if s is m.root else '_' + short_name(m.c, snake(s.name)))
+        if len({s.c for s in ordered}) < len(ordered):
+            raise SchemaError(f'{self.path}: two structs of {m.name} get the same C name')
 
 
 def condition(versions, context):

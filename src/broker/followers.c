@@ -55,8 +55,8 @@ struct offset_ask {
     struct client_call call;
     struct follow *follow;
     struct kp_list_offsets_request req;
-    struct kp_list_offsets_request_list_offsets_topic topic;
-    struct kp_list_offsets_request_list_offsets_partition partition;
+    struct kp_list_offsets_request_topic topic;
+    struct kp_list_offsets_request_partition partition;
     struct kp_list_offsets_response resp;
 };
 struct followers {
@@ -94,17 +94,17 @@ static void add(struct fetcher *f, struct follow *x, int64_t part_bytes)
 {
     struct kp_fetch_request *q = &f->req;
     const struct part *p = x->part;
-    struct kp_fetch_request_fetch_topic *t = q->topics_n ? &q->topics[q->topics_n - 1] : NULL;
+    struct kp_fetch_request_topic *t = q->topics_n ? &q->topics[q->topics_n - 1] : NULL;
     if (!t || !uuid_eq(t->topic_id, p->topic_id)) {
-        struct kp_fetch_request_fetch_partition *free_ones =
+        struct kp_fetch_request_partition *free_ones =
             t ? t->partitions + t->partitions_n : q->topics[0].partitions;
         t = &q->topics[q->topics_n++];
         t->topic_id = p->topic_id;
         t->topic = slice_cstr(p->topic);
         t->partitions = free_ones;
     }
-    struct kp_fetch_request_fetch_partition *o = &t->partitions[t->partitions_n++];
-    kp_fetch_request_fetch_partition_init(o);
+    struct kp_fetch_request_partition *o = &t->partitions[t->partitions_n++];
+    kp_fetch_request_partition_init(o);
     o->partition = p->index;
     o->current_leader_epoch = p->leader_epoch;
     o->fetch_offset = p->log->end_offset;
@@ -235,7 +235,7 @@ static void begins(struct client_call *call, int rc)
     struct offset_ask *a = call->arg;
     struct follow *x = a->follow;
     struct part *p = x->part;
-    const struct kp_list_offsets_response_list_offsets_partition_response *o =
+    const struct kp_list_offsets_response_partition *o =
         rc == 0 && a->resp.topics_n == 1 && a->resp.topics[0].partitions_n == 1 ? a->resp.topics[0].partitions
                                                                                 : NULL;
     if (!o || o->error_code || o->offset < 0) rest_after(x, rc, rc ? strbuf_cstr(&call->why) : NULL);
@@ -259,7 +259,7 @@ static void ask_begin(struct follow *x)
     a->req.topics = &a->topic, a->req.topics_n = 1;
     a->topic.name = slice_cstr(p->topic);
     a->topic.partitions = &a->partition, a->topic.partitions_n = 1;
-    kp_list_offsets_request_list_offsets_partition_init(&a->partition);
+    kp_list_offsets_request_partition_init(&a->partition);
     a->partition.partition_index = p->index;
     a->partition.current_leader_epoch = p->leader_epoch;
     a->partition.timestamp = -2; /* earliest */
@@ -343,7 +343,7 @@ static void answered(struct client_call *call, int rc)
                 rc ? strbuf_cstr(&call->why) : kafka_error_text(error));
     f->told = rc || error;
     for (int32_t i = 0; rc == 0 && i < f->resp.responses_n; i++) {
-        const struct kp_fetch_response_fetchable_topic_response *t = &f->resp.responses[i];
+        const struct kp_fetch_response_fetchable_topic *t = &f->resp.responses[i];
         for (int32_t k = 0; k < t->partitions_n; k++) {
             bytes += t->partitions[k].records.s.n;
             take_answer(f, t->topic_id, &t->partitions[k]);

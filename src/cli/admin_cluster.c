@@ -14,7 +14,7 @@ enum { ENDPOINT_BROKER = 1, ENDPOINT_CONTROLLER = 2 };
 /* Kafka's client keeps nodes in a HashMap by id. */
 static void sort_nodes(struct kp_describe_cluster_response *r)
 {
-    typedef struct kp_describe_cluster_response_describe_cluster_broker node;
+    typedef struct kp_describe_cluster_response_broker node;
     node *v = xcalloc((size_t)r->brokers_n + 1, sizeof *v);
     struct id_set ids = {0};
     for (int32_t i = 0; i < r->brokers_n; i++) id_set_add(&ids, r->brokers[i].broker_id);
@@ -41,10 +41,10 @@ static int by_metadata(struct admin *a, struct kp_describe_cluster_response *out
     out->brokers = arena_zalloc(&a->c.arena, (size_t)m.brokers_n, sizeof *out->brokers);
     for (int32_t i = 0; i < m.brokers_n; i++)
         out->brokers[out->brokers_n++] =
-            (struct kp_describe_cluster_response_describe_cluster_broker){.broker_id = m.brokers[i].node_id,
-                                                                          .host = m.brokers[i].host,
-                                                                          .port = m.brokers[i].port,
-                                                                          .rack = m.brokers[i].rack};
+            (struct kp_describe_cluster_response_broker){.broker_id = m.brokers[i].node_id,
+                                                         .host = m.brokers[i].host,
+                                                         .port = m.brokers[i].port,
+                                                         .rack = m.brokers[i].rack};
     sort_nodes(out);
     return 0;
 }

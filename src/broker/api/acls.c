@@ -36,7 +36,7 @@ static int16_t lists_closed(struct req *r, enum acl_operation operation, struct 
 }
 
 /* ---- DescribeAcls ---- */
-#define DESCRIBED kp_describe_acls_response_describe_acls_resource
+#define DESCRIBED kp_describe_acls_response_resource
 struct listing {
     const struct acl **v;
     size_t n, cap;
@@ -218,7 +218,7 @@ void api_create_acls(struct req *r)
 }
 
 /* ---- DeleteAcls ---- */
-#define DELETED kp_delete_acls_response_delete_acls_matching_acl
+#define DELETED kp_delete_acls_response_matching_acl
 struct acl_deletion {
     struct ctl_op op;
     struct req *r;
@@ -227,7 +227,7 @@ struct acl_deletion {
     /* while build runs: */
     struct ctl_records *rs;
     struct seen seen;
-    struct kp_delete_acls_response_delete_acls_filter_result *o;
+    struct kp_delete_acls_response_filter_result *o;
     int32_t n, cap; /* entries of all filters; room in o */
 };
 
@@ -272,7 +272,7 @@ static void delete_acls_build(struct ctl_op *op, struct broker *zero, struct ctl
     x->rs = rs;
     seen_init(&x->seen, &x->r->arena, CHANGES_MAX, prng_next(&zero->prng));
     for (int32_t i = 0; i < x->in.filters_n; i++) {
-        const struct kp_delete_acls_request_delete_acls_filter *f = &x->in.filters[i];
+        const struct kp_delete_acls_request_filter *f = &x->in.filters[i];
         const struct acl filter = {f->resource_type_filter, f->pattern_type_filter,  f->operation,
                                    f->permission_type,      f->resource_name_filter, f->principal_filter,
                                    f->host_filter};
@@ -315,12 +315,12 @@ void api_delete_acls(struct req *r)
     x->out.filter_results = arena_zalloc(&r->arena, (size_t)x->in.filters_n, sizeof *x->out.filter_results);
     int16_t closed = lists_closed(r, ACL_ALTER, &message);
     for (int32_t i = 0; i < x->in.filters_n; i++) {
-        const struct kp_delete_acls_request_delete_acls_filter *f = &x->in.filters[i];
+        const struct kp_delete_acls_request_filter *f = &x->in.filters[i];
         if (!words_known(f->resource_type_filter, f->pattern_type_filter, f->operation, f->permission_type)) {
             req_kill(r, UNKNOWN_WORDS);
             return;
         }
-        kp_delete_acls_response_delete_acls_filter_result_init(&x->out.filter_results[i]);
+        kp_delete_acls_response_filter_result_init(&x->out.filter_results[i]);
         x->out.filter_results[i].error_code = closed;
         x->out.filter_results[i].error_message = message;
     }

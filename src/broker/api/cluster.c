@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-typedef struct kp_describe_cluster_response_describe_cluster_broker described_node;
+typedef struct kp_describe_cluster_response_broker described_node;
 enum { ENDPOINT_BROKER = 1, ENDPOINT_CONTROLLER = 2 };
 
 static void describe_brokers(struct req *r, const struct kp_describe_cluster_request *in,
@@ -81,9 +81,8 @@ void api_describe_cluster(struct req *r)
 }
 
 /* ---- DescribeTopicPartitions (KIP-966) ---- */
-typedef struct kp_describe_topic_partitions_response_describe_topic_partitions_response_topic described_topic;
-typedef struct kp_describe_topic_partitions_response_describe_topic_partitions_response_partition
-    described_partition;
+typedef struct kp_describe_topic_partitions_response_topic described_topic;
+typedef struct kp_describe_topic_partitions_response_partition described_partition;
 
 static int cmp_slice(const void *a, const void *b)
 {
@@ -105,7 +104,7 @@ static void refuse_cursor(struct req *r, const struct kp_describe_topic_partitio
     out->topics = arena_zalloc(&r->arena, (size_t)in->topics_n, sizeof *out->topics);
     for (; out->topics_n < in->topics_n; out->topics_n++) {
         described_topic *o = &out->topics[out->topics_n];
-        kp_describe_topic_partitions_response_describe_topic_partitions_response_topic_init(o);
+        kp_describe_topic_partitions_response_topic_init(o);
         o->name = in->topics[out->topics_n].name;
         o->error_code = KERR_INVALID_REQUEST;
     }
@@ -139,7 +138,7 @@ static int16_t unknown_topic(struct slice name)
 
 static void describe_partition(const struct image_part *p, int32_t index, described_partition *q)
 {
-    kp_describe_topic_partitions_response_describe_topic_partitions_response_partition_init(q);
+    kp_describe_topic_partitions_response_partition_init(q);
     q->partition_index = index;
     q->leader_id = p->leader;
     q->leader_epoch = p->leader_epoch;
@@ -156,7 +155,7 @@ static void describe_partition(const struct image_part *p, int32_t index, descri
 /* At most max partitions of a topic from `from` on. Gives the first that is not told, -1 if all are. */
 static int32_t describe_topic(struct req *r, struct slice name, int32_t from, int64_t max, described_topic *o)
 {
-    kp_describe_topic_partitions_response_describe_topic_partitions_response_topic_init(o);
+    kp_describe_topic_partitions_response_topic_init(o);
     o->name = name;
     o->topic_authorized_operations = api_operations(r, ACL_TOPIC, name);
     struct image_topic *t = image_topic(&req_broker(r)->image, name);
@@ -196,7 +195,7 @@ static int drop_denied(struct req *r, const struct kp_describe_topic_partitions_
         }
         if (!in->topics_n) continue;
         described_topic *o = &denied[(*denied_n)++];
-        kp_describe_topic_partitions_response_describe_topic_partitions_response_topic_init(o);
+        kp_describe_topic_partitions_response_topic_init(o);
         o->name = names[i];
         o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
     }

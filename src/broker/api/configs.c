@@ -52,8 +52,8 @@ struct describing {
     int32_t entries_n;  /* looked at in this turn */
     struct arena arena; /* of one resource */
     struct seen keys;   /* of q, if there are more than few */
-    const struct kp_describe_configs_request_describe_configs_resource *q;
-    struct kp_describe_configs_response_describe_configs_result *o;
+    const struct kp_describe_configs_request_resource *q;
+    struct kp_describe_configs_response_result *o;
     int32_t configs_cap;
 };
 
@@ -66,10 +66,9 @@ static bool describe_asks_for(const struct describing *x, const char *name)
     return false;
 }
 
-static struct kp_describe_configs_response_describe_configs_resource_result *
-describe_room(struct describing *x)
+static struct kp_describe_configs_response_resource_result *describe_room(struct describing *x)
 {
-    struct kp_describe_configs_response_describe_configs_result *o = x->o;
+    struct kp_describe_configs_response_result *o = x->o;
     if (o->configs_n == x->configs_cap) {
         x->configs_cap = x->configs_cap ? x->configs_cap * 2 : 8;
         void *more = arena_alloc(&x->arena, (size_t)x->configs_cap * sizeof *o->configs);
@@ -85,8 +84,8 @@ static void describe_entry(void *ctx, const struct conf_entry *e)
     struct arena *a = &x->arena;
     x->entries_n++;
     if (!describe_asks_for(x, e->name)) return;
-    struct kp_describe_configs_response_describe_configs_resource_result *c = describe_room(x);
-    kp_describe_configs_response_describe_configs_resource_result_init(c);
+    struct kp_describe_configs_response_resource_result *c = describe_room(x);
+    kp_describe_configs_response_resource_result_init(c);
     c->name = arena_slice_dup(a, slice_cstr(e->name));
     c->value = arena_slice_dup(a, e->value);
     c->read_only = e->read_only;
@@ -97,7 +96,7 @@ static void describe_entry(void *ctx, const struct conf_entry *e)
     if (!x->in.include_synonyms) return;
     c->synonyms = arena_zalloc(a, (size_t)e->synonyms_n, sizeof *c->synonyms);
     for (int i = 0; i < e->synonyms_n; i++)
-        c->synonyms[c->synonyms_n++] = (struct kp_describe_configs_response_describe_configs_synonym){
+        c->synonyms[c->synonyms_n++] = (struct kp_describe_configs_response_synonym){
             arena_slice_dup(a, slice_cstr(e->synonyms[i].name)), arena_slice_dup(a, e->synonyms[i].value),
             (int8_t)e->synonyms[i].source};
 }
@@ -191,8 +190,8 @@ static int16_t configs_denied(struct req *r, enum acl_operation operation, int8_
 
 static void describe_next(struct describing *x, struct strbuf *why)
 {
-    struct kp_describe_configs_response_describe_configs_result o;
-    kp_describe_configs_response_describe_configs_result_init(&o);
+    struct kp_describe_configs_response_result o;
+    kp_describe_configs_response_result_init(&o);
     x->q = &x->in.resources[x->at++];
     x->o = &o;
     x->configs_cap = 0;
@@ -494,7 +493,7 @@ static void alter_done(struct ctl_op *op, struct shard *home)
         out.responses = arena_zalloc(&r->arena, (size_t)al->n, sizeof *out.responses);
         out.responses_n = al->n;
         for (int32_t i = 0; i < al->n; i++)
-            out.responses[i] = (struct kp_incremental_alter_configs_response_alter_configs_resource_response){
+            out.responses[i] = (struct kp_incremental_alter_configs_response_alter_configs_resource){
                 al->v[i].error, al->v[i].message, al->v[i].type, al->v[i].name};
         API_REPLY(r, incremental_alter_configs, &out);
         return;
@@ -504,8 +503,8 @@ static void alter_done(struct ctl_op *op, struct shard *home)
     out.responses = arena_zalloc(&r->arena, (size_t)al->n, sizeof *out.responses);
     out.responses_n = al->n;
     for (int32_t i = 0; i < al->n; i++)
-        out.responses[i] = (struct kp_alter_configs_response_alter_configs_resource_response){
-            al->v[i].error, al->v[i].message, al->v[i].type, al->v[i].name};
+        out.responses[i] = (struct kp_alter_configs_response_resource){al->v[i].error, al->v[i].message,
+                                                                       al->v[i].type, al->v[i].name};
     API_REPLY(r, alter_configs, &out);
 }
 

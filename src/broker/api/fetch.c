@@ -127,7 +127,7 @@ static void fill(struct fetch *f, struct kp_fetch_response *out)
         int64_t bytes = share_of(w, &left, &first);
         req_broker(r)->bytes_out += bytes;
         if (!belongs(f, w, bytes)) continue;
-        struct kp_fetch_response_fetchable_topic_response *t =
+        struct kp_fetch_response_fetchable_topic *t =
             out->responses_n ? &out->responses[out->responses_n - 1] : NULL;
         bool same =
             t && (r->version >= 13 ? uuid_eq(t->topic_id, w->topic_id) : slice_eq(t->topic, w->topic));
@@ -299,8 +299,8 @@ static void fail_parts(struct req *r, const struct kp_fetch_request *in, int err
     out.session_id = in->session_id;
     out.responses = arena_zalloc(&r->arena, (size_t)in->topics_n, sizeof *out.responses);
     for (int32_t i = 0; i < in->topics_n && r->version < 13; i++) {
-        const struct kp_fetch_request_fetch_topic *t = &in->topics[i];
-        struct kp_fetch_response_fetchable_topic_response *o = &out.responses[out.responses_n++];
+        const struct kp_fetch_request_topic *t = &in->topics[i];
+        struct kp_fetch_response_fetchable_topic *o = &out.responses[out.responses_n++];
         o->topic = t->topic;
         o->partitions_n = t->partitions_n;
         o->partitions = arena_zalloc(&r->arena, (size_t)t->partitions_n, sizeof *o->partitions);

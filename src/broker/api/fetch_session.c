@@ -117,8 +117,8 @@ static uint64_t hash_key(const struct fetch_session *s, const struct part_key *k
 }
 
 /* False: it remembers as much as one may. */
-static bool add_part(struct fetch_session *s, const struct kp_fetch_request_fetch_topic *t,
-                     const struct kp_fetch_request_fetch_partition *q)
+static bool add_part(struct fetch_session *s, const struct kp_fetch_request_topic *t,
+                     const struct kp_fetch_request_partition *q)
 {
     struct part_key key = {s->by_id, t->topic, t->topic_id, q->partition};
     uint64_t hash = hash_key(s, &key);
@@ -304,7 +304,7 @@ static void wants_of_request(struct req *r, const struct kp_fetch_request *in, s
     arena_init_with(&tmp, memory, sizeof memory);
     asked_init(&asked, &tmp, (size_t)in->topics_n, total, prng_next(&req_broker(r)->prng));
     for (int32_t i = 0; i < in->topics_n; i++) {
-        const struct kp_fetch_request_fetch_topic *t = &in->topics[i];
+        const struct kp_fetch_request_topic *t = &in->topics[i];
         struct slice key = r->version >= 13 ? slice_of(t->topic_id.b, sizeof t->topic_id.b) : t->topic;
         for (int32_t k = 0; k < t->partitions_n; k++)
             asked_add(&asked, key, i, t->partitions[k].partition, &t->partitions[k]);
@@ -315,7 +315,7 @@ static void wants_of_request(struct req *r, const struct kp_fetch_request *in, s
     *wants = arena_zalloc(&r->arena, (size_t)asked.parts_n, sizeof **wants);
     *n = asked.parts_n;
     for (int32_t i = 0; i < asked.parts_n; i++) {
-        const struct kp_fetch_request_fetch_partition *q = asked.parts[i].in;
+        const struct kp_fetch_request_partition *q = asked.parts[i].in;
         int32_t topic = asked.parts[i].topic;
         (*wants)[i] = (struct fetch_want){.topic = names[topic],
                                           .topic_id = in->topics[asked.topics[topic].first].topic_id,

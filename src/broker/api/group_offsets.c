@@ -34,14 +34,13 @@ static void answer_offset_delete(struct group_request *g)
             seen_note(&done, got->topics[i].name, got->topics[i].partitions[k].partition_index,
                       got->topics[i].partitions[k].error_code - INT16_MIN);
     for (int32_t i = 0; i < out.topics_n; i++) {
-        const struct kp_offset_delete_request_offset_delete_request_topic *t = &d->in.topics[i];
+        const struct kp_offset_delete_request_topic *t = &d->in.topics[i];
         out.topics[i].name = t->name;
         out.topics[i].partitions_n = t->partitions_n;
         out.topics[i].partitions =
             arena_zalloc(&r->arena, (size_t)t->partitions_n, sizeof *out.topics[i].partitions);
         for (int32_t k = 0; k < t->partitions_n; k++) {
-            struct kp_offset_delete_response_offset_delete_response_partition *o =
-                &out.topics[i].partitions[k];
+            struct kp_offset_delete_response_partition *o = &out.topics[i].partitions[k];
             o->partition_index = t->partitions[k].partition_index;
             int32_t error = seen_find(&done, t->name, o->partition_index);
             o->error_code = d->denied[i] ? KERR_TOPIC_AUTHORIZATION_FAILED
@@ -67,8 +66,8 @@ void api_offset_delete(struct req *r)
     d->known = d->in;
     d->known.topics = arena_zalloc(&r->arena, (size_t)d->in.topics_n, sizeof *d->known.topics);
     for (int32_t i = 0; i < d->in.topics_n; i++) {
-        const struct kp_offset_delete_request_offset_delete_request_topic *t = &d->in.topics[i];
-        struct kp_offset_delete_request_offset_delete_request_topic *k = &d->known.topics[i];
+        const struct kp_offset_delete_request_topic *t = &d->in.topics[i];
+        struct kp_offset_delete_request_topic *k = &d->known.topics[i];
         k->name = t->name;
         k->partitions = arena_zalloc(&r->arena, (size_t)t->partitions_n, sizeof *k->partitions);
         d->denied[i] = !api_authorize(r, ACL_READ, ACL_TOPIC, t->name);
@@ -101,10 +100,10 @@ static void answer_commit(struct group_request *g)
     out.topics = arena_zalloc(&r->arena, (size_t)c->in.topics_n, sizeof *out.topics);
     const struct kp_offset_commit_response *got = g->n ? g->calls[0].c.response : NULL;
     for (int32_t i = 0, k = 0; i < c->in.topics_n; i++) {
-        struct kp_offset_commit_response_offset_commit_response_topic *o = &out.topics[i];
+        struct kp_offset_commit_response_topic *o = &out.topics[i];
         o->name = c->in.topics[i].name;
         o->topic_id = c->in.topics[i].topic_id;
-        const struct kp_offset_commit_response_offset_commit_response_topic *known = NULL;
+        const struct kp_offset_commit_response_topic *known = NULL;
         int32_t n = 0; /* of known's partitions, which are those of the request that exist, in order */
         if (got && k < c->known.topics_n && c->place[k] == i) {
             ASSERT(k < got->topics_n);
@@ -138,7 +137,7 @@ void api_offset_commit(struct req *r)
     c->denied = arena_zalloc(&r->arena, (size_t)c->in.topics_n, sizeof *c->denied);
     bool member = api_authorize(r, ACL_READ, ACL_GROUP, c->in.group_id);
     for (int32_t i = 0; i < c->in.topics_n; i++) {
-        struct kp_offset_commit_request_offset_commit_request_topic *t = &c->in.topics[i];
+        struct kp_offset_commit_request_topic *t = &c->in.topics[i];
         struct image_topic *it =
             r->version >= 10 ? image_topic_by_id(&b->image, t->topic_id) : image_topic(&b->image, t->name);
         if (!member) c->denied[i] = KERR_GROUP_AUTHORIZATION_FAILED;
@@ -148,8 +147,7 @@ void api_offset_commit(struct req *r)
         if (!it || c->denied[i]) continue;
         t->name = arena_slice_dup(&r->arena, slice_cstr(it->name));
         c->place[c->known.topics_n] = i;
-        struct kp_offset_commit_request_offset_commit_request_topic *k =
-            &c->known.topics[c->known.topics_n++];
+        struct kp_offset_commit_request_topic *k = &c->known.topics[c->known.topics_n++];
         *k = *t;
         k->topic_id = it->id;
         k->partitions = arena_zalloc(&r->arena, (size_t)t->partitions_n, sizeof *k->partitions);
@@ -170,13 +168,13 @@ void api_offset_commit(struct req *r)
 }
 
 /* ---- OffsetFetch ---- */
-typedef struct kp_offset_fetch_response_offset_fetch_response_group fetched_group;
-typedef struct kp_offset_fetch_response_offset_fetch_response_topics fetched_topic;
+typedef struct kp_offset_fetch_response_group fetched_group;
+typedef struct kp_offset_fetch_response_topics fetched_topic;
 
 struct fetching {
     struct group_request g;
     struct kp_offset_fetch_request in;
-    struct kp_offset_fetch_request_offset_fetch_request_group *groups;
+    struct kp_offset_fetch_request_group *groups;
     fetched_group *denied; /* [g.n] what the coordinator is not asked for */
 };
 
@@ -184,10 +182,10 @@ struct fetching {
 static void fetch_authorize(struct fetching *f, int32_t i)
 {
     struct req *r = f->g.r;
-    struct kp_offset_fetch_request_offset_fetch_request_group *q = &f->groups[i];
+    struct kp_offset_fetch_request_group *q = &f->groups[i];
     fetched_group *denied = &f->denied[i];
     int32_t kept = 0;
-    kp_offset_fetch_response_offset_fetch_response_group_init(denied);
+    kp_offset_fetch_response_group_init(denied);
     denied->group_id = q->group_id;
     if (!api_authorize(r, ACL_DESCRIBE, ACL_GROUP, q->group_id)) {
         denied->error_code = KERR_GROUP_AUTHORIZATION_FAILED;
@@ -195,7 +193,7 @@ static void fetch_authorize(struct fetching *f, int32_t i)
     }
     denied->topics = arena_zalloc(&r->arena, (size_t)max_i64(q->topics_n, 0), sizeof *denied->topics);
     for (int32_t k = 0; k < q->topics_n; k++) {
-        struct kp_offset_fetch_request_offset_fetch_request_topics *t = &q->topics[k];
+        struct kp_offset_fetch_request_topics *t = &q->topics[k];
         if ((t->name.n == 0 && r->version >= 10) || api_authorize(r, ACL_DESCRIBE, ACL_TOPIC, t->name)) {
             q->topics[kept++] = *t;
             continue;
@@ -205,7 +203,7 @@ static void fetch_authorize(struct fetching *f, int32_t i)
             (fetched_topic){.name = t->name, .topic_id = t->topic_id, .partitions_n = t->partition_indexes_n};
         o->partitions = arena_zalloc(&r->arena, (size_t)t->partition_indexes_n, sizeof *o->partitions);
         for (int32_t p = 0; p < t->partition_indexes_n; p++)
-            o->partitions[p] = (struct kp_offset_fetch_response_offset_fetch_response_partitions){
+            o->partitions[p] = (struct kp_offset_fetch_response_partitions){
                 t->partition_indexes[p], -1, -1, KP_EMPTY, KERR_TOPIC_AUTHORIZATION_FAILED};
     }
     if (q->topics_n > 0) q->topics_n = kept;
@@ -229,16 +227,15 @@ static fetched_group fetch_result(struct fetching *f, int32_t i)
 }
 
 /* The core speaks names; from version 10 on requested ids are given back as they came. */
-static void name_by_id(struct fetching *f, int32_t group,
-                       struct kp_offset_fetch_response_offset_fetch_response_group *o)
+static void name_by_id(struct fetching *f, int32_t group, struct kp_offset_fetch_response_group *o)
 {
     struct req *r = f->g.r;
-    const struct kp_offset_fetch_request_offset_fetch_request_group *asked = &f->groups[group];
-    struct kp_offset_fetch_response_offset_fetch_response_topics *topics =
+    const struct kp_offset_fetch_request_group *asked = &f->groups[group];
+    struct kp_offset_fetch_response_topics *topics =
         arena_zalloc(&r->arena, (size_t)(o->topics_n > 0 ? o->topics_n : 0), sizeof *topics);
     int32_t n = 0;
     for (int32_t k = 0; k < o->topics_n; k++) {
-        struct kp_offset_fetch_response_offset_fetch_response_topics *to = &topics[n];
+        struct kp_offset_fetch_response_topics *to = &topics[n];
         struct image_topic *t = image_topic(&req_broker(r)->image, o->topics[k].name);
         *to = o->topics[k];
         if (!t && to->name.n > 0 && asked->topics_n < 0)
@@ -282,7 +279,7 @@ static void refuse_each(struct req *r, const struct kp_offset_fetch_request *in,
         out->topics[i].partitions_n = n;
         out->topics[i].partitions = arena_zalloc(&r->arena, (size_t)n, sizeof *out->topics[i].partitions);
         for (int32_t k = 0; k < n; k++)
-            out->topics[i].partitions[k] = (struct kp_offset_fetch_response_offset_fetch_response_partition){
+            out->topics[i].partitions[k] = (struct kp_offset_fetch_response_partition){
                 in->topics[i].partition_indexes[k], -1, -1, KP_EMPTY, error};
     }
 }
@@ -304,9 +301,8 @@ static void answer_fetch_one(struct group_request *g)
         out.topics[i].partitions_n = n;
         out.topics[i].partitions = arena_zalloc(&r->arena, (size_t)n, sizeof *out.topics[i].partitions);
         for (int32_t k = 0; k < n; k++) {
-            const struct kp_offset_fetch_response_offset_fetch_response_partitions *p =
-                &got->topics[i].partitions[k];
-            out.topics[i].partitions[k] = (struct kp_offset_fetch_response_offset_fetch_response_partition){
+            const struct kp_offset_fetch_response_partitions *p = &got->topics[i].partitions[k];
+            out.topics[i].partitions[k] = (struct kp_offset_fetch_response_partition){
                 p->partition_index, p->committed_offset, p->committed_leader_epoch, p->metadata,
                 p->error_code};
         }
@@ -321,12 +317,12 @@ static void one_group(struct fetching *f)
     struct req *r = f->g.r;
     int32_t n = f->in.topics_n > 0 ? f->in.topics_n : 0;
     f->groups = arena_zalloc(&r->arena, 1, sizeof *f->groups);
-    kp_offset_fetch_request_offset_fetch_request_group_init(f->groups);
+    kp_offset_fetch_request_group_init(f->groups);
     f->groups->group_id = f->in.group_id;
     f->groups->topics_n = f->in.topics_n;
     f->groups->topics = arena_zalloc(&r->arena, (size_t)n, sizeof *f->groups->topics);
     for (int32_t i = 0; i < n; i++)
-        f->groups->topics[i] = (struct kp_offset_fetch_request_offset_fetch_request_topics){
+        f->groups->topics[i] = (struct kp_offset_fetch_request_topics){
             .name = f->in.topics[i].name,
             .partition_indexes = f->in.topics[i].partition_indexes,
             .partition_indexes_n = f->in.topics[i].partition_indexes_n};

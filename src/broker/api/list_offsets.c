@@ -25,8 +25,8 @@ struct lo_part {
     struct log_warm warm;
     struct lo *lo;
     struct uuid topic_id;
-    const struct kp_list_offsets_request_list_offsets_partition *in;
-    struct kp_list_offsets_response_list_offsets_partition_response *out;
+    const struct kp_list_offsets_request_partition *in;
+    struct kp_list_offsets_response_partition *out;
 };
 struct lo {
     struct req *r;
@@ -75,7 +75,7 @@ static int first_in_batch(struct part *p, const struct log_range *range, int64_t
 
 static int lookup(struct part *p, const struct lo_part *x, bool committed)
 {
-    struct kp_list_offsets_response_list_offsets_partition_response *o = x->out;
+    struct kp_list_offsets_response_partition *o = x->out;
     struct log *l = p->log;
     struct log_range range;
     int64_t t = x->in->timestamp, end = committed ? part_last_stable_offset(p) : p->high_watermark;
@@ -163,13 +163,13 @@ static void fail(struct lo *lo, int err)
     lo->out.topics_n = lo->in.topics_n;
     lo->out.topics = arena_zalloc(&r->arena, (size_t)lo->in.topics_n, sizeof *lo->out.topics);
     for (int32_t i = 0; i < lo->in.topics_n; i++) {
-        const struct kp_list_offsets_request_list_offsets_topic *t = &lo->in.topics[i];
-        struct kp_list_offsets_response_list_offsets_topic_response *to = &lo->out.topics[i];
+        const struct kp_list_offsets_request_topic *t = &lo->in.topics[i];
+        struct kp_list_offsets_response_topic *to = &lo->out.topics[i];
         to->name = t->name;
         to->partitions_n = t->partitions_n;
         to->partitions = arena_zalloc(&r->arena, (size_t)t->partitions_n, sizeof *to->partitions);
         for (int32_t k = 0; k < t->partitions_n; k++) {
-            kp_list_offsets_response_list_offsets_partition_response_init(&to->partitions[k]);
+            kp_list_offsets_response_partition_init(&to->partitions[k]);
             to->partitions[k].partition_index = t->partitions[k].partition_index;
             to->partitions[k].error_code = err_kafka(err);
             to->partitions[k].offset = to->partitions[k].timestamp = -1;
@@ -209,12 +209,11 @@ void api_list_offsets(struct req *r)
         may[i] = api_authorize(r, ACL_DESCRIBE, ACL_TOPIC, lo->out.topics[i].name);
     lo->waiting = 1;
     for (int32_t i = 0; i < q.parts_n; i++) {
-        struct kp_list_offsets_response_list_offsets_topic_response *to = &lo->out.topics[q.parts[i].topic];
-        struct kp_list_offsets_response_list_offsets_partition_response *o =
-            &to->partitions[to->partitions_n++];
-        const struct kp_list_offsets_request_list_offsets_partition *in = q.parts[i].in;
+        struct kp_list_offsets_response_topic *to = &lo->out.topics[q.parts[i].topic];
+        struct kp_list_offsets_response_partition *o = &to->partitions[to->partitions_n++];
+        const struct kp_list_offsets_request_partition *in = q.parts[i].in;
         struct image_topic *topic = image_topic(&b->image, to->name);
-        kp_list_offsets_response_list_offsets_partition_response_init(o);
+        kp_list_offsets_response_partition_init(o);
         o->partition_index = in->partition_index;
         o->offset = o->timestamp = -1;
         if (!may[q.parts[i].topic]) o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;

@@ -82,27 +82,25 @@ static void dirs_done(struct spread *s)
     out.results = arena_zalloc(&r->arena, (size_t)b->node->dirs_n, sizeof *out.results);
     out.results_n = b->node->dirs_n;
     for (int i = 0; i < b->node->dirs_n; i++) {
-        struct kp_describe_log_dirs_response_describe_log_dirs_result *o = &out.results[i];
-        kp_describe_log_dirs_response_describe_log_dirs_result_init(o);
+        struct kp_describe_log_dirs_response_result *o = &out.results[i];
+        kp_describe_log_dirs_response_result_init(o);
         o->log_dir = slice_cstr(b->node->dirs[i].path);
         if (os_disk_usage(b->shard->os, b->node->dirs[i].path, &o->total_bytes, &o->usable_bytes))
             o->total_bytes = o->usable_bytes = -1;
         o->topics = arena_zalloc(&r->arena, n, sizeof *o->topics);
-        struct kp_describe_log_dirs_response_describe_log_dirs_partition *parts =
-            arena_zalloc(&r->arena, n, sizeof *parts);
+        struct kp_describe_log_dirs_response_partition *parts = arena_zalloc(&r->arena, n, sizeof *parts);
         for (size_t k = 0; k < n; k++) {
             if (rows[k].dir != i) continue;
             if (d->in.topics_n >= 0 && seen_find(&wanted, slice_cstr(rows[k].topic), rows[k].index) < 0)
                 continue;
-            struct kp_describe_log_dirs_response_describe_log_dirs_topic *t =
-                o->topics_n ? &o->topics[o->topics_n - 1] : NULL;
+            struct kp_describe_log_dirs_response_topic *t = o->topics_n ? &o->topics[o->topics_n - 1] : NULL;
             if (!t || !slice_eq_cstr(t->name, rows[k].topic)) {
                 t = &o->topics[o->topics_n++];
                 t->name = slice_cstr(rows[k].topic);
                 t->partitions = parts;
             }
-            *parts++ = (struct kp_describe_log_dirs_response_describe_log_dirs_partition){
-                rows[k].index, rows[k].bytes, rows[k].offset_lag, rows[k].future};
+            *parts++ = (struct kp_describe_log_dirs_response_partition){rows[k].index, rows[k].bytes,
+                                                                        rows[k].offset_lag, rows[k].future};
             t->partitions_n++;
         }
     }
@@ -153,8 +151,8 @@ static int dir_of(const struct node *node, struct slice path)
 
 static void alter_visit(struct spread_part *x, struct broker *there)
 {
-    const struct kp_alter_replica_log_dirs_request_alter_replica_log_dir *to = x->in;
-    struct kp_alter_replica_log_dirs_response_alter_replica_log_dir_partition_result *o = x->out;
+    const struct kp_alter_replica_log_dirs_request_dir *to = x->in;
+    struct kp_alter_replica_log_dirs_response_partition_result *o = x->out;
     int dir = dir_of(there->node, to->path);
     struct part *p;
     int rc = hosted_part(there, x->topic_id, x->index, -1, false, &p);
@@ -210,11 +208,9 @@ void api_alter_replica_log_dirs(struct req *r)
     bool may = api_authorize_cluster(r, ACL_ALTER);
     spread_begin(&al->spread, r, alter_done);
     for (int32_t i = 0; i < q.parts_n; i++) {
-        struct kp_alter_replica_log_dirs_response_alter_replica_log_dir_topic_result *to =
-            &al->out.results[q.parts[i].topic];
-        struct kp_alter_replica_log_dirs_response_alter_replica_log_dir_partition_result *o =
-            &to->partitions[to->partitions_n++];
-        const struct kp_alter_replica_log_dirs_request_alter_replica_log_dir *in = q.parts[i].in;
+        struct kp_alter_replica_log_dirs_response_topic_result *to = &al->out.results[q.parts[i].topic];
+        struct kp_alter_replica_log_dirs_response_partition_result *o = &to->partitions[to->partitions_n++];
+        const struct kp_alter_replica_log_dirs_request_dir *in = q.parts[i].in;
         struct image_topic *t = image_topic(&b->image, to->topic_name);
         o->partition_index = q.parts[i].index;
         o->error_code = may ? check_move(b, t, to->topic_name, o->partition_index, in->path)

@@ -43,7 +43,7 @@ void api_api_versions(struct req *r)
                 continue;
             }
             out.api_keys[out.api_keys_n++] =
-                (struct kp_api_versions_response_api_version){h[i].key, h[i].min, h[i].max};
+                (struct kp_api_versions_response_version){h[i].key, h[i].min, h[i].max};
             at++;
         }
     if (known && out.error_code == 0 && r->version >= 3) {
@@ -83,7 +83,7 @@ struct metadata {
 };
 
 static void fill_topic(struct broker *b, struct req *r, struct image_topic *t,
-                       struct kp_metadata_response_metadata_response_topic *o)
+                       struct kp_metadata_response_topic *o)
 {
     o->name = slice_cstr(t->name);
     o->topic_id = t->id;
@@ -92,7 +92,7 @@ static void fill_topic(struct broker *b, struct req *r, struct image_topic *t,
     o->partitions_n = t->parts_n;
     for (int32_t i = 0; i < t->parts_n; i++) {
         struct image_part *p = &t->parts[i];
-        kp_metadata_response_metadata_response_partition_init(&o->partitions[i]);
+        kp_metadata_response_partition_init(&o->partitions[i]);
         o->partitions[i].partition_index = i;
         o->partitions[i].leader_id = p->leader;
         o->partitions[i].leader_epoch = p->leader_epoch;
@@ -116,7 +116,7 @@ static void answer(struct metadata *m)
         const struct image_broker *ib = &b->image.brokers[i];
         const struct image_endpoint *e = broker_endpoint(b, r->conn, ib->id);
         if (ib->fenced || !e) continue;
-        kp_metadata_response_metadata_response_broker_init(&out.brokers[out.brokers_n]);
+        kp_metadata_response_broker_init(&out.brokers[out.brokers_n]);
         out.brokers[out.brokers_n].node_id = ib->id;
         out.brokers[out.brokers_n].host = e->host;
         out.brokers[out.brokers_n].port = e->port;
@@ -131,7 +131,7 @@ static void answer(struct metadata *m)
         out.topics = arena_zalloc(&r->arena, (size_t)n, sizeof *out.topics);
         for (int i = 0; i < n; i++) {
             if (!api_may(r, ACL_DESCRIBE, ACL_TOPIC, slice_cstr(topics[i]->name))) continue;
-            kp_metadata_response_metadata_response_topic_init(&out.topics[out.topics_n]);
+            kp_metadata_response_topic_init(&out.topics[out.topics_n]);
             fill_topic(b, r, topics[i], &out.topics[out.topics_n++]);
         }
     } else {
@@ -141,14 +141,14 @@ static void answer(struct metadata *m)
         seen_init(&seen, &r->arena, (size_t)m->in.topics_n, prng_next(&b->prng));
         out.topics = arena_zalloc(&r->arena, (size_t)m->in.topics_n, sizeof *out.topics);
         for (int32_t i = 0; i < m->in.topics_n; i++) {
-            const struct kp_metadata_request_metadata_request_topic *q = &m->in.topics[i];
+            const struct kp_metadata_request_topic *q = &m->in.topics[i];
             bool by_id = by_ids || !q->name.p;
             if (by_ids && uuid_is_zero(q->topic_id)) continue;
             if (seen_note(&seen, by_id ? slice_of(q->topic_id.b, sizeof q->topic_id.b) : q->name, by_id, i) >=
                 0)
                 continue;
-            struct kp_metadata_response_metadata_response_topic *o = &out.topics[out.topics_n++];
-            kp_metadata_response_metadata_response_topic_init(o);
+            struct kp_metadata_response_topic *o = &out.topics[out.topics_n++];
+            kp_metadata_response_topic_init(o);
             struct image_topic *t =
                 by_id ? image_topic_by_id(&b->image, q->topic_id) : image_topic(&b->image, q->name);
             o->name = by_id ? (struct slice){0} : q->name;
@@ -198,7 +198,7 @@ static bool refuse_ids(struct metadata *m)
     out.topics = arena_zalloc(&r->arena, (size_t)m->in.topics_n, sizeof *out.topics);
     out.topics_n = m->in.topics_n;
     for (int32_t i = 0; i < m->in.topics_n; i++) {
-        kp_metadata_response_metadata_response_topic_init(&out.topics[i]);
+        kp_metadata_response_topic_init(&out.topics[i]);
         out.topics[i].name = m->in.topics[i].name.p ? m->in.topics[i].name : slice_cstr("");
         out.topics[i].topic_id = m->in.topics[i].topic_id;
         out.topics[i].error_code = error;

@@ -32,8 +32,8 @@ static void delete_done(struct spread *s)
 static void delete_visit(struct spread_part *x, struct broker *there)
 {
     struct part *p;
-    const struct kp_delete_records_request_delete_records_partition *q = x->in;
-    struct kp_delete_records_response_delete_records_partition_result *o = x->out;
+    const struct kp_delete_records_request_partition *q = x->in;
+    struct kp_delete_records_response_partition_result *o = x->out;
     int rc = hosted_part(there, x->topic_id, x->index, -1, true, &p);
     if (rc == 0) rc = part_delete_records(p, q->offset);
     o->error_code = err_kafka(rc);
@@ -65,9 +65,8 @@ void api_delete_records(struct req *r)
         may[i] = api_authorize(r, ACL_DELETE, ACL_TOPIC, d->out.topics[i].name);
     spread_begin(&d->spread, r, delete_done);
     for (int32_t i = 0; i < q.parts_n; i++) {
-        struct kp_delete_records_response_delete_records_topic_result *to = &d->out.topics[q.parts[i].topic];
-        struct kp_delete_records_response_delete_records_partition_result *o =
-            &to->partitions[to->partitions_n++];
+        struct kp_delete_records_response_topic_result *to = &d->out.topics[q.parts[i].topic];
+        struct kp_delete_records_response_partition_result *o = &to->partitions[to->partitions_n++];
         struct image_topic *topic = topic_of(r, to->name, q.parts[i].index);
         o->partition_index = q.parts[i].index;
         o->low_watermark = -1;
@@ -99,7 +98,7 @@ static void epochs_done(struct spread *s)
 static void epochs_visit(struct spread_part *x, struct broker *there)
 {
     struct part *p;
-    const struct kp_offset_for_leader_epoch_request_offset_for_leader_partition *q = x->in;
+    const struct kp_offset_for_leader_epoch_request_partition *q = x->in;
     struct kp_offset_for_leader_epoch_response_epoch_end_offset *o = x->out;
     int rc = hosted_part(there, x->topic_id, x->index, q->current_leader_epoch, true, &p);
     o->error_code = err_kafka(rc);
@@ -116,8 +115,8 @@ void api_offset_for_leader_epoch(struct req *r)
     bool all = api_may(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
     spread_begin(&e->spread, r, epochs_done);
     for (int32_t i = 0; i < e->in.topics_n; i++) {
-        const struct kp_offset_for_leader_epoch_request_offset_for_leader_topic *t = &e->in.topics[i];
-        struct kp_offset_for_leader_epoch_response_offset_for_leader_topic_result *to = &e->out.topics[i];
+        const struct kp_offset_for_leader_epoch_request_topic *t = &e->in.topics[i];
+        struct kp_offset_for_leader_epoch_response_topic_result *to = &e->out.topics[i];
         bool may = all || api_authorize(r, ACL_DESCRIBE, ACL_TOPIC, t->topic);
         to->topic = t->topic;
         to->partitions_n = t->partitions_n;
@@ -160,7 +159,7 @@ static void producers_done(struct spread *s)
 static void producers_visit(struct spread_part *x, struct broker *there)
 {
     struct part *p;
-    struct kp_describe_producers_response_partition_response *o = x->out;
+    struct kp_describe_producers_response_partition *o = x->out;
     int rc = hosted_part(there, x->topic_id, x->index, -1, false, &p);
     o->error_code = err_kafka(rc);
     if (rc) return;
@@ -187,15 +186,15 @@ void api_describe_producers(struct req *r)
     strbuf_init(&why);
     spread_begin(&d->spread, r, producers_done);
     for (int32_t i = 0; i < d->in.topics_n; i++) {
-        const struct kp_describe_producers_request_topic_request *t = &d->in.topics[i];
-        struct kp_describe_producers_response_topic_response *to = &d->out.topics[i];
+        const struct kp_describe_producers_request_topic *t = &d->in.topics[i];
+        struct kp_describe_producers_response_topic *to = &d->out.topics[i];
         to->name = t->name;
         to->partitions_n = t->partition_indexes_n;
         to->partitions = arena_zalloc(&r->arena, (size_t)t->partition_indexes_n, sizeof *to->partitions);
         bool may = api_authorize(r, ACL_READ, ACL_TOPIC, t->name);
         for (int32_t k = 0; k < t->partition_indexes_n; k++) {
             struct image_topic *topic = topic_of(r, t->name, t->partition_indexes[k]);
-            kp_describe_producers_response_partition_response_init(&to->partitions[k]);
+            kp_describe_producers_response_partition_init(&to->partitions[k]);
             to->partitions[k].partition_index = t->partition_indexes[k];
             if (topic_name_check(t->name, &why)) to->partitions[k].error_code = KERR_INVALID_TOPIC_EXCEPTION;
             else if (!may) to->partitions[k].error_code = KERR_TOPIC_AUTHORIZATION_FAILED;

@@ -16,7 +16,7 @@ struct piece {
     struct produce *produce;
     struct uuid topic_id;
     int32_t index;
-    struct kp_produce_response_partition_produce_response *out;
+    struct kp_produce_response_partition_produce *out;
 };
 struct produce {
     struct req *r;
@@ -34,7 +34,7 @@ static void tell_leaders(struct produce *p)
 {
     struct req *r = p->r;
     for (int32_t i = 0; i < p->out.responses_n; i++) {
-        const struct kp_produce_response_topic_produce_response *to = &p->out.responses[i];
+        const struct kp_produce_response_topic_produce *to = &p->out.responses[i];
         const struct image *im = &req_broker(r)->image;
         const struct image_topic *t =
             r->version >= 13 ? image_topic_by_id(im, to->topic_id) : image_topic(im, to->name);
@@ -61,7 +61,7 @@ static void finish(struct produce *p)
     API_REPLY(r, produce, &p->out);
 }
 
-static void set_error(struct produce *p, struct kp_produce_response_partition_produce_response *o, int err,
+static void set_error(struct produce *p, struct kp_produce_response_partition_produce *o, int err,
                       const char *why)
 {
     o->error_code = err_kafka(err);
@@ -86,7 +86,7 @@ static void piece_home(struct os_msg *m, void *owner)
     struct piece *x = CONTAINER_OF(m, struct piece, msg);
     struct produce *p = x->produce;
     struct part_append *a = &x->append;
-    struct kp_produce_response_partition_produce_response *o = x->out;
+    struct kp_produce_response_partition_produce *o = x->out;
     if (a->err) {
         set_error(p, o, a->err, a->why);
         if (tells_log_start(a->err)) o->log_start_offset = a->log_start_offset;
@@ -198,11 +198,11 @@ static void list_parts(struct produce *p)
     p->out.responses_n = q->topics_n;
     for (int32_t i = 0; i < q->topics_n; i++) {
         const struct kp_produce_request_topic_produce_data *t = &p->in.topic_data[q->topics[i].first];
-        struct kp_produce_response_topic_produce_response *to = &p->out.responses[i];
+        struct kp_produce_response_topic_produce *to = &p->out.responses[i];
         p->topics[i] = by_id ? image_topic_by_id(&b->image, t->topic_id) : image_topic(&b->image, t->name);
         struct slice name = by_id && p->topics[i] ? slice_cstr(p->topics[i]->name) : t->name;
         p->denied[i] = (p->topics[i] || !by_id) && !api_authorize(p->r, ACL_WRITE, ACL_TOPIC, name);
-        *to = (struct kp_produce_response_topic_produce_response){.name = t->name, .topic_id = t->topic_id};
+        *to = (struct kp_produce_response_topic_produce){.name = t->name, .topic_id = t->topic_id};
         to->partition_responses =
             arena_zalloc(a, (size_t)q->topics[i].parts_n, sizeof *to->partition_responses);
     }
@@ -298,10 +298,10 @@ void api_produce(struct req *r)
     for (int32_t i = 0; i < p->asked.parts_n; i++) {
         const struct asked_part *e = &p->asked.parts[i];
         const struct image_topic *topic = p->topics[e->topic];
-        struct kp_produce_response_topic_produce_response *to = &p->out.responses[e->topic];
-        struct kp_produce_response_partition_produce_response *o =
+        struct kp_produce_response_topic_produce *to = &p->out.responses[e->topic];
+        struct kp_produce_response_partition_produce *o =
             &to->partition_responses[to->partition_responses_n++];
-        kp_produce_response_partition_produce_response_init(o);
+        kp_produce_response_partition_produce_init(o);
         o->index = e->index;
         int err = refused ? refused : check_part(p, e);
         if (err) {

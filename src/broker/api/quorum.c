@@ -222,10 +222,10 @@ static void fetch_done(struct kraft_asked *a, struct shard *zero)
     struct req *r = CONTAINER_OF(a, struct asking, a)->r;
     const struct raft_answer *w = &a->asked.answer;
     struct kp_fetch_response out;
-    struct kp_fetch_response_fetchable_topic_response t;
+    struct kp_fetch_response_fetchable_topic t;
     struct kp_fetch_response_partition_data p;
     kp_fetch_response_init(&out);
-    kp_fetch_response_fetchable_topic_response_init(&t);
+    kp_fetch_response_fetchable_topic_init(&t);
     kp_fetch_response_partition_data_init(&p);
     t.topic = slice_cstr(METADATA_TOPIC);
     t.topic_id = METADATA_TOPIC_ID;
@@ -254,7 +254,7 @@ void api_fetch_metadata(struct req *r)
     struct kp_fetch_request in;
     if (!API_READ(r, fetch, &in)) return;
     int16_t error = refused(r, in.cluster_id);
-    const struct kp_fetch_request_fetch_topic *t = in.topics_n == 1 ? in.topics : NULL;
+    const struct kp_fetch_request_topic *t = in.topics_n == 1 ? in.topics : NULL;
     bool named = t && (r->version >= 13 ? uuid_eq(t->topic_id, METADATA_TOPIC_ID)
                                         : slice_eq_cstr(t->topic, METADATA_TOPIC));
     if (!error && (!named || t->partitions_n != 1 || t->partitions[0].partition))
@@ -263,7 +263,7 @@ void api_fetch_metadata(struct req *r)
         REFUSE(r, fetch, error);
         return;
     }
-    const struct kp_fetch_request_fetch_partition *p = t->partitions;
+    const struct kp_fetch_request_partition *p = t->partitions;
     struct asking *x = asking_new(r, RAFT_FETCH, fetch_done);
     struct raft_request *q = &x->a.asked.request;
     q->epoch = p->current_leader_epoch;

@@ -7,8 +7,8 @@
 #include "kp/list_partition_reassignments.h"
 
 /* ---- AlterPartitionReassignments ---- */
-#define TOPIC_MOVES(f) kp_alter_partition_reassignments_response_reassignable_topic_response##f
-#define PART_MOVE(f) kp_alter_partition_reassignments_response_reassignable_partition_response##f
+#define TOPIC_MOVES(f) kp_alter_partition_reassignments_response_reassignable_topic##f
+#define PART_MOVE(f) kp_alter_partition_reassignments_response_reassignable_partition##f
 
 struct reassign {
     struct ctl_op op;

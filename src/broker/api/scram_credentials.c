@@ -11,7 +11,7 @@
 
 enum { MECHANISMS_N = 2 }; /* SCRAM-SHA-256 is 1, SCRAM-SHA-512 is 2 */
 
-#define RESULT(f) kp_describe_user_scram_credentials_response_describe_user_scram_credentials_result##f
+#define RESULT(f) kp_describe_user_scram_credentials_response_result##f
 
 int scram_record_read(struct arena *a, struct slice record, struct kp_user_scram_credential_record *c)
 {
@@ -96,7 +96,7 @@ void api_describe_user_scram_credentials(struct req *r)
 #define CHANGES_MAX 10000 /* of one request: each takes the loop's time for its keys */
 static const char no_such[] = "Attempt to delete a user credential that does not exist";
 
-typedef struct kp_alter_user_scram_credentials_response_alter_user_scram_credentials_result altered;
+typedef struct kp_alter_user_scram_credentials_response_result altered;
 struct alter {
     struct ctl_op op;
     struct req *r;
@@ -120,7 +120,7 @@ static altered *result_of(struct alter *x, struct slice user)
     int32_t at = seen_note(&x->users, user, 0, x->out.results_n);
     if (at >= 0) return &x->out.results[at];
     altered *o = &x->out.results[x->out.results_n++];
-    kp_alter_user_scram_credentials_response_alter_user_scram_credentials_result_init(o);
+    kp_alter_user_scram_credentials_response_result_init(o);
     o->user = user;
     o->error_message = (struct slice){0};
     return o;

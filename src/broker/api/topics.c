@@ -358,7 +358,7 @@ static void grow_build(struct ctl_op *op, struct broker *zero, struct ctl_now *n
     int64_t more = 0; /* of the request */
     strbuf_init(&why);
     for (int32_t i = 0; i < g->in.topics_n; i++) {
-        struct kp_create_partitions_response_create_partitions_topic_result *o = &g->out.results[i];
+        struct kp_create_partitions_response_topic_result *o = &g->out.results[i];
         if (o->error_code) continue;
         int before = rs->n;
         int rc = ctl_create_partitions(&zero->image, now, &g->in.topics[i], rs, &why);
@@ -381,7 +381,7 @@ static void grow_done(struct ctl_op *op, struct shard *home)
     struct grow *g = CONTAINER_OF(op, struct grow, op);
     if (api_passed_back(g->r, op)) return;
     for (int32_t i = 0; op->err && i < g->out.results_n; i++) {
-        struct kp_create_partitions_response_create_partitions_topic_result *o = &g->out.results[i];
+        struct kp_create_partitions_response_topic_result *o = &g->out.results[i];
         if (o->error_code) continue;
         o->error_code = err_kafka(op->err);
         o->error_message = ctl_op_why(op);
@@ -407,14 +407,13 @@ void api_create_partitions(struct req *r)
             continue;
         }
         g->in.topics[g->out.results_n] = g->in.topics[i]; /* as in CreateTopics */
-        struct kp_create_partitions_response_create_partitions_topic_result *o =
-            &g->out.results[g->out.results_n++];
-        kp_create_partitions_response_create_partitions_topic_result_init(o);
+        struct kp_create_partitions_response_topic_result *o = &g->out.results[g->out.results_n++];
+        kp_create_partitions_response_topic_result_init(o);
         o->name = g->in.topics[i].name;
     }
     g->in.topics_n = g->out.results_n;
     for (int32_t i = 0; i < g->out.results_n; i++) {
-        struct kp_create_partitions_response_create_partitions_topic_result *o = &g->out.results[i];
+        struct kp_create_partitions_response_topic_result *o = &g->out.results[i];
         if (o->error_code || api_authorize(r, ACL_ALTER, ACL_TOPIC, o->name)) continue;
         o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
     }

@@ -3,8 +3,8 @@
 #include "api/group_request.h"
 #include "kp/txn_offset_commit.h"
 
-typedef struct kp_txn_offset_commit_request_txn_offset_commit_request_topic offset_topic;
-typedef struct kp_txn_offset_commit_response_txn_offset_commit_response_topic told_topic;
+typedef struct kp_txn_offset_commit_request_topic offset_topic;
+typedef struct kp_txn_offset_commit_response_topic told_topic;
 
 struct txn_commit {
     struct group_request g;

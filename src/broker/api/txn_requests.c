@@ -15,10 +15,10 @@ static int16_t error_for(const struct req *r, int16_t error, int16_t fenced_sinc
 }
 
 /* ---- AddPartitionsToTxn: one transaction up to version 3, several from brokers ---- */
-typedef struct kp_add_partitions_to_txn_request_add_partitions_to_txn_transaction add_one;
-typedef struct kp_add_partitions_to_txn_request_add_partitions_to_txn_topic add_topic;
-typedef struct kp_add_partitions_to_txn_response_add_partitions_to_txn_topic_result added_topic;
-typedef struct kp_add_partitions_to_txn_response_add_partitions_to_txn_partition_result added_part;
+typedef struct kp_add_partitions_to_txn_request_transaction add_one;
+typedef struct kp_add_partitions_to_txn_request_topic add_topic;
+typedef struct kp_add_partitions_to_txn_response_topic_result added_topic;
+typedef struct kp_add_partitions_to_txn_response_partition_result added_part;
 
 struct adding;
 struct adding_one {
@@ -50,8 +50,8 @@ static void added_answer(struct adding *a)
         for (; out.results_by_transaction_n < a->n; out.results_by_transaction_n++) {
             const struct adding_one *x = &a->v[out.results_by_transaction_n];
             out.results_by_transaction[out.results_by_transaction_n] =
-                (struct kp_add_partitions_to_txn_response_add_partitions_to_txn_result){
-                    x->in->transactional_id, x->topics, x->in->topics_n};
+                (struct kp_add_partitions_to_txn_response_result){x->in->transactional_id, x->topics,
+                                                                  x->in->topics_n};
         }
     }
     API_REPLY(r, add_partitions_to_txn, &out);

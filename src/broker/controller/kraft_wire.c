@@ -99,7 +99,7 @@ static void *fetch(struct kraft *k, struct arena *a, const struct raft_request *
     const struct conf *conf = &k->c->zero->conf;
     int32_t bytes = (int32_t)conf_i64(conf, CONF_CONTROLLER_QUORUM_FETCH_MAX_BYTES);
     kp_fetch_request_init(o);
-    ONE_PARTITION(a, o, topic, kp_fetch_request_fetch_topic, kp_fetch_request_fetch_partition, p);
+    ONE_PARTITION(a, o, topic, kp_fetch_request_topic, kp_fetch_request_partition, p);
     t_->topic_id = METADATA_TOPIC_ID;
     o->cluster_id = cluster_id(k);
     o->replica_id = o->replica_state.replica_id = q->from.id;

@@ -78,15 +78,14 @@ struct admission_call {
     struct node_call node;
     struct admission *a;
     struct kp_add_partitions_to_txn_request req;
-    struct kp_add_partitions_to_txn_request_add_partitions_to_txn_transaction txn;
-    struct kp_add_partitions_to_txn_request_add_partitions_to_txn_topic topic;
+    struct kp_add_partitions_to_txn_request_transaction txn;
+    struct kp_add_partitions_to_txn_request_topic topic;
     struct kp_add_partitions_to_txn_response resp;
 };
 
 static int16_t error_in(const struct kp_add_partitions_to_txn_response *r)
 {
-    const struct kp_add_partitions_to_txn_response_add_partitions_to_txn_result *t =
-        r->results_by_transaction;
+    const struct kp_add_partitions_to_txn_response_result *t = r->results_by_transaction;
     if (r->error_code) return r->error_code;
     bool whole = r->results_by_transaction_n == 1 && t->topic_results_n == 1 &&
                  t->topic_results[0].results_by_partition_n == 1;

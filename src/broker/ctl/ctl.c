@@ -303,8 +303,8 @@ int ctl_delete_topic(const struct image *im, struct uuid id, struct ctl_records 
 }
 
 int ctl_create_partitions(const struct image *im, struct ctl_now *now,
-                          const struct kp_create_partitions_request_create_partitions_topic *t,
-                          struct ctl_records *rs, struct strbuf *why)
+                          const struct kp_create_partitions_request_topic *t, struct ctl_records *rs,
+                          struct strbuf *why)
 {
     struct image_topic *topic = image_topic(im, t->name);
     if (!topic) return ERR_UNKNOWN_TOPIC_OR_PARTITION;

@@ -74,8 +74,8 @@ int64_t ctl_partitions_asked(const struct kp_create_topics_request_creatable_top
 int32_t ctl_replicas_asked(const struct kp_create_topics_request_creatable_topic *t, const struct conf *conf);
 int ctl_delete_topic(const struct image *im, struct uuid id, struct ctl_records *rs) MUST_USE;
 int ctl_create_partitions(const struct image *im, struct ctl_now *now,
-                          const struct kp_create_partitions_request_create_partitions_topic *t,
-                          struct ctl_records *rs, struct strbuf *why) MUST_USE;
+                          const struct kp_create_partitions_request_topic *t, struct ctl_records *rs,
+                          struct strbuf *why) MUST_USE;
 /* value.p == NULL takes the override back. */
 void ctl_set_config(int8_t type, struct slice resource, struct slice name, struct slice value,
                     struct ctl_records *rs);

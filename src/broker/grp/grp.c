@@ -345,9 +345,9 @@ static void reject_txn_commit(struct grp_ctx *c, struct grp_waiter *w, int16_t e
 
 static void reject_fetch(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
 {
-    const struct kp_offset_fetch_request_offset_fetch_request_group *q = c->ev->offset_fetch.group;
-    struct kp_offset_fetch_response_offset_fetch_response_group *r = arena_alloc(w->arena, sizeof *r);
-    kp_offset_fetch_response_offset_fetch_response_group_init(r);
+    const struct kp_offset_fetch_request_group *q = c->ev->offset_fetch.group;
+    struct kp_offset_fetch_response_group *r = arena_alloc(w->arena, sizeof *r);
+    kp_offset_fetch_response_group_init(r);
     r->group_id = arena_slice_dup(w->arena, q->group_id);
     r->error_code = error;
     /* Version 1 has no place for the error but the partitions. */
@@ -360,7 +360,7 @@ static void reject_fetch(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
         r->topics[t].partitions =
             arena_zalloc(w->arena, (size_t)q->topics[t].partition_indexes_n, sizeof *r->topics[t].partitions);
         for (int32_t p = 0; p < q->topics[t].partition_indexes_n; p++) {
-            kp_offset_fetch_response_offset_fetch_response_partitions_init(&r->topics[t].partitions[p]);
+            kp_offset_fetch_response_partitions_init(&r->topics[t].partitions[p]);
             r->topics[t].partitions[p].partition_index = q->topics[t].partition_indexes[p];
             r->topics[t].partitions[p].committed_offset = -1;
             r->topics[t].partitions[p].metadata = KP_EMPTY;

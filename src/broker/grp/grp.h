@@ -90,7 +90,7 @@ enum grp_event_type {
     GRP_CONSUMER_DESCRIBE,  /* kp_consumer_group_describe_response */
     GRP_OFFSET_COMMIT,      /* kp_offset_commit_response */
     GRP_TXN_OFFSET_COMMIT,  /* kp_txn_offset_commit_response */
-    GRP_OFFSET_FETCH,       /* kp_offset_fetch_response_offset_fetch_response_group */
+    GRP_OFFSET_FETCH,       /* kp_offset_fetch_response_group */
     GRP_OFFSET_DELETE,      /* kp_offset_delete_response */
     GRP_DESCRIBE,           /* kp_describe_groups_response */
     GRP_LIST,               /* kp_list_groups_response */
@@ -134,8 +134,7 @@ struct grp_event {
         const struct kp_offset_commit_request *offset_commit;
         const struct kp_txn_offset_commit_request *txn_offset_commit;
         struct {
-            const struct kp_offset_fetch_request_offset_fetch_request_group
-                *group; /* of old versions: made by the caller */
+            const struct kp_offset_fetch_request_group *group; /* of old versions: made by the caller */
             bool require_stable;
         } offset_fetch;
         const struct kp_offset_delete_request *offset_delete;

@@ -398,7 +398,7 @@ static bool supported_by_all(const struct grp_group *g, struct slice name)
 }
 
 bool grp_supports(const struct grp_group *g, struct slice protocol_type,
-                  const struct kp_join_group_request_join_group_request_protocol *p, int32_t n)
+                  const struct kp_join_group_request_protocol *p, int32_t n)
 {
     if (g->state == GRP_EMPTY) return protocol_type.n > 0 && n > 0;
     if (!g->protocol_type.p || !slice_eq(g->protocol_type, protocol_type)) return false;

@@ -254,7 +254,7 @@ void grp_protocols_free(struct grp_protocol *p, size_t n);
 const struct grp_protocol *grp_protocol_find(const struct grp_member *m, struct slice name);
 int grp_validate_member(const struct grp_group *g, struct slice member_id, struct slice instance_id);
 bool grp_supports(const struct grp_group *g, struct slice protocol_type,
-                  const struct kp_join_group_request_join_group_request_protocol *p, int32_t n);
+                  const struct kp_join_group_request_protocol *p, int32_t n);
 /* How many members offer a protocol. */
 size_t grp_offers(const struct grp_group *g, struct slice protocol);
 /* The protocol with the most votes; borrowed from a member. */

@@ -34,7 +34,7 @@ static void joined_members(const struct grp_group *g, struct arena *a, struct kp
     {
         const struct grp_member *m = LIST_ENTRY(l, struct grp_member, in_group);
         const struct grp_protocol *p = grp_protocol_find(m, g->protocol);
-        struct kp_join_group_response_join_group_response_member *to = &r->members[r->members_n++];
+        struct kp_join_group_response_member *to = &r->members[r->members_n++];
         to->member_id = arena_slice_dup(a, m->id);
         to->group_instance_id = m->instance_id.p ? arena_slice_dup(a, m->instance_id) : m->instance_id;
         to->metadata = p ? arena_slice_dup(a, p->metadata) : KP_EMPTY;

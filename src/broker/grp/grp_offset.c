@@ -298,15 +298,14 @@ void grp_on_offset_commit(struct grp_ctx *c)
     r->topics = arena_zalloc(w->arena, (size_t)q->topics_n, sizeof *r->topics);
     r->topics_n = q->topics_n;
     for (int32_t t = 0; t < q->topics_n; t++) {
-        const struct kp_offset_commit_request_offset_commit_request_topic *from = &q->topics[t];
-        struct kp_offset_commit_response_offset_commit_response_topic *to = &r->topics[t];
+        const struct kp_offset_commit_request_topic *from = &q->topics[t];
+        struct kp_offset_commit_response_topic *to = &r->topics[t];
         to->name = arena_slice_dup(w->arena, from->name);
         to->topic_id = from->topic_id;
         to->partitions = arena_zalloc(w->arena, (size_t)from->partitions_n, sizeof *to->partitions);
         to->partitions_n = from->partitions_n;
         for (int32_t p = 0; p < from->partitions_n; p++) {
-            const struct kp_offset_commit_request_offset_commit_request_partition *part =
-                &from->partitions[p];
+            const struct kp_offset_commit_request_partition *part = &from->partitions[p];
             to->partitions[p].partition_index = part->partition_index;
             if (java_length(part->committed_metadata) > (size_t)c->s->config.offset_metadata_max) {
                 to->partitions[p].error_code = KERR_OFFSET_METADATA_TOO_LARGE;
@@ -348,14 +347,13 @@ void grp_on_txn_offset_commit(struct grp_ctx *c)
     r->topics = arena_zalloc(w->arena, (size_t)q->topics_n, sizeof *r->topics);
     r->topics_n = q->topics_n;
     for (int32_t t = 0; t < q->topics_n; t++) {
-        const struct kp_txn_offset_commit_request_txn_offset_commit_request_topic *from = &q->topics[t];
-        struct kp_txn_offset_commit_response_txn_offset_commit_response_topic *to = &r->topics[t];
+        const struct kp_txn_offset_commit_request_topic *from = &q->topics[t];
+        struct kp_txn_offset_commit_response_topic *to = &r->topics[t];
         to->name = arena_slice_dup(w->arena, from->name);
         to->partitions = arena_zalloc(w->arena, (size_t)from->partitions_n, sizeof *to->partitions);
         to->partitions_n = from->partitions_n;
         for (int32_t p = 0; p < from->partitions_n; p++) {
-            const struct kp_txn_offset_commit_request_txn_offset_commit_request_partition *part =
-                &from->partitions[p];
+            const struct kp_txn_offset_commit_request_partition *part = &from->partitions[p];
             to->partitions[p].partition_index = part->partition_index;
             if (java_length(part->committed_metadata) > (size_t)c->s->config.offset_metadata_max) {
                 to->partitions[p].error_code = KERR_OFFSET_METADATA_TOO_LARGE;
@@ -382,14 +380,14 @@ void grp_on_txn_offset_commit(struct grp_ctx *c)
 
 /* ---- OffsetFetch ---- */
 
-typedef struct kp_offset_fetch_response_offset_fetch_response_partitions fetched_partition;
-typedef struct kp_offset_fetch_response_offset_fetch_response_group fetched_group;
+typedef struct kp_offset_fetch_response_partitions fetched_partition;
+typedef struct kp_offset_fetch_response_group fetched_group;
 
 static void fetch_one(const struct grp_ctx *c, const struct grp_offset *o, int32_t partition,
                       fetched_partition *to)
 {
     struct arena *a = c->ev->waiter->arena;
-    kp_offset_fetch_response_offset_fetch_response_partitions_init(to);
+    kp_offset_fetch_response_partitions_init(to);
     to->partition_index = partition;
     to->committed_offset = -1;
     to->committed_leader_epoch = -1;
@@ -426,8 +424,8 @@ static void fetch_all(const struct grp_ctx *c, const struct grp_group *g, fetche
     for (size_t i = 0; i < n;) {
         size_t k = i;
         while (k < n && slice_eq(list[k]->topic, list[i]->topic)) k++;
-        struct kp_offset_fetch_response_offset_fetch_response_topics *t = &r->topics[r->topics_n++];
-        kp_offset_fetch_response_offset_fetch_response_topics_init(t);
+        struct kp_offset_fetch_response_topics *t = &r->topics[r->topics_n++];
+        kp_offset_fetch_response_topics_init(t);
         t->name = arena_slice_dup(a, list[i]->topic);
         t->topic_id = list[i]->value.topic_id;
         t->partitions = arena_zalloc(a, k - i, sizeof *t->partitions);
@@ -441,11 +439,11 @@ static void fetch_all(const struct grp_ctx *c, const struct grp_group *g, fetche
 
 void grp_on_offset_fetch(struct grp_ctx *c)
 {
-    const struct kp_offset_fetch_request_offset_fetch_request_group *q = c->ev->offset_fetch.group;
+    const struct kp_offset_fetch_request_group *q = c->ev->offset_fetch.group;
     struct grp_waiter *w = c->ev->waiter;
     const struct grp_group *g = grp_find(c->s, q->group_id);
     fetched_group *r = arena_alloc(w->arena, sizeof *r);
-    kp_offset_fetch_response_offset_fetch_response_group_init(r);
+    kp_offset_fetch_response_group_init(r);
     r->group_id = arena_slice_dup(w->arena, q->group_id);
     if (g && g->consumer && (q->member_id.p || q->member_epoch >= 0)) {
         r->error_code =
@@ -463,8 +461,8 @@ void grp_on_offset_fetch(struct grp_ctx *c)
     r->topics = arena_zalloc(w->arena, (size_t)q->topics_n, sizeof *r->topics);
     r->topics_n = q->topics_n;
     for (int32_t t = 0; t < q->topics_n; t++) {
-        const struct kp_offset_fetch_request_offset_fetch_request_topics *from = &q->topics[t];
-        struct kp_offset_fetch_response_offset_fetch_response_topics *to = &r->topics[t];
+        const struct kp_offset_fetch_request_topics *from = &q->topics[t];
+        struct kp_offset_fetch_response_topics *to = &r->topics[t];
         to->name = arena_slice_dup(w->arena, from->name);
         to->topic_id = from->topic_id;
         to->partitions = arena_zalloc(w->arena, (size_t)from->partition_indexes_n, sizeof *to->partitions);

@@ -386,7 +386,7 @@ TEST(version_0_uses_the_session_timeout_for_the_rebalance)
     struct rig r;
     rig_init(&r);
     struct kp_join_group_request q;
-    struct kp_join_group_request_join_group_request_protocol p = {slice_cstr("range"), slice_cstr("m")};
+    struct kp_join_group_request_protocol p = {slice_cstr("range"), slice_cstr("m")};
     kp_join_group_request_init(&q);
     q.group_id = slice_cstr("g");
     q.session_timeout_ms = 6000;
@@ -433,7 +433,7 @@ static struct req *join_reading(struct rig *r, const char *instance, const char 
                                 int version)
 {
     struct kp_join_group_request q;
-    struct kp_join_group_request_join_group_request_protocol p = {slice_cstr("range"), slice_of(metadata, n)};
+    struct kp_join_group_request_protocol p = {slice_cstr("range"), slice_of(metadata, n)};
     kp_join_group_request_init(&q);
     q.group_id = slice_cstr("g");
     q.group_instance_id = slice_cstr(instance);
@@ -561,7 +561,7 @@ TEST(offsets_are_seen_once_they_are_committed)
     CHECK_INT(committed_of(c), 0);
     CHECK_INT(rig_offset(&r, "s", "t", 0, true), 5);
     CHECK_INT(rig_offset(&r, "s", "t", 1, false), -1);
-    const struct kp_offset_fetch_response_offset_fetch_response_group *f = rig_fetch(&r, "s", "t", 0, false);
+    const struct kp_offset_fetch_response_group *f = rig_fetch(&r, "s", "t", 0, false);
     CHECK(IS(f->topics[0].partitions[0].metadata, "me"));
     CHECK_INT(f->topics[0].partitions[0].committed_leader_epoch, 3);
     c = rig_offset_commit(&r, (struct commit_args){.group = "s", .generation = -1, .offset = 9});

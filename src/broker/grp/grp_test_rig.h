@@ -220,7 +220,7 @@ struct join_args {
 static inline struct req *rig_join(struct rig *r, struct join_args a)
 {
     struct kp_join_group_request q;
-    struct kp_join_group_request_join_group_request_protocol p[8];
+    struct kp_join_group_request_protocol p[8];
     kp_join_group_request_init(&q);
     q.group_id = slice_cstr(a.group ? a.group : "g");
     q.member_id = a.member.p ? a.member : slice_cstr("");
@@ -231,7 +231,7 @@ static inline struct req *rig_join(struct rig *r, struct join_args a)
     q.protocols = p;
     for (const char *s = a.protocols ? a.protocols : "range=m"; *s;) {
         size_t n = strcspn(s, "="), m = strcspn(s + n, ",");
-        p[q.protocols_n++] = (struct kp_join_group_request_join_group_request_protocol){
+        p[q.protocols_n++] = (struct kp_join_group_request_protocol){
             slice_of(s, n), m ? slice_of(s + n + 1, m - 1) : slice_cstr("")};
         s += n + m;
         s += *s == ',';
@@ -249,7 +249,7 @@ static inline struct req *rig_join_bytes(struct rig *r, const char *group, struc
                                          struct slice metadata)
 {
     struct kp_join_group_request q;
-    struct kp_join_group_request_join_group_request_protocol p = {slice_cstr("range"), metadata};
+    struct kp_join_group_request_protocol p = {slice_cstr("range"), metadata};
     kp_join_group_request_init(&q);
     q.group_id = slice_cstr(group);
     q.member_id = member;
@@ -279,7 +279,7 @@ static inline struct req *rig_sync(struct rig *r, const char *group, int generat
                                    const char *instance, const struct grp_assigned *assigned, int n)
 {
     struct kp_sync_group_request q;
-    struct kp_sync_group_request_sync_group_request_assignment a[16];
+    struct kp_sync_group_request_assignment a[16];
     kp_sync_group_request_init(&q);
     q.group_id = slice_cstr(group);
     q.generation_id = generation;
@@ -343,11 +343,11 @@ struct commit_args {
 static inline struct req *rig_offset_commit(struct rig *r, struct commit_args a)
 {
     struct kp_offset_commit_request q;
-    struct kp_offset_commit_request_offset_commit_request_topic t;
-    struct kp_offset_commit_request_offset_commit_request_partition p;
+    struct kp_offset_commit_request_topic t;
+    struct kp_offset_commit_request_partition p;
     kp_offset_commit_request_init(&q);
-    kp_offset_commit_request_offset_commit_request_topic_init(&t);
-    kp_offset_commit_request_offset_commit_request_partition_init(&p);
+    kp_offset_commit_request_topic_init(&t);
+    kp_offset_commit_request_partition_init(&p);
     q.group_id = slice_cstr(a.group ? a.group : "g");
     q.generation_id_or_member_epoch = a.generation;
     q.member_id = a.member.p ? a.member : slice_cstr("");
@@ -374,11 +374,11 @@ static inline struct req *rig_txn_commit(struct rig *r, const char *group, int64
                                          const char *topic, int partition, int64_t offset)
 {
     struct kp_txn_offset_commit_request q;
-    struct kp_txn_offset_commit_request_txn_offset_commit_request_topic t;
-    struct kp_txn_offset_commit_request_txn_offset_commit_request_partition p;
+    struct kp_txn_offset_commit_request_topic t;
+    struct kp_txn_offset_commit_request_partition p;
     kp_txn_offset_commit_request_init(&q);
-    kp_txn_offset_commit_request_txn_offset_commit_request_topic_init(&t);
-    kp_txn_offset_commit_request_txn_offset_commit_request_partition_init(&p);
+    kp_txn_offset_commit_request_topic_init(&t);
+    kp_txn_offset_commit_request_partition_init(&p);
     q.group_id = slice_cstr(group);
     q.producer_id = producer_id;
     q.topics = &t;
@@ -392,13 +392,13 @@ static inline struct req *rig_txn_commit(struct rig *r, const char *group, int64
     return rig_req(r, &ev, 3);
 }
 
-static inline const struct kp_offset_fetch_response_offset_fetch_response_group *
+static inline const struct kp_offset_fetch_response_group *
 rig_fetch(struct rig *r, const char *group, const char *topic, int32_t partition, bool stable)
 {
-    struct kp_offset_fetch_request_offset_fetch_request_group q;
-    struct kp_offset_fetch_request_offset_fetch_request_topics t;
-    kp_offset_fetch_request_offset_fetch_request_group_init(&q);
-    kp_offset_fetch_request_offset_fetch_request_topics_init(&t);
+    struct kp_offset_fetch_request_group q;
+    struct kp_offset_fetch_request_topics t;
+    kp_offset_fetch_request_group_init(&q);
+    kp_offset_fetch_request_topics_init(&t);
     q.group_id = slice_cstr(group);
     q.topics = topic ? &t : NULL;
     q.topics_n = topic ? 1 : -1;
@@ -412,8 +412,7 @@ rig_fetch(struct rig *r, const char *group, const char *topic, int32_t partition
 static inline int64_t rig_offset(struct rig *r, const char *group, const char *topic, int32_t partition,
                                  bool stable)
 {
-    const struct kp_offset_fetch_response_offset_fetch_response_group *g =
-        rig_fetch(r, group, topic, partition, stable);
+    const struct kp_offset_fetch_response_group *g = rig_fetch(r, group, topic, partition, stable);
     int error = g->error_code ? g->error_code : g->topics[0].partitions[0].error_code;
     return error ? -1000 - error : g->topics[0].partitions[0].committed_offset;
 }
@@ -434,10 +433,10 @@ static inline int rig_delete(struct rig *r, const char *group)
 static inline int rig_delete_offset(struct rig *r, const char *group, const char *topic, int partition)
 {
     struct kp_offset_delete_request q;
-    struct kp_offset_delete_request_offset_delete_request_topic t;
-    struct kp_offset_delete_request_offset_delete_request_partition p = {partition};
+    struct kp_offset_delete_request_topic t;
+    struct kp_offset_delete_request_partition p = {partition};
     kp_offset_delete_request_init(&q);
-    kp_offset_delete_request_offset_delete_request_topic_init(&t);
+    kp_offset_delete_request_topic_init(&t);
     q.group_id = slice_cstr(group);
     q.topics = &t;
     q.topics_n = 1;
@@ -502,8 +501,7 @@ static inline void rig_see(struct rig *r, struct slice id, bool members, struct 
                       (const char *)g->members[m].member_metadata.p, (int)g->members[m].member_assignment.n,
                       (const char *)g->members[m].member_assignment.p);
     for (int stable = 0; stable < 2; stable++) {
-        const struct kp_offset_fetch_response_offset_fetch_response_group *f =
-            rig_fetch(r, name, NULL, 0, stable != 0);
+        const struct kp_offset_fetch_response_group *f = rig_fetch(r, name, NULL, 0, stable != 0);
         for (int32_t t = 0; t < f->topics_n; t++)
             for (int32_t p = 0; p < f->topics[t].partitions_n; p++)
                 strbuf_printf(out, "  %.*s-%d %lld %d %d %.*s\n", (int)f->topics[t].name.n,

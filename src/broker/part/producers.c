@@ -256,7 +256,7 @@ void producers_save(const struct producers *p, struct strbuf *out)
     {
         const struct producer_batch *b =
             e->batches_n ? &e->batches[(e->batches_at + e->batches_n - 1) % PRODUCER_BATCHES] : NULL;
-        s.producer_entries[s.producer_entries_n++] = (struct kp_producer_snapshot_producer_entry){
+        s.producer_entries[s.producer_entries_n++] = (struct kp_producer_snapshot_entry){
             .producer_id = e->id,
             .epoch = e->epoch,
             .last_sequence = b ? b->last_sequence : -1,
@@ -289,7 +289,7 @@ int producers_load(struct producers *p, struct slice file)
     if (rc == 0 && s.crc != crc32c(0, file.p + SNAPSHOT_AT_ENTRIES, file.n - SNAPSHOT_AT_ENTRIES))
         rc = ERR_CORRUPT_MESSAGE;
     for (int32_t i = 0; rc == 0 && i < s.producer_entries_n; i++) {
-        const struct kp_producer_snapshot_producer_entry *x = &s.producer_entries[i];
+        const struct kp_producer_snapshot_entry *x = &s.producer_entries[i];
         struct producer *e = entry(p, x->producer_id);
         e->epoch = x->epoch;
         e->last_time_ms = x->timestamp;

@@ -29,11 +29,11 @@ static int read_settings(struct admin *a, struct settings *out)
     int32_t node = meta.brokers[0].node_id;
     struct slice keys[NELEMS(names)];
     for (size_t i = 0; i < NELEMS(names); i++) keys[i] = slice_cstr(names[i]);
-    struct kp_describe_configs_request_describe_configs_resource of = {
-        .resource_type = 4,
-        .resource_name = slice_cstr(arena_printf(&a->c.arena, "%d", node)),
-        .configuration_keys = keys,
-        .configuration_keys_n = NELEMS(names)};
+    struct kp_describe_configs_request_resource of = {.resource_type = 4,
+                                                      .resource_name =
+                                                          slice_cstr(arena_printf(&a->c.arena, "%d", node)),
+                                                      .configuration_keys = keys,
+                                                      .configuration_keys_n = NELEMS(names)};
     kp_describe_configs_request_init(&req);
     req.resources = &of;
     req.resources_n = 1;

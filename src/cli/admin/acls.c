@@ -282,12 +282,12 @@ static int remove_some(struct command *c, unsigned operations)
             print_resource(c->resources[i].type, name, c->pattern);
         }
         if (confirmed(c)) {
-            struct kp_delete_acls_request_delete_acls_filter *grown =
+            struct kp_delete_acls_request_filter *grown =
                 arena_zalloc(&c->a.c.arena, (size_t)(req.filters_n + n + 1), sizeof *grown);
             if (req.filters_n) memcpy(grown, req.filters, (size_t)req.filters_n * sizeof *grown);
             req.filters = grown;
             for (int k = 0; k < (n ? n : 1); k++)
-                req.filters[req.filters_n++] = (struct kp_delete_acls_request_delete_acls_filter){
+                req.filters[req.filters_n++] = (struct kp_delete_acls_request_filter){
                     .resource_type_filter = (int8_t)c->resources[i].type,
                     .resource_name_filter = name,
                     .pattern_type_filter = (int8_t)c->pattern,
@@ -307,7 +307,7 @@ static int remove_some(struct command *c, unsigned operations)
 }
 
 /* ---- list ---- */
-typedef struct kp_describe_acls_response_describe_acls_resource listed;
+typedef struct kp_describe_acls_response_resource listed;
 
 int acls_describe(struct admin *a, int type, const char *name, int pattern, const char *principal,
                   struct kp_describe_acls_response *resp)

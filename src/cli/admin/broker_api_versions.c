@@ -8,8 +8,8 @@
 
 #define JAVA_FALSE_HASH 1237 /* of isFenced */
 
-static const struct kp_api_versions_response_api_version *find(const struct kp_api_versions_response *r,
-                                                               int16_t key)
+static const struct kp_api_versions_response_version *find(const struct kp_api_versions_response *r,
+                                                           int16_t key)
 {
     for (int32_t i = 0; i < r->api_keys_n; i++)
         if (r->api_keys[i].api_key == key) return &r->api_keys[i];
@@ -17,7 +17,7 @@ static const struct kp_api_versions_response_api_version *find(const struct kp_a
 }
 
 static void print_api(const char *comma, const struct kp_api *api, int16_t key,
-                      const struct kp_api_versions_response_api_version *v)
+                      const struct kp_api_versions_response_version *v)
 {
     printf("%s\n\t", comma);
     if (api) printf("%s(%d): ", api->name, key);
@@ -35,7 +35,7 @@ static void print_api(const char *comma, const struct kp_api *api, int16_t key,
     else printf(" [usable: %d]", usable);
 }
 
-static void print_versions(const struct kp_metadata_response_metadata_response_broker *b,
+static void print_versions(const struct kp_metadata_response_broker *b,
                            const struct kp_api_versions_response *r)
 {
     const char *comma = "";
@@ -45,7 +45,7 @@ static void print_versions(const struct kp_metadata_response_metadata_response_b
     printf(" isFenced: false) -> (");
     for (int16_t key = 0; key <= KP_API_KEY_MAX; key++) {
         const struct kp_api *api = kp_api_find(key);
-        const struct kp_api_versions_response_api_version *v = find(r, key);
+        const struct kp_api_versions_response_version *v = find(r, key);
         if (api && !v && !(api->on & KP_ON_BROKER)) continue;
         if (!api && !v) continue;
         print_api(comma, api, key, v);
@@ -62,7 +62,7 @@ static void print_versions(const struct kp_metadata_response_metadata_response_b
 /* Into the order of a HashMap<Node, …>. */
 static void sort_brokers(struct kp_metadata_response *m)
 {
-    struct kp_metadata_response_metadata_response_broker *v = xcalloc((size_t)m->brokers_n + 1, sizeof *v);
+    struct kp_metadata_response_broker *v = xcalloc((size_t)m->brokers_n + 1, sizeof *v);
     uint32_t *hashes = xcalloc((size_t)m->brokers_n + 1, sizeof *hashes);
     int32_t *order = xcalloc((size_t)m->brokers_n + 1, sizeof *order);
     for (int32_t i = 0; i < m->brokers_n; i++) {
@@ -97,7 +97,7 @@ int broker_api_versions_main(int argc, char **argv)
     if (rc == 0) sort_brokers(&meta);
     for (int32_t i = 0; rc == 0 && i < meta.brokers_n; i++) {
         const struct kp_api_versions_response *r;
-        const struct kp_metadata_response_metadata_response_broker *b = &meta.brokers[i];
+        const struct kp_metadata_response_broker *b = &meta.brokers[i];
         strbuf_reset(&a.why);
         if (caller_api_versions(&a.c, b->node_id, &r, &a.why) == 0) {
             print_versions(b, r);

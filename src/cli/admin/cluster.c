@@ -68,7 +68,7 @@ static int list_endpoints(struct admin *a, const struct arg_command *c)
     if (!a->controllers) printf("%-10s ", "STATE");
     printf("%-15s\n", "ENDPOINT_TYPE");
     for (int32_t i = 0; i < r.brokers_n; i++) {
-        const struct kp_describe_cluster_response_describe_cluster_broker *b = &r.brokers[i];
+        const struct kp_describe_cluster_response_broker *b = &r.brokers[i];
         struct slice in = b->rack.p ? b->rack : slice_cstr("null");
         printf("%-10d %-*.*s %-10d %-*.*s ", b->broker_id, (int)host, TEXT(b->host), b->port, (int)rack,
                TEXT(in));

@@ -65,7 +65,7 @@ static int node_of(struct configs *c, const char *name, const char *call, int32_
 /* ---- describe ---- */
 static int entry_cmp(const void *pa, const void *pb)
 {
-    const struct kp_describe_configs_response_describe_configs_resource_result *a = pa, *b = pb;
+    const struct kp_describe_configs_response_resource_result *a = pa, *b = pb;
     return slice_cmp(a->name, b->name);
 }
 
@@ -78,7 +78,7 @@ static void print_pair(struct slice name, struct slice value)
 static int describe_one(struct configs *c, const char *name)
 {
     struct kp_describe_configs_request req;
-    struct kp_describe_configs_request_describe_configs_resource r = {
+    struct kp_describe_configs_request_resource r = {
         .resource_type = c->entity->resource, .resource_name = slice_cstr(name), .configuration_keys_n = -1};
     struct kp_describe_configs_response resp;
     bool all = cli_given(c->o, "all"), is_default = c->entity == &entities[BROKERS] && !name[0];
@@ -101,8 +101,7 @@ static int describe_one(struct configs *c, const char *name)
         qsort(resp.results[0].configs, (size_t)resp.results[0].configs_n, sizeof *resp.results[0].configs,
               entry_cmp);
     for (int32_t i = 0; i < resp.results[0].configs_n; i++) {
-        const struct kp_describe_configs_response_describe_configs_resource_result *e =
-            &resp.results[0].configs[i];
+        const struct kp_describe_configs_response_resource_result *e = &resp.results[0].configs[i];
         if (!all && e->config_source != (is_default ? CONF_SOURCE_DYNAMIC_DEFAULT : c->entity->source))
             continue;
         printf("  ");

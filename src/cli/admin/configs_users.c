@@ -19,8 +19,7 @@ int configs_users_describe(struct admin *a, const char *name)
     int rc = admin_call(a, KP_API_DESCRIBE_USER_SCRAM_CREDENTIALS, -1, &req, &resp);
     if (rc == 0 && resp.error_code) rc = admin_fail_code(a, resp.error_code, resp.error_message);
     for (int32_t i = 0; rc == 0 && i < resp.results_n; i++) {
-        const struct kp_describe_user_scram_credentials_response_describe_user_scram_credentials_result *r =
-            &resp.results[i];
+        const struct kp_describe_user_scram_credentials_response_result *r = &resp.results[i];
         if (r->error_code == KERR_RESOURCE_NOT_FOUND) continue; /* a user without credentials */
         if (r->error_code) return admin_fail_code(a, r->error_code, r->error_message);
         printf("SCRAM credential configs for user-principal '%.*s' are ", SHOWN(r->user));

@@ -382,7 +382,7 @@ static int16_t delete_parts(struct admin *a, struct slice group, struct deletion
             req.topics[req.topics_n++].partitions =
                 arena_zalloc(&a->c.arena, (size_t)n, sizeof *req.topics->partitions);
         }
-        struct kp_offset_delete_request_offset_delete_request_topic *t = &req.topics[req.topics_n - 1];
+        struct kp_offset_delete_request_topic *t = &req.topics[req.topics_n - 1];
         t->partitions[t->partitions_n++].partition_index = v[i].part;
     }
     if (group_call(a, node, KP_API_OFFSET_DELETE, -1, &req, &resp)) return KERR_REQUEST_TIMED_OUT;

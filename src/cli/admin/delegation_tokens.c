@@ -190,9 +190,8 @@ static int describe(struct admin *a, const struct cli_option *o)
     kp_describe_delegation_token_request_init(&req);
     req.owners = arena_zalloc(&a->c.arena, (size_t)n, sizeof *req.owners);
     for (req.owners_n = 0; req.owners_n < n; req.owners_n++)
-        req.owners[req.owners_n] =
-            (struct kp_describe_delegation_token_request_describe_delegation_token_owner){
-                owners[req.owners_n].type, owners[req.owners_n].name};
+        req.owners[req.owners_n] = (struct kp_describe_delegation_token_request_owner){
+            owners[req.owners_n].type, owners[req.owners_n].name};
     if (!n) req.owners_n = -1;
     rc = admin_call(a, KP_API_DESCRIBE_DELEGATION_TOKEN, -1, &req, &resp);
     if (rc == 0 && resp.error_code) rc = admin_fail_code(a, resp.error_code, (struct slice){0});

@@ -145,13 +145,12 @@ static void ask_leader(struct admin *a, struct targets *t, int32_t leader)
     kp_delete_records_request_init(&req);
     req.timeout_ms = a->timeout_ms;
     req.topics = xcalloc((size_t)t->n + 1, sizeof *req.topics);
-    struct kp_delete_records_request_delete_records_partition *parts =
-        xcalloc((size_t)t->n + 1, sizeof *parts);
+    struct kp_delete_records_request_partition *parts = xcalloc((size_t)t->n + 1, sizeof *parts);
     for (int32_t i = 0; i < t->n; i++) {
         if (t->v[i].leader != leader) continue;
-        parts[req.topics_n] = (struct kp_delete_records_request_delete_records_partition){
-            .partition_index = t->v[i].part, .offset = t->v[i].offset};
-        req.topics[req.topics_n] = (struct kp_delete_records_request_delete_records_topic){
+        parts[req.topics_n] = (struct kp_delete_records_request_partition){.partition_index = t->v[i].part,
+                                                                           .offset = t->v[i].offset};
+        req.topics[req.topics_n] = (struct kp_delete_records_request_topic){
             .name = t->v[i].topic, .partitions = &parts[req.topics_n], .partitions_n = 1};
         req.topics_n++;
     }

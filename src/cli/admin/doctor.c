@@ -42,7 +42,7 @@ static const struct kp_metadata_response *topics_of(struct admin *a)
     return r;
 }
 
-static int32_t min_isr_in(const struct kp_describe_configs_response_describe_configs_result *r)
+static int32_t min_isr_in(const struct kp_describe_configs_response_result *r)
 {
     int64_t v;
     char text[16];
@@ -64,8 +64,8 @@ static const int32_t *min_isr_of(struct admin *a, const struct kp_metadata_respo
     kp_describe_configs_request_init(&q);
     q.resources = room(a, (size_t)m->topics_n, sizeof *q.resources);
     for (int32_t i = 0; i < m->topics_n; i++) {
-        struct kp_describe_configs_request_describe_configs_resource *x = &q.resources[q.resources_n++];
-        kp_describe_configs_request_describe_configs_resource_init(x);
+        struct kp_describe_configs_request_resource *x = &q.resources[q.resources_n++];
+        kp_describe_configs_request_resource_init(x);
         x->resource_type = RESOURCE_TOPIC;
         x->resource_name = m->topics[i].name;
         x->configuration_keys = room(a, 1, sizeof *x->configuration_keys);

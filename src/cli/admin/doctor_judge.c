@@ -11,8 +11,8 @@
 #define FULL_PERCENT 90 /* of a disk */
 #define INTERNAL_REPLICAS 3
 
-typedef struct kp_metadata_response_metadata_response_partition partition;
-typedef struct kp_metadata_response_metadata_response_topic topic;
+typedef struct kp_metadata_response_partition partition;
+typedef struct kp_metadata_response_topic topic;
 typedef struct kp_describe_quorum_response_replica_state voter;
 
 static void say(struct findings *f, const char *fmt, ...) PRINTF_LIKE(2, 3);
@@ -270,8 +270,7 @@ static void judge_disks(const struct exam *x, struct findings *f)
 {
     for (int32_t i = 0; i < x->brokers_n; i++)
         for (int32_t d = 0; x->brokers[i].dirs && d < x->brokers[i].dirs->results_n; d++) {
-            const struct kp_describe_log_dirs_response_describe_log_dirs_result *r =
-                &x->brokers[i].dirs->results[d];
+            const struct kp_describe_log_dirs_response_result *r = &x->brokers[i].dirs->results[d];
             if (r->error_code == KERR_KAFKA_STORAGE_ERROR)
                 say(f,
                     "The log directory %.*s of broker %d is offline: mend or replace its disk and restart "

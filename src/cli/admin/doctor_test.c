@@ -3,9 +3,9 @@
 
 TEST_MAIN
 
-typedef struct kp_describe_cluster_response_describe_cluster_broker node;
-typedef struct kp_metadata_response_metadata_response_partition partition;
-typedef struct kp_metadata_response_metadata_response_topic topic;
+typedef struct kp_describe_cluster_response_broker node;
+typedef struct kp_metadata_response_partition partition;
+typedef struct kp_metadata_response_topic topic;
 typedef struct kp_describe_quorum_response_replica_state voter;
 
 #define PARTS 9
@@ -25,7 +25,7 @@ struct patient {
     struct kp_describe_quorum_response_partition_data quorum_part;
     struct kp_describe_quorum_response_topic_data quorum_topic;
     struct kp_describe_quorum_response quorum;
-    struct kp_describe_log_dirs_response_describe_log_dirs_result dir;
+    struct kp_describe_log_dirs_response_result dir;
     struct kp_describe_log_dirs_response dirs;
     struct kp_api_versions_response_supported_feature_key features[2];
     struct kp_api_versions_response versions[2]; /* the second: newer */

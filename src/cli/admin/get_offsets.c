@@ -138,7 +138,7 @@ static int find(struct get_offsets *g)
         if (cli_given(g->o, "exclude-internal-topics") && topic_name_is_internal(meta.topics[i].name))
             continue;
         for (int32_t k = 0; k < meta.topics[i].partitions_n; k++) {
-            const struct kp_metadata_response_metadata_response_partition *p = &meta.topics[i].partitions[k];
+            const struct kp_metadata_response_partition *p = &meta.topics[i].partitions[k];
             if (is_wanted(g, meta.topics[i].name, p->partition_index))
                 g->wanted[g->wanted_n++] =
                     (struct wanted){meta.topics[i].name, p->partition_index, p->leader_id, -1};
@@ -169,8 +169,7 @@ static int ask(struct get_offsets *g, int32_t leader, int64_t time, int16_t vers
     for (int i = 0; i < g->wanted_n; i++) {
         const struct wanted *w = &g->wanted[i];
         if (w->leader != leader) continue;
-        struct kp_list_offsets_request_list_offsets_topic *t =
-            req.topics_n ? &req.topics[req.topics_n - 1] : NULL;
+        struct kp_list_offsets_request_topic *t = req.topics_n ? &req.topics[req.topics_n - 1] : NULL;
         if (!t || !slice_eq(t->name, w->topic)) {
             int n = 0;
             for (int k = i; k < g->wanted_n && slice_eq(g->wanted[k].topic, w->topic); k++) n++;
@@ -178,8 +177,7 @@ static int ask(struct get_offsets *g, int32_t leader, int64_t time, int16_t vers
             t->name = w->topic;
             t->partitions = arena_zalloc(a, (size_t)n, sizeof *t->partitions);
         }
-        t->partitions[t->partitions_n++] =
-            (struct kp_list_offsets_request_list_offsets_partition){w->part, -1, time};
+        t->partitions[t->partitions_n++] = (struct kp_list_offsets_request_partition){w->part, -1, time};
     }
     int rc = caller_call(&g->a.c, leader, KP_API_LIST_OFFSETS, -1, &req, &resp, &g->a.why);
     if (rc) return rc;
@@ -187,8 +185,7 @@ static int ask(struct get_offsets *g, int32_t leader, int64_t time, int16_t vers
         return admin_fail(&g->a, "", "The broker does not support the time %lld", (long long)time);
     for (int32_t i = 0; i < resp.topics_n; i++)
         for (int32_t k = 0; k < resp.topics[i].partitions_n; k++) {
-            const struct kp_list_offsets_response_list_offsets_partition_response *p =
-                &resp.topics[i].partitions[k];
+            const struct kp_list_offsets_response_partition *p = &resp.topics[i].partitions[k];
             struct wanted key = {.topic = resp.topics[i].name, .part = p->partition_index};
             struct wanted *w = bsearch(&key, g->wanted, (size_t)g->wanted_n, sizeof key, wanted_cmp);
             if (!w) continue;

@@ -52,13 +52,13 @@ static int32_t leader_of(const struct kp_metadata_response *m, struct topic_part
 static bool only_markers(struct admin *a, int32_t leader, const struct pace_partition *x)
 {
     struct kp_fetch_request req;
-    struct kp_fetch_request_fetch_topic topic;
-    struct kp_fetch_request_fetch_partition part;
+    struct kp_fetch_request_topic topic;
+    struct kp_fetch_request_partition part;
     struct kp_fetch_response resp;
     struct strbuf why = {0};
     kp_fetch_request_init(&req);
-    kp_fetch_request_fetch_topic_init(&topic);
-    kp_fetch_request_fetch_partition_init(&part);
+    kp_fetch_request_topic_init(&topic);
+    kp_fetch_request_partition_init(&part);
     part.partition = x->tp.part;
     part.fetch_offset = x->committed;
     part.partition_max_bytes = FETCH_BYTES;

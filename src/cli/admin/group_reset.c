@@ -420,7 +420,7 @@ static int commit(struct admin *a, const struct group_state *g, const struct gro
     req.member_id = KP_EMPTY;
     req.retention_time_ms = -1;
     req.topics = arena_zalloc(&a->c.arena, (size_t)plan->n + 1, sizeof *req.topics);
-    struct kp_offset_commit_request_offset_commit_request_partition *next =
+    struct kp_offset_commit_request_partition *next =
         arena_zalloc(&a->c.arena, (size_t)plan->n + 1, sizeof *next);
     struct group_offset *v = arena_zalloc(&a->c.arena, (size_t)plan->n + 1, sizeof *v);
     memcpy(v, plan->v, (size_t)plan->n * sizeof *v);
@@ -431,11 +431,10 @@ static int commit(struct admin *a, const struct group_state *g, const struct gro
             req.topics[req.topics_n++].partitions = next;
         }
         req.topics[req.topics_n - 1].partitions_n++;
-        *next++ = (struct kp_offset_commit_request_offset_commit_request_partition){
-            .partition_index = v[i].tp.part,
-            .committed_offset = v[i].committed,
-            .committed_leader_epoch = -1,
-            .committed_metadata = KP_EMPTY};
+        *next++ = (struct kp_offset_commit_request_partition){.partition_index = v[i].tp.part,
+                                                              .committed_offset = v[i].committed,
+                                                              .committed_leader_epoch = -1,
+                                                              .committed_metadata = KP_EMPTY};
     }
     int rc = group_call(a, g->coordinator, KP_API_OFFSET_COMMIT, 9, &req, &resp);
     for (int32_t i = 0; rc == 0 && i < resp.topics_n; i++)

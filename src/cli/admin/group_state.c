@@ -274,8 +274,7 @@ int group_committed(struct admin *a, struct slice id, int32_t coordinator, struc
 {
     struct kp_offset_fetch_request req;
     struct kp_offset_fetch_response resp;
-    struct kp_offset_fetch_request_offset_fetch_request_group group = {
-        .group_id = id, .member_epoch = -1, .topics_n = -1};
+    struct kp_offset_fetch_request_group group = {.group_id = id, .member_epoch = -1, .topics_n = -1};
     *out = (struct group_offsets){0};
     kp_offset_fetch_request_init(&req);
     req.group_id = id;
@@ -289,19 +288,17 @@ int group_committed(struct admin *a, struct slice id, int32_t coordinator, struc
             return admin_fail_code(a, resp.error_code, slice_cstr(group_error_text(resp.error_code)));
         for (int32_t i = 0; i < resp.topics_n; i++)
             for (int32_t k = 0; k < resp.topics[i].partitions_n; k++) {
-                const struct kp_offset_fetch_response_offset_fetch_response_partition *p =
-                    &resp.topics[i].partitions[k];
+                const struct kp_offset_fetch_response_partition *p = &resp.topics[i].partitions[k];
                 add_committed(a, out, resp.topics[i].name, p->partition_index, p->committed_offset,
                               p->committed_leader_epoch, p->error_code);
             }
     } else if (resp.groups_n == 1) {
-        const struct kp_offset_fetch_response_offset_fetch_response_group *g = &resp.groups[0];
+        const struct kp_offset_fetch_response_group *g = &resp.groups[0];
         if (g->error_code)
             return admin_fail_code(a, g->error_code, slice_cstr(group_error_text(g->error_code)));
         for (int32_t i = 0; i < g->topics_n; i++)
             for (int32_t k = 0; k < g->topics[i].partitions_n; k++) {
-                const struct kp_offset_fetch_response_offset_fetch_response_partitions *p =
-                    &g->topics[i].partitions[k];
+                const struct kp_offset_fetch_response_partitions *p = &g->topics[i].partitions[k];
                 add_committed(a, out, g->topics[i].name, p->partition_index, p->committed_offset,
                               p->committed_leader_epoch, p->error_code);
             }
@@ -312,14 +309,14 @@ int group_committed(struct admin *a, struct slice id, int32_t coordinator, struc
 
 static int topic_cmp(const void *a, const void *b)
 {
-    const struct kp_metadata_response_metadata_response_topic *x = a, *y = b;
+    const struct kp_metadata_response_topic *x = a, *y = b;
     return slice_cmp(x->name, y->name);
 }
 
 /* Topics are sorted. */
 static int32_t leader_of(const struct kp_metadata_response *m, struct topic_part tp)
 {
-    const struct kp_metadata_response_metadata_response_topic key = {.name = tp.topic}, *t;
+    const struct kp_metadata_response_topic key = {.name = tp.topic}, *t;
     t = m->topics_n ? bsearch(&key, m->topics, (size_t)m->topics_n, sizeof key, topic_cmp) : NULL;
     if (!t) return -1;
     /* brokers tell them in order */
@@ -358,7 +355,7 @@ static int ask_leader(struct admin *a, int32_t leader, const int32_t *leaders, s
     req.replica_id = -1;
     req.timeout_ms = a->timeout_ms;
     req.topics = take(a, n, sizeof *req.topics);
-    struct kp_list_offsets_request_list_offsets_partition *next = take(a, n, sizeof *next);
+    struct kp_list_offsets_request_partition *next = take(a, n, sizeof *next);
     for (int32_t i = 0; i < n; i++) {
         if (leaders[i] != leader) continue;
         if (!req.topics_n || !slice_eq(req.topics[req.topics_n - 1].name, v[i]->tp.topic)) {
@@ -366,14 +363,13 @@ static int ask_leader(struct admin *a, int32_t leader, const int32_t *leaders, s
             req.topics[req.topics_n++].partitions = next;
         }
         req.topics[req.topics_n - 1].partitions_n++;
-        *next++ = (struct kp_list_offsets_request_list_offsets_partition){
+        *next++ = (struct kp_list_offsets_request_partition){
             .partition_index = v[i]->tp.part, .current_leader_epoch = -1, .timestamp = time};
     }
     int rc = group_call(a, leader, KP_API_LIST_OFFSETS, -1, &req, &resp);
     for (int32_t i = 0; rc == 0 && i < resp.topics_n; i++)
         for (int32_t k = 0; k < resp.topics[i].partitions_n; k++) {
-            const struct kp_list_offsets_response_list_offsets_partition_response *p =
-                &resp.topics[i].partitions[k];
+            const struct kp_list_offsets_response_partition *p = &resp.topics[i].partitions[k];
             take_answer(v, n, (struct topic_part){resp.topics[i].name, p->partition_index},
                         p->error_code ? -1 : p->offset, p->error_code);
         }

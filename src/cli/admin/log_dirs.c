@@ -39,7 +39,7 @@ static bool is_asked(const char *topics, struct slice topic)
 
 struct replica {
     struct slice topic;
-    const struct kp_describe_log_dirs_response_describe_log_dirs_partition *p;
+    const struct kp_describe_log_dirs_response_partition *p;
 };
 
 /* Into the order of a HashMap<TopicPartition, …>. */
@@ -56,8 +56,7 @@ static void sort_replicas(struct replica *v, int32_t n)
     free(out);
 }
 
-static void print_dir(struct strbuf *b,
-                      const struct kp_describe_log_dirs_response_describe_log_dirs_result *dir,
+static void print_dir(struct strbuf *b, const struct kp_describe_log_dirs_response_result *dir,
                       const char *topics)
 {
     size_t all = 0;

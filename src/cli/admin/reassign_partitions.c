@@ -133,7 +133,7 @@ static void find_dir(const struct kp_describe_log_dirs_response *r, struct topic
     for (int32_t d = 0; d < r->results_n; d++)
         for (int32_t t = 0; t < r->results[d].topics_n; t++)
             for (int32_t i = 0; i < r->results[d].topics[t].partitions_n; i++) {
-                const struct kp_describe_log_dirs_response_describe_log_dirs_partition *p =
+                const struct kp_describe_log_dirs_response_partition *p =
                     &r->results[d].topics[t].partitions[i];
                 if (p->partition_index != tp.part || !slice_eq(r->results[d].topics[t].name, tp.topic))
                     continue;
@@ -361,11 +361,11 @@ static bool alter_dir(struct admin *a, const struct placed_dir *d)
 {
     struct kp_alter_replica_log_dirs_request q;
     struct kp_alter_replica_log_dirs_response r;
-    struct kp_alter_replica_log_dirs_request_alter_replica_log_dir dir;
+    struct kp_alter_replica_log_dirs_request_dir dir;
     int32_t part = d->tp.part;
-    struct kp_alter_replica_log_dirs_request_alter_replica_log_dir_topic topic = {d->tp.topic, &part, 1};
+    struct kp_alter_replica_log_dirs_request_topic topic = {d->tp.topic, &part, 1};
     kp_alter_replica_log_dirs_request_init(&q);
-    dir = (struct kp_alter_replica_log_dirs_request_alter_replica_log_dir){d->dir, &topic, 1};
+    dir = (struct kp_alter_replica_log_dirs_request_dir){d->dir, &topic, 1};
     q.dirs = &dir, q.dirs_n = 1;
     strbuf_reset(&a->why);
     int rc = caller_call(&a->c, d->broker, KP_API_ALTER_REPLICA_LOG_DIRS, -1, &q, &r, &a->why);

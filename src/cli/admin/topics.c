@@ -90,7 +90,7 @@ static int find_topics(struct topics *t, bool exclude_internal)
         snprintf(t->a.exception, sizeof t->a.exception, "org.apache.kafka.common.errors.TimeoutException");
     t->names = arena_zalloc(&t->a.c.arena, (size_t)(rc ? 0 : t->meta.topics_n), sizeof *t->names);
     for (int32_t i = 0; rc == 0 && i < t->meta.topics_n; i++) {
-        const struct kp_metadata_response_metadata_response_topic *m = &t->meta.topics[i];
+        const struct kp_metadata_response_topic *m = &t->meta.topics[i];
         if (!m->name.n || m->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION ||
             m->error_code == KERR_INVALID_TOPIC_EXCEPTION)
             continue;
@@ -265,8 +265,8 @@ static int alter(struct topics *t)
     req.timeout_ms = t->a.timeout_ms;
     req.topics = arena_zalloc(a, (size_t)t->names_n, sizeof *req.topics);
     for (int32_t i = 0; i < t->names_n; i++) {
-        struct kp_create_partitions_request_create_partitions_topic *q = &req.topics[req.topics_n++];
-        kp_create_partitions_request_create_partitions_topic_init(q);
+        struct kp_create_partitions_request_topic *q = &req.topics[req.topics_n++];
+        kp_create_partitions_request_topic_init(q);
         q->name = t->names[i];
         q->count = (int32_t)count;
         q->assignments_n = -1;
@@ -324,7 +324,7 @@ static int list(struct topics *t)
 static void describe_by_metadata(struct topics *t, struct topic_desc *out, int32_t *n)
 {
     for (int32_t k = 0; k < t->meta.topics_n; k++) {
-        const struct kp_metadata_response_metadata_response_topic *m = &t->meta.topics[k];
+        const struct kp_metadata_response_topic *m = &t->meta.topics[k];
         if (*n == t->names_n ||
             !bsearch(&m->name, t->names, (size_t)t->names_n, sizeof *t->names, slice_qsort_cmp))
             continue;
@@ -332,7 +332,7 @@ static void describe_by_metadata(struct topics *t, struct topic_desc *out, int32
         *d = (struct topic_desc){.name = m->name, .id = m->topic_id, .parts_n = m->partitions_n};
         d->parts = arena_zalloc(&t->a.c.arena, (size_t)m->partitions_n, sizeof *d->parts);
         for (int32_t p = 0; p < m->partitions_n; p++) {
-            const struct kp_metadata_response_metadata_response_partition *q = &m->partitions[p];
+            const struct kp_metadata_response_partition *q = &m->partitions[p];
             d->parts[p] = (struct part_desc){.index = q->partition_index, .leader = q->leader_id};
             d->parts[p].replicas = (struct int_list){q->replica_nodes, q->replica_nodes_n};
             d->parts[p].isr = (struct int_list){q->isr_nodes, q->isr_nodes_n};
@@ -382,9 +382,8 @@ static int describe_by_pages(struct topics *t, struct topic_desc *out, int32_t *
             }
             make_room(a, d, resp.topics[i].partitions_n);
             for (int32_t p = 0; p < resp.topics[i].partitions_n; p++) {
-                const struct
-                    kp_describe_topic_partitions_response_describe_topic_partitions_response_partition *q =
-                        &resp.topics[i].partitions[p];
+                const struct kp_describe_topic_partitions_response_partition *q =
+                    &resp.topics[i].partitions[p];
                 struct part_desc *o = &d->parts[d->parts_n++];
                 o->index = q->partition_index;
                 o->leader = q->leader_id;
@@ -476,8 +475,7 @@ static void print_part(const struct topic_desc *d, const struct part_desc *p)
     printf("\n");
 }
 
-static void print_topic(const struct topic_desc *d,
-                        const struct kp_describe_configs_response_describe_configs_result *c)
+static void print_topic(const struct topic_desc *d, const struct kp_describe_configs_response_result *c)
 {
     char id[UUID_TEXT_BYTES];
     uuid_format(d->id, id);
@@ -489,7 +487,7 @@ static void print_topic(const struct topic_desc *d,
     const char *comma = "";
     for (uint32_t b = 0; b < buckets; b++)
         for (int32_t i = 0; i < c->configs_n; i++) {
-            const struct kp_describe_configs_response_describe_configs_resource_result *e = &c->configs[i];
+            const struct kp_describe_configs_response_resource_result *e = &c->configs[i];
             if (e->config_source == CONF_SOURCE_DEFAULT || java_map_bucket(e->name, buckets) != b) continue;
             printf("%s%.*s=%.*s", comma, (int)e->name.n, (const char *)e->name.p, (int)e->value.n,
                    (const char *)e->value.p);
@@ -507,7 +505,7 @@ static bool is_alive(const struct topics *t, int32_t node)
 
 static int configs_cmp(const void *a, const void *b)
 {
-    const struct kp_describe_configs_response_describe_configs_result *x = a, *y = b;
+    const struct kp_describe_configs_response_result *x = a, *y = b;
     return slice_cmp(x->resource_name, y->resource_name);
 }
 
@@ -588,11 +586,10 @@ static int describe(struct topics *t)
     java_map_sort(t->names, t->names_n, 16);
     java_map_sort(t->names, t->names_n, (uint32_t)t->names_n);
     for (int32_t order = 0; order < t->names_n; order++) {
-        static const struct kp_describe_configs_response_describe_configs_result none;
+        static const struct kp_describe_configs_response_result none;
         const struct topic_desc *d = desc_find(v, n, t->names[order]);
         if (!d) continue; /* deleted meanwhile */
-        const struct kp_describe_configs_response_describe_configs_result key = {.resource_name = d->name},
-                                                                          *c = NULL;
+        const struct kp_describe_configs_response_result key = {.resource_name = d->name}, *c = NULL;
         if (configs.results_n)
             c = bsearch(&key, configs.results, (size_t)configs.results_n, sizeof key, configs_cmp);
         if (!c) c = &none;

@@ -102,7 +102,7 @@ static int32_t leader_of(struct admin *a, const char *topic, int32_t partition)
 static int producers_of(struct admin *a, int32_t node, struct slice topic, int32_t partition, producer **out,
                         int32_t *n)
 {
-    struct kp_describe_producers_request_topic_request t = {topic, &partition, 1};
+    struct kp_describe_producers_request_topic t = {topic, &partition, 1};
     struct kp_describe_producers_request q = {&t, 1};
     struct kp_describe_producers_response r;
     strbuf_reset(&a->why);
@@ -110,7 +110,7 @@ static int producers_of(struct admin *a, int32_t node, struct slice topic, int32
     if (rc) return rc;
     if (r.topics_n != 1 || r.topics[0].partitions_n != 1)
         return admin_fail(a, "", "the broker's answer tells of no partition");
-    const struct kp_describe_producers_response_partition_response *p = &r.topics[0].partitions[0];
+    const struct kp_describe_producers_response_partition *p = &r.topics[0].partitions[0];
     if (p->error_code) return admin_fail_code(a, p->error_code, p->error_message);
     *out = p->active_producers;
     *n = p->active_producers_n;
@@ -325,7 +325,7 @@ static void collect(struct admin *a, const struct arg_command *c, int64_t older_
         if (topic && meta.topics[i].error_code)
             cli_die("Failed to describe topic %s: %s", topic, kafka_error_text(meta.topics[i].error_code));
         for (int32_t p = 0; p < meta.topics[i].partitions_n; p++) {
-            const struct kp_metadata_response_metadata_response_partition *x = &meta.topics[i].partitions[p];
+            const struct kp_metadata_response_partition *x = &meta.topics[i].partitions[p];
             bool there = broker < 0;
             for (int32_t r = 0; r < x->replica_nodes_n; r++) there |= x->replica_nodes[r] == broker;
             if (!there || (only >= 0 && x->partition_index != only)) continue;

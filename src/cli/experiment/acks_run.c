@@ -80,7 +80,7 @@ static void make_requests(struct acks_run *r)
 {
     static int32_t replicas[ACKS_BROKERS] = {1, 2, 3}; /* the first one leads */
     struct kp_create_topics_request_creatable_topic *t = arena_zalloc(&r->arena, ACKS_CASES, sizeof *t);
-    struct kp_metadata_request_metadata_request_topic *m = arena_zalloc(&r->arena, ACKS_CASES, sizeof *m);
+    struct kp_metadata_request_topic *m = arena_zalloc(&r->arena, ACKS_CASES, sizeof *m);
     struct kp_create_topics_request_creatable_replica_assignment *a = arena_zalloc(&r->arena, 1, sizeof *a);
     r->topics_n = acks_cases_n(r->out->fault);
     *a = (struct kp_create_topics_request_creatable_replica_assignment){0, replicas, ACKS_BROKERS};
@@ -99,7 +99,7 @@ static void make_requests(struct acks_run *r)
         v[1].name = slice_cstr("unclean.leader.election.enable");
         v[1].value = slice_cstr(c.unclean ? "true" : "false");
         kp_create_topics_request_creatable_topic_init(&t[i]);
-        kp_metadata_request_metadata_request_topic_init(&m[i]);
+        kp_metadata_request_topic_init(&m[i]);
         t[i].name = m[i].name = slice_cstr(acks_topic_name(r->topics[i]));
         t[i].num_partitions = t[i].replication_factor = -1;
         t[i].assignments = a;

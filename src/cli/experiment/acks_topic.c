@@ -40,8 +40,8 @@ struct acks_topic {
     struct kp_writer batch;
     struct kp_fetch_request fetch_req;
     struct kp_fetch_response fetch_resp;
-    struct kp_fetch_request_fetch_topic fetch_topic;
-    struct kp_fetch_request_fetch_partition fetch_part;
+    struct kp_fetch_request_topic fetch_topic;
+    struct kp_fetch_request_partition fetch_part;
     int64_t last; /* offset of the last record */
     bool ending, over;
 };
@@ -269,8 +269,8 @@ struct acks_topic *acks_topic_new(struct shard *s, const char *bootstrap, const 
     t->produce.timeout_ms = ANSWER_MS + 500;
 
     kp_fetch_request_init(&t->fetch_req);
-    kp_fetch_request_fetch_topic_init(&t->fetch_topic);
-    kp_fetch_request_fetch_partition_init(&t->fetch_part);
+    kp_fetch_request_topic_init(&t->fetch_topic);
+    kp_fetch_request_partition_init(&t->fetch_part);
     t->fetch_req.replica_id = -1;
     t->fetch_req.max_wait_ms = 100;
     t->fetch_req.min_bytes = 1;

@@ -48,13 +48,13 @@ struct consumer {
     struct kp_leave_group_request leave_req;
     struct kp_leave_group_response leave_resp;
     struct kp_leave_group_request_member_identity leaver;
-    struct kp_join_group_request_join_group_request_protocol protocol;
+    struct kp_join_group_request_protocol protocol;
     struct arena group_arena; /* of join and sync requests */
 
     /* fetch.c */
     struct client_call metadata, lookup, offsets, fetch, commit;
     struct kp_metadata_request metadata_req;
-    struct kp_metadata_request_metadata_request_topic metadata_topic;
+    struct kp_metadata_request_topic metadata_topic;
     struct kp_metadata_response metadata_resp;
     struct kp_offset_fetch_request lookup_req;
     struct kp_offset_fetch_response lookup_resp;

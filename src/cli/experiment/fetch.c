@@ -47,13 +47,13 @@ static int32_t lacking(const struct consumer *c, int32_t *out)
 }
 static void reset_positions(struct consumer *c)
 {
-    struct kp_list_offsets_request_list_offsets_topic *t = arena_zalloc(&c->fetch_arena, 1, sizeof *t);
-    kp_list_offsets_request_list_offsets_topic_init(t);
+    struct kp_list_offsets_request_topic *t = arena_zalloc(&c->fetch_arena, 1, sizeof *t);
+    kp_list_offsets_request_topic_init(t);
     t->name = topic_of(c);
     t->partitions = arena_zalloc(&c->fetch_arena, (size_t)c->places_n, sizeof *t->partitions);
     for (int32_t i = 0; i < c->places_n; i++)
         if (lacks_position(c, i))
-            t->partitions[t->partitions_n++] = (struct kp_list_offsets_request_list_offsets_partition){
+            t->partitions[t->partitions_n++] = (struct kp_list_offsets_request_partition){
                 .partition_index = i,
                 .current_leader_epoch = -1,
                 .timestamp = c->conf.reset == RESET_EARLIEST ? -2 : -1};
@@ -106,11 +106,9 @@ static void offsets_done(struct client_call *call, int rc)
 }
 static void look_up(struct consumer *c)
 {
-    struct kp_offset_fetch_request_offset_fetch_request_group *g =
-        arena_zalloc(&c->fetch_arena, 1, sizeof *g);
-    struct kp_offset_fetch_request_offset_fetch_request_topics *t =
-        arena_zalloc(&c->fetch_arena, 1, sizeof *t);
-    kp_offset_fetch_request_offset_fetch_request_group_init(g);
+    struct kp_offset_fetch_request_group *g = arena_zalloc(&c->fetch_arena, 1, sizeof *g);
+    struct kp_offset_fetch_request_topics *t = arena_zalloc(&c->fetch_arena, 1, sizeof *t);
+    kp_offset_fetch_request_group_init(g);
     g->group_id = slice_cstr(c->conf.group);
     g->topics = t;
     g->topics_n = 1;
@@ -176,14 +174,14 @@ static void fetch_done(struct client_call *call, int rc)
 }
 static void fetch(struct consumer *c)
 {
-    struct kp_fetch_request_fetch_topic *t = arena_zalloc(&c->fetch_arena, 1, sizeof *t);
-    kp_fetch_request_fetch_topic_init(t);
+    struct kp_fetch_request_topic *t = arena_zalloc(&c->fetch_arena, 1, sizeof *t);
+    kp_fetch_request_topic_init(t);
     t->topic = topic_of(c);
     t->partitions = arena_zalloc(&c->fetch_arena, (size_t)c->places_n, sizeof *t->partitions);
     for (int32_t i = 0; i < c->places_n; i++) {
         if (!c->places[i].owned) continue;
-        struct kp_fetch_request_fetch_partition *p = &t->partitions[t->partitions_n++];
-        kp_fetch_request_fetch_partition_init(p);
+        struct kp_fetch_request_partition *p = &t->partitions[t->partitions_n++];
+        kp_fetch_request_partition_init(p);
         p->partition = i;
         p->fetch_offset = c->places[i].position;
         p->partition_max_bytes = PARTITION_BYTES;
@@ -238,19 +236,18 @@ static void commit_done(struct client_call *call, int rc)
 }
 void fetch_commit(struct consumer *c, const int64_t *offsets, int32_t n, bool quiet)
 {
-    struct kp_offset_commit_request_offset_commit_request_topic *t;
+    struct kp_offset_commit_request_topic *t;
     client_cancel(&c->commit); /* a quiet one that is under way is overtaken */
     arena_fini(&c->commit_arena);
     arena_init(&c->commit_arena);
     t = arena_zalloc(&c->commit_arena, 1, sizeof *t);
-    kp_offset_commit_request_offset_commit_request_topic_init(t);
+    kp_offset_commit_request_topic_init(t);
     t->name = topic_of(c);
     t->partitions = arena_zalloc(&c->commit_arena, (size_t)n, sizeof *t->partitions);
     for (int32_t i = 0; i < n; i++) {
         if (offsets[i] < 0) continue;
-        struct kp_offset_commit_request_offset_commit_request_partition *p =
-            &t->partitions[t->partitions_n++];
-        kp_offset_commit_request_offset_commit_request_partition_init(p);
+        struct kp_offset_commit_request_partition *p = &t->partitions[t->partitions_n++];
+        kp_offset_commit_request_partition_init(p);
         p->partition_index = i;
         p->committed_offset = offsets[i];
         p->committed_metadata = KP_EMPTY;

@@ -163,8 +163,7 @@ static void lead(struct consumer *c)
     c->sync_req.assignments = arena_zalloc(&c->group_arena, (size_t)n, sizeof *c->sync_req.assignments);
     c->sync_req.assignments_n = n;
     for (int i = 0; i < n; i++)
-        c->sync_req.assignments[i] =
-            (struct kp_sync_group_request_sync_group_request_assignment){m[i].id, assignment(c, &m[i])};
+        c->sync_req.assignments[i] = (struct kp_sync_group_request_assignment){m[i].id, assignment(c, &m[i])};
 }
 
 static void join_done(struct client_call *call, int rc)

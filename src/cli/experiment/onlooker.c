@@ -15,8 +15,8 @@ struct onlooker {
     int *owners; /* by partition */
     struct client_call offsets;
     struct kp_offset_fetch_request offsets_req;
-    struct kp_offset_fetch_request_offset_fetch_request_group offsets_group;
-    struct kp_offset_fetch_request_offset_fetch_request_topics offsets_topic;
+    struct kp_offset_fetch_request_group offsets_group;
+    struct kp_offset_fetch_request_topics offsets_topic;
     struct kp_offset_fetch_response offsets_resp;
 };
 
@@ -102,7 +102,7 @@ struct onlooker *onlooker_new(struct shard *s, const char *bootstrap, const char
     k->call.arg = k;
     client_call_init(&k->offsets);
     kp_offset_fetch_request_init(&k->offsets_req);
-    kp_offset_fetch_request_offset_fetch_request_group_init(&k->offsets_group);
+    kp_offset_fetch_request_group_init(&k->offsets_group);
     k->offsets_topic.name = slice_cstr(topic);
     k->offsets_topic.partition_indexes = xcalloc((size_t)l->partitions_n, sizeof(int32_t));
     k->offsets_topic.partition_indexes_n = l->partitions_n;

@@ -25,7 +25,7 @@ struct producer {
     struct kp_produce_request_topic_produce_data data;
     struct kp_offset_commit_request offsets_req;
     struct kp_offset_commit_response offsets_resp;
-    struct kp_offset_commit_request_offset_commit_request_topic offsets_topic;
+    struct kp_offset_commit_request_topic offsets_topic;
     struct arena arena; /* of the request */
     int32_t *counts;    /* by partition: records under way */
     int32_t n, low, high;
@@ -56,7 +56,7 @@ static int16_t produce_code(const struct client_call *call)
     int16_t code = 0;
     int32_t left = 0;
     for (int32_t i = 0; i < s->data.partition_data_n; i++) {
-        const struct kp_produce_response_partition_produce_response *p = NULL;
+        const struct kp_produce_response_partition_produce *p = NULL;
         int32_t index = s->data.partition_data[i].index;
         for (int32_t k = 0; s->resp.responses_n && k < s->resp.responses[0].partition_responses_n; k++)
             if (s->resp.responses[0].partition_responses[k].index == index)
@@ -132,14 +132,14 @@ static void offsets_done(struct client_call *call, int rc)
 }
 void producer_set_offsets(struct producer *s, const char *group)
 {
-    struct kp_offset_commit_request_offset_commit_request_topic *t = &s->offsets_topic;
+    struct kp_offset_commit_request_topic *t = &s->offsets_topic;
     free(t->partitions);
-    kp_offset_commit_request_offset_commit_request_topic_init(t);
+    kp_offset_commit_request_topic_init(t);
     t->name = slice_cstr(s->conf.topic);
     t->partitions = xcalloc((size_t)s->conf.partitions, sizeof *t->partitions);
     t->partitions_n = s->conf.partitions;
     for (int32_t i = 0; i < t->partitions_n; i++) {
-        kp_offset_commit_request_offset_commit_request_partition_init(&t->partitions[i]);
+        kp_offset_commit_request_partition_init(&t->partitions[i]);
         t->partitions[i].partition_index = i;
         t->partitions[i].committed_metadata = KP_EMPTY;
     }

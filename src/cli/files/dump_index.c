@@ -251,7 +251,7 @@ int dump_producers(struct dump *d, const struct dump_file *f)
     if (rc) rc = dump_throw(d, "java.io.IOException", "cannot read %s", f->path);
     else if (read_producers(d, slice_of(p, (size_t)f->size), &a, &s))
         for (int32_t i = 0; i < s.producer_entries_n; i++) {
-            const struct kp_producer_snapshot_producer_entry *e = &s.producer_entries[i];
+            const struct kp_producer_snapshot_entry *e = &s.producer_entries[i];
             strbuf_printf(&d->out,
                           "producerId: %lld producerEpoch: %d coordinatorEpoch: %d currentTxnFirstOffset: ",
                           (long long)e->producer_id, e->epoch, e->coordinator_epoch);

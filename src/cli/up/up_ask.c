@@ -46,7 +46,7 @@ static int lagging(const char *bootstrap, const struct client_security *security
     if (caller_metadata(&caller, NULL, -1, &m, why)) n = -1;
     for (int32_t i = 0; n >= 0 && i < m.topics_n; i++)
         for (int32_t k = 0; k < m.topics[i].partitions_n; k++) {
-            const struct kp_metadata_response_metadata_response_partition *p = &m.topics[i].partitions[k];
+            const struct kp_metadata_response_partition *p = &m.topics[i].partitions[k];
             n += p->leader_id < 0 || p->isr_nodes_n < p->replica_nodes_n;
         }
     caller_close(&caller);

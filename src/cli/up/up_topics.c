@@ -84,11 +84,11 @@ static int32_t read_settings(struct admin *a, const struct msk_live_call *c, str
 
 static json_t *told_settings(struct admin *a, const char *topic, struct msk_reply *out)
 {
-    struct kp_describe_configs_request_describe_configs_resource of;
+    struct kp_describe_configs_request_resource of;
     struct kp_describe_configs_request req;
     struct kp_describe_configs_response resp;
     struct strbuf lines, coded;
-    kp_describe_configs_request_describe_configs_resource_init(&of);
+    kp_describe_configs_request_resource_init(&of);
     kp_describe_configs_request_init(&req);
     of.resource_type = TOPIC;
     of.resource_name = slice_cstr(topic);
@@ -99,8 +99,7 @@ static json_t *told_settings(struct admin *a, const char *topic, struct msk_repl
     strbuf_init(&lines);
     strbuf_init(&coded);
     for (int32_t i = 0; resp.results_n && i < resp.results[0].configs_n; i++) {
-        const struct kp_describe_configs_response_describe_configs_resource_result *s =
-            &resp.results[0].configs[i];
+        const struct kp_describe_configs_response_resource_result *s = &resp.results[0].configs[i];
         if (s->config_source != OF_TOPIC) continue;
         strbuf_printf(&lines, "%.*s=%.*s\n", (int)s->name.n, (const char *)s->name.p, (int)s->value.n,
                       (const char *)s->value.p);
@@ -119,12 +118,12 @@ static json_t *ids(const int32_t *v, int32_t n)
     for (int32_t i = 0; i < n; i++) json_array_append_new(out, json_integer(v[i]));
     return out;
 }
-typedef struct kp_metadata_response_metadata_response_topic topic_told;
+typedef struct kp_metadata_response_topic topic_told;
 
 static json_t *told(const struct msk_live_call *c, const topic_told *t)
 {
     char *name = xstrndup(t->name.p, t->name.n);
-    const struct kp_metadata_response_metadata_response_partition *first = t->partitions;
+    const struct kp_metadata_response_partition *first = t->partitions;
     int behind = 0;
     for (int32_t i = 0; i < t->partitions_n; i++)
         behind += t->partitions[i].replica_nodes_n - t->partitions[i].isr_nodes_n;
@@ -186,7 +185,7 @@ static void partitions(struct admin *a, const struct msk_live_call *c, struct ms
     const topic_told *t = find(a, c, out);
     json_t *all = json_array();
     for (int32_t i = 0; t && i < t->partitions_n; i++) {
-        const struct kp_metadata_response_metadata_response_partition *p = &t->partitions[i];
+        const struct kp_metadata_response_partition *p = &t->partitions[i];
         json_array_append_new(all,
                               json_pack("{s:i, s:i, s:o, s:o}", "partition", p->partition_index, "leader",
                                         p->leader_id, "replicas", ids(p->replica_nodes, p->replica_nodes_n),
@@ -254,10 +253,10 @@ static void alter_settings(struct admin *a, const struct msk_live_call *c, struc
 }
 static void grow(struct admin *a, const struct msk_live_call *c, int32_t count, struct msk_reply *out)
 {
-    struct kp_create_partitions_request_create_partitions_topic t;
+    struct kp_create_partitions_request_topic t;
     struct kp_create_partitions_request req;
     struct kp_create_partitions_response resp;
-    kp_create_partitions_request_create_partitions_topic_init(&t);
+    kp_create_partitions_request_topic_init(&t);
     kp_create_partitions_request_init(&req);
     t.name = slice_cstr(c->topic);
     t.count = count;
@@ -283,7 +282,7 @@ static void update(struct admin *a, const struct msk_live_call *c, struct msk_re
 
 static void delete (struct admin *a, const struct msk_live_call *c, struct msk_reply *out)
 {
-    struct kp_delete_topics_request_delete_topic_state t = {.name = slice_cstr(c->topic)};
+    struct kp_delete_topics_request_state t = {.name = slice_cstr(c->topic)};
     struct kp_delete_topics_request req;
     struct kp_delete_topics_response resp;
     kp_delete_topics_request_init(&req);

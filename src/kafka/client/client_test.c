@@ -37,11 +37,11 @@ static struct fake fakes[SERVERS];
 static void greet(const struct kp_request_header *h, struct kp_writer *w)
 {
     struct kp_api_versions_response a;
-    struct kp_api_versions_response_api_version keys[KP_APIS_N];
+    struct kp_api_versions_response_version keys[KP_APIS_N];
     kp_api_versions_response_init(&a);
     a.api_keys = keys;
     for (int i = 0; i < KP_APIS_N; i++)
-        keys[a.api_keys_n++] = (struct kp_api_versions_response_api_version){
+        keys[a.api_keys_n++] = (struct kp_api_versions_response_version){
             kp_apis[i].key, kp_apis[i].version_min, kp_apis[i].version_max_stable};
     kp_api_versions_response_write(w, h->request_api_version, &a);
 }
@@ -392,15 +392,15 @@ static int leader; /* what the cluster says; only the third server leads in trut
 static void tell_metadata(const struct kp_request_header *h, struct kp_reader *r, struct kp_writer *w)
 {
     struct kp_metadata_response a;
-    struct kp_metadata_response_metadata_response_broker brokers[SERVERS];
-    struct kp_metadata_response_metadata_response_partition part;
-    struct kp_metadata_response_metadata_response_topic topic;
+    struct kp_metadata_response_broker brokers[SERVERS];
+    struct kp_metadata_response_partition part;
+    struct kp_metadata_response_topic topic;
     (void)r;
     kp_metadata_response_init(&a);
-    kp_metadata_response_metadata_response_topic_init(&topic);
-    kp_metadata_response_metadata_response_partition_init(&part);
+    kp_metadata_response_topic_init(&topic);
+    kp_metadata_response_partition_init(&part);
     for (int i = 0; i < SERVERS; i++) {
-        kp_metadata_response_metadata_response_broker_init(&brokers[i]);
+        kp_metadata_response_broker_init(&brokers[i]);
         brokers[i].node_id = i;
         brokers[i].host = slice_cstr("127.0.0.1");
         brokers[i].port = fakes[i].port;
@@ -421,8 +421,8 @@ static enum fate cluster(struct fake *f, const struct kp_request_header *h, stru
 {
     struct kp_find_coordinator_response found;
     struct kp_list_offsets_response offsets;
-    struct kp_list_offsets_response_list_offsets_partition_response part;
-    struct kp_list_offsets_response_list_offsets_topic_response topic;
+    struct kp_list_offsets_response_partition part;
+    struct kp_list_offsets_response_topic topic;
     struct kp_heartbeat_response beat;
     switch (h->request_api_key) {
     case KP_API_METADATA:
@@ -443,8 +443,8 @@ static enum fate cluster(struct fake *f, const struct kp_request_header *h, stru
         return ANSWER;
     default:
         kp_list_offsets_response_init(&offsets);
-        kp_list_offsets_response_list_offsets_topic_response_init(&topic);
-        kp_list_offsets_response_list_offsets_partition_response_init(&part);
+        kp_list_offsets_response_topic_init(&topic);
+        kp_list_offsets_response_partition_init(&part);
         part.error_code = f == &fakes[2] ? 0 : KERR_NOT_LEADER_OR_FOLLOWER;
         leader = 2;
         topic.name = slice_cstr("t");
@@ -517,8 +517,8 @@ TEST(a_call_does_not_wait_for_a_server_that_leads_no_more)
     struct client_call call;
     struct kp_list_offsets_request req;
     struct kp_list_offsets_response resp;
-    struct kp_metadata_response_metadata_response_partition part = {.leader_id = 2};
-    struct kp_metadata_response_metadata_response_topic topic = {
+    struct kp_metadata_response_partition part = {.leader_id = 2};
+    struct kp_metadata_response_topic topic = {
         .name = slice_cstr("t"), .partitions = &part, .partitions_n = 1};
     struct kp_metadata_response m = {.topics = &topic, .topics_n = 1};
     int rc = 1;

@@ -96,7 +96,7 @@ static int16_t version_of(const struct client_peer *p, const struct kp_api *api,
 {
     if (top < 0 || top > api->version_max_stable) top = api->version_max_stable;
     for (int32_t i = 0; i < p->versions.api_keys_n; i++) {
-        const struct kp_api_versions_response_api_version *v = &p->versions.api_keys[i];
+        const struct kp_api_versions_response_version *v = &p->versions.api_keys[i];
         if (v->api_key != api->key) continue;
         int16_t use = v->max_version < top ? v->max_version : top;
         return use < v->min_version || use < api->version_min ? -1 : use;

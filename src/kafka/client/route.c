@@ -24,7 +24,7 @@ static void topic_drop(struct client *c, struct slice name)
     free(t->leaders);
     free(t);
 }
-static void topic_learn(struct client *c, const struct kp_metadata_response_metadata_response_topic *m)
+static void topic_learn(struct client *c, const struct kp_metadata_response_topic *m)
 {
     topic_drop(c, m->name);
     if (m->error_code) return;

@@ -305,8 +305,8 @@ TEST(records_elsewhere_leave_a_note_in_the_writer)
     for (int i = 0; i < 2; i++) kp_fetch_response_partition_data_init(&p[i]);
     p[0].records = (struct kp_records){.ext = &file, .ext_n = 300};
     p[1].records = (struct kp_records){.s = slice_cstr("inline")};
-    struct kp_fetch_response_fetchable_topic_response t;
-    kp_fetch_response_fetchable_topic_response_init(&t);
+    struct kp_fetch_response_fetchable_topic t;
+    kp_fetch_response_fetchable_topic_init(&t);
     t.partitions = p;
     t.partitions_n = 2;
     struct kp_fetch_response in, out;

@@ -45,7 +45,7 @@ struct reader {
     struct client_call call;
     struct kp_fetch_request req;
     struct kp_fetch_response resp;
-    struct kp_fetch_request_fetch_topic topic;
+    struct kp_fetch_request_topic topic;
     struct timer again;
 };
 /* A member of a group of the new protocol: its records name it before they say what it has. */
@@ -343,8 +343,8 @@ static void reader_ask(struct reader *r)
             s->missed = -1;
         }
         s->back = false;
-        struct kp_fetch_request_fetch_partition *p = &r->topic.partitions[r->topic.partitions_n++];
-        kp_fetch_request_fetch_partition_init(p);
+        struct kp_fetch_request_partition *p = &r->topic.partitions[r->topic.partitions_n++];
+        kp_fetch_request_partition_init(p);
         p->partition = i;
         p->fetch_offset = c->sources[i].next;
         p->partition_max_bytes = PARTITION_BYTES;
@@ -359,7 +359,7 @@ static struct reader *reader_new(struct commits *c, int32_t node)
     r->again.fire = reader_again;
     client_call_init(&r->call);
     kp_fetch_request_init(&r->req);
-    kp_fetch_request_fetch_topic_init(&r->topic);
+    kp_fetch_request_topic_init(&r->topic);
     r->topic.topic = c->topic;
     r->req.replica_id = -1;
     r->req.max_wait_ms = GATHER_MS;

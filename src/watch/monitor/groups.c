@@ -115,9 +115,8 @@ static void share_told(struct watch *w, const struct kp_describe_share_group_off
             struct slice topic = m->groups[i].topics[t].topic_name;
             const struct watched_topic *known = watch_topic(w, topic);
             for (int32_t p = 0; p < m->groups[i].topics[t].partitions_n; p++) {
-                const struct
-                    kp_describe_share_group_offsets_response_describe_share_group_offsets_response_partition
-                        *x = &m->groups[i].topics[t].partitions[p];
+                const struct kp_describe_share_group_offsets_response_partition *x =
+                    &m->groups[i].topics[t].partitions[p];
                 int32_t at = x->partition_index;
                 int64_t end = known && at >= 0 && at < known->partitions_n ? known->partitions[at].end : -1;
                 if (!x->error_code)
@@ -184,7 +183,7 @@ static void groups_ask(struct groups *g, enum kind kind, int32_t node,
         a->req.offsets.groups = arena_zalloc(&a->arena, (size_t)n, sizeof *a->req.offsets.groups);
         a->req.offsets.groups_n = n;
         for (int32_t i = 0; i < n; i++) {
-            kp_offset_fetch_request_offset_fetch_request_group_init(&a->req.offsets.groups[i]);
+            kp_offset_fetch_request_group_init(&a->req.offsets.groups[i]);
             a->req.offsets.groups[i].group_id = own[i];
             a->req.offsets.groups[i].topics_n = -1; /* all */
         }

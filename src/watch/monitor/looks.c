@@ -112,7 +112,7 @@ static void looks_fetch_send(struct looks *l, int32_t node, const struct look *l
     kp_fetch_request_init(&f->req);
     f->looks = arena_zalloc(&f->arena, (size_t)n, sizeof *f->looks);
     f->req.topics = arena_zalloc(&f->arena, (size_t)n, sizeof *f->req.topics);
-    struct kp_fetch_request_fetch_partition *parts = arena_zalloc(&f->arena, (size_t)n, sizeof *parts);
+    struct kp_fetch_request_partition *parts = arena_zalloc(&f->arena, (size_t)n, sizeof *parts);
     for (int i = 0; i < n; i++) {
         if (looks[i].leader != node) continue;
         struct look *x = &f->looks[f->looks_n];
@@ -120,14 +120,14 @@ static void looks_fetch_send(struct looks *l, int32_t node, const struct look *l
         lag_name_hold(x->group);
         lag_name_hold(x->topic);
         /* They come topic by topic. */
-        struct kp_fetch_request_fetch_topic *t = &f->req.topics[f->req.topics_n];
+        struct kp_fetch_request_topic *t = &f->req.topics[f->req.topics_n];
         if (!f->looks_n || x->topic != x[-1].topic) {
-            kp_fetch_request_fetch_topic_init(t);
+            kp_fetch_request_topic_init(t);
             t->topic = lag_name_slice(x->topic);
             t->partitions = &parts[f->looks_n];
             f->req.topics_n++;
         } else t--;
-        kp_fetch_request_fetch_partition_init(&parts[f->looks_n]);
+        kp_fetch_request_partition_init(&parts[f->looks_n]);
         parts[f->looks_n].partition = x->partition;
         parts[f->looks_n].fetch_offset = x->offset;
         parts[f->looks_n].partition_max_bytes = PARTITION_BYTES;
@@ -199,7 +199,7 @@ static void retention_told(struct client_call *call, int rc)
 {
     struct looks *l = call->arg;
     for (int32_t i = 0; rc == 0 && i < l->configs_resp.results_n; i++) {
-        const struct kp_describe_configs_response_describe_configs_result *r = &l->configs_resp.results[i];
+        const struct kp_describe_configs_response_result *r = &l->configs_resp.results[i];
         bool deletes = false;
         int64_t ms = -1;
         for (int32_t k = 0; !r->error_code && k < r->configs_n; k++) {
@@ -227,8 +227,8 @@ static void retention_ask(struct looks *l)
     size_t it = l->topics_at;
     int32_t n = 0;
     for (const struct watched_topic *t; n < TOPICS_MAX && (t = watch_next_topic(w, &it)); n++) {
-        struct kp_describe_configs_request_describe_configs_resource *r = &l->configs_req.resources[n];
-        kp_describe_configs_request_describe_configs_resource_init(r);
+        struct kp_describe_configs_request_resource *r = &l->configs_req.resources[n];
+        kp_describe_configs_request_resource_init(r);
         r->resource_type = TOPIC;
         r->resource_name = arena_slice_dup(&l->configs_arena, t->name);
         r->configuration_keys = (struct slice *)keys;

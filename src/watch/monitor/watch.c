@@ -16,8 +16,8 @@
 #define SILENCE_MS 2000 /* calls are patient; people want to know sooner that nobody is there */
 #define SEED 0x77617463u
 
-typedef struct kp_metadata_response_metadata_response_topic topic_told;
-typedef struct kp_list_offsets_response_list_offsets_topic_response ends_told;
+typedef struct kp_metadata_response_topic topic_told;
+typedef struct kp_list_offsets_response_topic ends_told;
 
 int64_t watch_now_ms(const struct watch *w)
 {
@@ -233,13 +233,13 @@ static struct ends *ends_new(struct watch *w, int32_t node, bool starts)
 }
 static void ends_add(struct ends *e, const struct watched_topic *x, int32_t n)
 {
-    struct kp_list_offsets_request_list_offsets_topic *to = &e->req.topics[e->req.topics_n++];
-    kp_list_offsets_request_list_offsets_topic_init(to);
+    struct kp_list_offsets_request_topic *to = &e->req.topics[e->req.topics_n++];
+    kp_list_offsets_request_topic_init(to);
     to->name = arena_slice_dup(&e->arena, x->name); /* the topic may go meanwhile */
     to->partitions = arena_zalloc(&e->arena, (size_t)n, sizeof *to->partitions);
     for (int32_t i = 0; i < x->partitions_n; i++)
         if (x->partitions[i].leader == e->call.node)
-            to->partitions[to->partitions_n++] = (struct kp_list_offsets_request_list_offsets_partition){
+            to->partitions[to->partitions_n++] = (struct kp_list_offsets_request_partition){
                 .partition_index = i, .current_leader_epoch = -1, .timestamp = e->starts ? -2 : -1};
 }
 /* The node's next request: one is under way at a time, so that no answer takes much memory, or much time. */

@@ -270,77 +270,14 @@ static void appended(struct grp_ctx *c)
 
 void grp_join_reject(struct grp_ctx *c, struct grp_waiter *w, struct slice member_id, int16_t error)
 {
-    struct kp_join_group_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_join_group_response_init(r);
-    r->error_code = error;
+    struct kp_join_group_response *r = kp_join_group_response_error(w->arena, error);
     r->member_id = arena_slice_dup(w->arena, member_id);
     grp_reply(c, w, r);
 }
 
 void grp_sync_reject(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
 {
-    struct kp_sync_group_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_sync_group_response_init(r);
-    r->error_code = error;
-    grp_reply(c, w, r);
-}
-
-static void reject_leave(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    struct kp_leave_group_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_leave_group_response_init(r);
-    r->error_code = error;
-    grp_reply(c, w, r);
-}
-
-static void reject_heartbeat(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    struct kp_heartbeat_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_heartbeat_response_init(r);
-    /* Consumers would take this error for a lost coordinator. */
-    r->error_code = error == KERR_COORDINATOR_LOAD_IN_PROGRESS ? (int16_t)KERR_NONE : error;
-    grp_reply(c, w, r);
-}
-
-static void reject_commit(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    const struct kp_offset_commit_request *q = c->ev->offset_commit;
-    struct kp_offset_commit_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_offset_commit_response_init(r);
-    r->topics = arena_zalloc(w->arena, (size_t)q->topics_n, sizeof *r->topics);
-    r->topics_n = q->topics_n;
-    for (int32_t t = 0; t < q->topics_n; t++) {
-        r->topics[t].name = arena_slice_dup(w->arena, q->topics[t].name);
-        r->topics[t].topic_id = q->topics[t].topic_id;
-        r->topics[t].partitions_n = q->topics[t].partitions_n;
-        r->topics[t].partitions =
-            arena_zalloc(w->arena, (size_t)q->topics[t].partitions_n, sizeof *r->topics[t].partitions);
-        for (int32_t p = 0; p < q->topics[t].partitions_n; p++) {
-            r->topics[t].partitions[p].partition_index = q->topics[t].partitions[p].partition_index;
-            r->topics[t].partitions[p].error_code = error;
-        }
-    }
-    grp_reply(c, w, r);
-}
-
-static void reject_txn_commit(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    const struct kp_txn_offset_commit_request *q = c->ev->txn_offset_commit;
-    struct kp_txn_offset_commit_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_txn_offset_commit_response_init(r);
-    r->topics = arena_zalloc(w->arena, (size_t)q->topics_n, sizeof *r->topics);
-    r->topics_n = q->topics_n;
-    for (int32_t t = 0; t < q->topics_n; t++) {
-        r->topics[t].name = arena_slice_dup(w->arena, q->topics[t].name);
-        r->topics[t].partitions_n = q->topics[t].partitions_n;
-        r->topics[t].partitions =
-            arena_zalloc(w->arena, (size_t)q->topics[t].partitions_n, sizeof *r->topics[t].partitions);
-        for (int32_t p = 0; p < q->topics[t].partitions_n; p++) {
-            r->topics[t].partitions[p].partition_index = q->topics[t].partitions[p].partition_index;
-            r->topics[t].partitions[p].error_code = error;
-        }
-    }
-    grp_reply(c, w, r);
+    grp_reply(c, w, kp_sync_group_response_error(w->arena, error));
 }
 
 static void reject_fetch(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
@@ -370,74 +307,6 @@ static void reject_fetch(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
     grp_reply(c, w, r);
 }
 
-static void reject_offset_delete(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    struct kp_offset_delete_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_offset_delete_response_init(r);
-    r->error_code = error;
-    grp_reply(c, w, r);
-}
-
-static void reject_describe(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    const struct kp_describe_groups_request *q = c->ev->describe;
-    struct kp_describe_groups_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_describe_groups_response_init(r);
-    r->groups = arena_zalloc(w->arena, (size_t)q->groups_n, sizeof *r->groups);
-    r->groups_n = q->groups_n;
-    for (int32_t i = 0; i < q->groups_n; i++) {
-        kp_describe_groups_response_described_group_init(&r->groups[i]);
-        r->groups[i].group_id = arena_slice_dup(w->arena, q->groups[i]);
-        r->groups[i].error_code = error;
-    }
-    grp_reply(c, w, r);
-}
-
-static void reject_list(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    struct kp_list_groups_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_list_groups_response_init(r);
-    r->error_code = error;
-    grp_reply(c, w, r);
-}
-
-static void reject_consumer_heartbeat(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    struct kp_consumer_group_heartbeat_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_consumer_group_heartbeat_response_init(r);
-    r->error_code = error;
-    grp_reply(c, w, r);
-}
-
-static void reject_consumer_describe(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    const struct kp_consumer_group_describe_request *q = c->ev->consumer_describe;
-    struct kp_consumer_group_describe_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_consumer_group_describe_response_init(r);
-    r->groups = arena_zalloc(w->arena, (size_t)q->group_ids_n, sizeof *r->groups);
-    r->groups_n = q->group_ids_n;
-    for (int32_t i = 0; i < q->group_ids_n; i++) {
-        kp_consumer_group_describe_response_described_group_init(&r->groups[i]);
-        r->groups[i].group_id = arena_slice_dup(w->arena, q->group_ids[i]);
-        r->groups[i].error_code = error;
-    }
-    grp_reply(c, w, r);
-}
-
-static void reject_delete(struct grp_ctx *c, struct grp_waiter *w, int16_t error)
-{
-    const struct kp_delete_groups_request *q = c->ev->delete;
-    struct kp_delete_groups_response *r = arena_alloc(w->arena, sizeof *r);
-    kp_delete_groups_response_init(r);
-    r->results = arena_zalloc(w->arena, (size_t)q->groups_names_n, sizeof *r->results);
-    r->results_n = q->groups_names_n;
-    for (int32_t i = 0; i < q->groups_names_n; i++) {
-        r->results[i].group_id = arena_slice_dup(w->arena, q->groups_names[i]);
-        r->results[i].error_code = error;
-    }
-    grp_reply(c, w, r);
-}
-
 void grp_reject(struct grp_ctx *c, int16_t error)
 {
     struct grp_waiter *w = c->ev->waiter;
@@ -449,40 +318,42 @@ void grp_reject(struct grp_ctx *c, int16_t error)
         grp_sync_reject(c, w, error);
         break;
     case GRP_HEARTBEAT:
-        reject_heartbeat(c, w, error);
+        /* Consumers would take this error for a lost coordinator. */
+        if (error == KERR_COORDINATOR_LOAD_IN_PROGRESS) error = KERR_NONE;
+        grp_reply(c, w, kp_heartbeat_response_error(w->arena, error));
         break;
     case GRP_LEAVE:
-        reject_leave(c, w, error);
+        grp_reply(c, w, kp_leave_group_response_error(w->arena, error));
         break;
     case GRP_CONSUMER_HEARTBEAT:
-        reject_consumer_heartbeat(c, w, error);
+        grp_reply(c, w, kp_consumer_group_heartbeat_response_error(w->arena, error));
         break;
     case GRP_CONSUMER_REGEX:
         grp_reply(c, w, NULL); /* the next heartbeat asks for it again */
         break;
     case GRP_CONSUMER_DESCRIBE:
-        reject_consumer_describe(c, w, error);
+        grp_reply(c, w, kp_consumer_group_describe_response_error(w->arena, c->ev->consumer_describe, error));
         break;
     case GRP_OFFSET_COMMIT:
-        reject_commit(c, w, error);
+        grp_reply(c, w, kp_offset_commit_response_error(w->arena, c->ev->offset_commit, error));
         break;
     case GRP_TXN_OFFSET_COMMIT:
-        reject_txn_commit(c, w, error);
+        grp_reply(c, w, kp_txn_offset_commit_response_error(w->arena, c->ev->txn_offset_commit, error));
         break;
     case GRP_OFFSET_FETCH:
         reject_fetch(c, w, error);
         break;
     case GRP_OFFSET_DELETE:
-        reject_offset_delete(c, w, error);
+        grp_reply(c, w, kp_offset_delete_response_error(w->arena, error));
         break;
     case GRP_DESCRIBE:
-        reject_describe(c, w, error);
+        grp_reply(c, w, kp_describe_groups_response_error(w->arena, c->ev->describe, error));
         break;
     case GRP_LIST:
-        reject_list(c, w, error);
+        grp_reply(c, w, kp_list_groups_response_error(w->arena, error));
         break;
     case GRP_DELETE:
-        reject_delete(c, w, error);
+        grp_reply(c, w, kp_delete_groups_response_error(w->arena, c->ev->delete, error));
         break;
     default:
         ASSERT(false);

@@ -301,6 +301,21 @@ static struct plan plan_of(const struct elect *e, const struct image_topic *t, c
     return x;
 }
 
+#ifdef MOLDAU_VERIFY
+static void plan_check(const struct plan *x, const struct kp_partition_change_record *r)
+{
+    const struct image_part *p = x->p;
+    struct ids isr = ids_of(p->isr, p->isr_n), replicas = ids_of(p->replicas, p->replicas_n);
+    if (!ids_cover(replicas, isr)) return;                /* a foreign log can say anything */
+    ASSERT(x->leader < 0 || ids_have(x->isr, x->leader)); /* 1 */
+    ASSERT(ids_cover(x->replicas, x->isr));
+    if (x->leader >= 0 && !x->unclean) /* 2 */
+        ASSERT(ids_have(isr, x->leader) || ids_have(x->w->isr, x->leader) ||
+               ids_have(ids_of(p->elr, p->elr_n), x->leader));
+    if (x->leader != p->leader || !ids_cover(x->replicas, replicas)) ASSERT(r->leader == x->leader); /* 3 */
+}
+#endif
+
 bool elect_put(const struct elect *e, const struct image_topic *t, int32_t index, const struct elect_wish *w,
                struct ctl_records *rs, struct elect_state *out)
 {
@@ -311,6 +326,9 @@ bool elect_put(const struct elect *e, const struct image_topic *t, int32_t index
     r.partition_id = index;
     r.topic_id = t->id;
     bool changed = plan_record(&x, &r);
+#ifdef MOLDAU_VERIFY
+    plan_check(&x, &r);
+#endif
     if (changed)
         ctl_put(rs, &kp_partition_change_record_message, ctl_partition_version(image_metadata_version(e->im)),
                 &r);

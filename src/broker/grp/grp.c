@@ -575,5 +575,8 @@ int grp_step(struct grp_shard *s, const struct grp_event *ev, struct grp_effects
     }
     grp_write_end(&c, NULL, NULL);
     effects->deadline_ms = heap_first_key(&s->timers);
+#ifdef MOLDAU_VERIFY
+    grp_check(s);
+#endif
     return rc;
 }

@@ -212,6 +212,7 @@ struct grp_shard {
     struct grp_waiter nobody; /* stands for waiters that were cancelled; what it is told goes nowhere */
     uint64_t token_next, offset_order;
     struct list ops; /* struct grp_op: appends whose outcome is not known yet */
+    uint64_t check_in; /* steps until grp_check runs again */
 };
 
 void grp_init(struct grp_shard *s, const struct grp_config *config);

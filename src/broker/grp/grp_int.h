@@ -215,6 +215,9 @@ void grp_reject(struct grp_ctx *c, int16_t error);
 void grp_join_reject(struct grp_ctx *c, struct grp_waiter *w, struct slice member_id, int16_t error);
 void grp_sync_reject(struct grp_ctx *c, struct grp_waiter *w, int16_t error);
 
+/* grp_check.c */
+void grp_check(struct grp_shard *s);
+
 /* grp_group.c */
 struct grp_group *grp_find_any(const struct grp_shard *s, struct slice id);
 /* NULL also for a deleted one. */

@@ -1,3 +1,9 @@
+/* The steps of the transaction coordinator; txn.h has the states.
+ *
+ * 1. A transaction is prepared exactly while its markers or its last record are outstanding.
+ * 2. An ongoing transaction without a change under way has a timer, and so has an unwritten one.
+ * 3. Requests wait only while a change is under way, and held ones only for a limited time.
+ * 4. The partitions of a transaction are sorted, so that each can be found. */
 #include "txn/txn_int.h"
 #include "base/grow.h"
 #include "base/hash.h"
@@ -593,6 +599,29 @@ static void on_unload(struct ctx *c)
     c->s->state = TXNS_UNLOADED;
 }
 
+#ifdef MOLDAU_VERIFY
+#define CHECKS 4 /* transactions after each step, in turn */
+
+static void txn_check(const struct txn *t)
+{
+    bool prepared = t->now.state == TXN_PREPARE_COMMIT || t->now.state == TXN_PREPARE_ABORT;
+    ASSERT(prepared == (t->step != IDLE && t->step != CHANGING)); /* 1 */
+    if (t->step == UNWRITTEN || (t->step == IDLE && t->now.state == TXN_ONGOING))
+        ASSERT(heap_has(&t->timer));                                       /* 2 */
+    ASSERT(t->step == CHANGING || (!t->waiter && list_empty(&t->joined))); /* 3 */
+    ASSERT(list_empty(&t->held) || (t->step != IDLE && heap_has(&t->patience)));
+    for (int32_t i = 0; i < t->now.parts_n; i += 1 + t->now.parts_n / 16)
+        ASSERT(txn_meta_has(&t->now, &t->now.parts[i])); /* 4 */
+}
+
+static void txn_check_some(struct txn_shard *s)
+{
+    const struct txn *t;
+    for (int i = 0; i < CHECKS && (t = map_next(&s->txns, &s->check_at)) != NULL; i++) txn_check(t);
+    if (s->check_at >= s->txns.cap) s->check_at = 0;
+}
+#endif
+
 int txn_step(struct txn_shard *s, const struct txn_event *ev, struct txn_effects *e)
 {
     struct ctx c = {s, ev, e, ev->new_producer_id};
@@ -637,5 +666,8 @@ int txn_step(struct txn_shard *s, const struct txn_event *ev, struct txn_effects
         break;
     }
     e->deadline_ms = min_i64(heap_first_key(&s->timers), heap_first_key(&s->patience));
+#ifdef MOLDAU_VERIFY
+    if (s->state == TXNS_ACTIVE) txn_check_some(s);
+#endif
     return rc;
 }

@@ -159,6 +159,7 @@ struct txn_shard {
     struct heap timers, patience; /* patience: of those that are held */
     struct heap_node expiry;
     uint64_t token_next;
+    size_t check_at; /* where the check of invariants continues in txns */
 };
 void txn_init(struct txn_shard *s, const struct txn_config *config);
 void txn_fini(struct txn_shard *s);

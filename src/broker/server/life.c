@@ -129,6 +129,7 @@ static void ready(struct server *sv)
     /* The start is told whatever the level: supervisors wait for its last line. */
     enum log_level least = logline_level_of(slice_cstr(conf_str(&sv->conf, CONF_MOLDAU_LOG_LEVEL)));
     if (least != LOG_INFO) logline_set_level(least);
+    if (sv->on_ready) sv->on_ready(sv);
 }
 
 static void listen_all(struct server *sv)
@@ -553,8 +554,10 @@ static int settle_advertised(struct server *sv, struct os *os, struct strbuf *wh
 {
     for (int i = 0; i < sv->listeners_n; i++) {
         struct net_listener *l = &sv->listeners[i];
-        if (l->port) continue;
-        int rc = os_listen(os, &l->sock, l->host, 0, &l->port);
+        bool inherited = l->controller && sv->controller_fd;
+        if (l->port && !inherited) continue;
+        int rc = inherited ? os_sock_attach(os, &l->sock, *sv->controller_fd, OS_READABLE)
+                           : os_listen(os, &l->sock, l->host, 0, &l->port);
         if (rc) {
             why_not_listening(l, rc, why);
             return rc;

@@ -23,6 +23,10 @@ struct server {
     struct conf conf; /* filled in before server_open */
     int shards_n;
     int log_files_max; /* open at a time, of all shards together; filled in before server_open */
+    /* Optional, set before server_open: a socket that already listens on the controller's port, and a
+     * function to call on shard 0 once the node accepts clients. */
+    const int *controller_fd;
+    void (*on_ready)(struct server *sv);
     struct shard *shards, **peers;
     struct broker *brokers;
     struct checkpoints checkpoints;

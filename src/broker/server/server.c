@@ -5,6 +5,8 @@
  *   SIGTERM -> listeners and connections close -> partitions sync -> checkpoints -> .kafka_cleanshutdown */
 #include "server/server.h"
 #include "broker/gauges.h"
+#include "os/family.h"
+#include "server/ephemeral.h"
 #include "server/life.h"
 #include "server/machine.h"
 #include "server/sandbox.h"
@@ -21,7 +23,20 @@ static void complain_lines(struct strbuf *b)
     for (; line; line = strtok_r(NULL, "\n", &save)) server_complain(line);
 }
 
-int server_conf(struct conf *c, const char *file, char **overrides, int overrides_n)
+/* Prints the errors, or the warnings if there are no errors, and frees both. */
+static int conf_report(int rc, struct strbuf *errors, struct strbuf *warnings)
+{
+    if (rc) complain_lines(errors);
+    else if (warnings->n) {
+        char *save, *line = strtok_r(warnings->s, "\n", &save);
+        for (; line; line = strtok_r(NULL, "\n", &save)) logline(LOG_WARN, "config", "%s", line);
+    }
+    strbuf_fini(errors);
+    strbuf_fini(warnings);
+    return rc;
+}
+
+static int conf_read(struct conf *c, const char *file, char **overrides, int overrides_n)
 {
     struct strbuf errors, warnings, text;
     strbuf_init(&errors);
@@ -41,19 +56,24 @@ int server_conf(struct conf *c, const char *file, char **overrides, int override
             rc = ERR_INVALID_CONFIG;
             break;
         }
-        rc = conf_set(c, slice_of(overrides[i], (size_t)(eq - overrides[i])), slice_cstr(eq + 1),
-                      CONF_LAYER_STATIC, &errors);
+        struct slice name = slice_of(overrides[i], (size_t)(eq - overrides[i]));
+        rc = conf_set(c, name, slice_cstr(eq + 1), CONF_LAYER_STATIC, &errors);
+        conf_warn_unknown(name, &warnings);
     }
-    if (rc == 0) rc = conf_finish(c, &errors, &warnings);
-    if (rc) complain_lines(&errors);
-    else if (warnings.n) {
-        char *save, *line = strtok_r(warnings.s, "\n", &save);
-        for (; line; line = strtok_r(NULL, "\n", &save)) logline(LOG_WARN, "config", "%s", line);
-    }
-    strbuf_fini(&errors);
-    strbuf_fini(&warnings);
     strbuf_fini(&text);
-    return rc;
+    return conf_report(rc, &errors, &warnings);
+}
+
+int server_conf_finish(struct conf *c)
+{
+    struct strbuf errors = {0}, warnings = {0};
+    return conf_report(conf_finish(c, &errors, &warnings), &errors, &warnings);
+}
+
+int server_conf(struct conf *c, const char *file, char **overrides, int overrides_n)
+{
+    int rc = conf_read(c, file, overrides, overrides_n);
+    return rc ? rc : server_conf_finish(c);
 }
 
 /* ---- metrics ---- */
@@ -109,7 +129,7 @@ static void shard_main(void *arg)
     server_end_shard(k->server, k->shard->id);
 }
 
-static int run(struct server *sv)
+int server_run(struct server *sv)
 {
     struct strbuf why;
     strbuf_init(&why);
@@ -157,41 +177,91 @@ static int run(struct server *sv)
     return sv->failed ? 1 : 0;
 }
 
-static const char usage[] = "usage: moldau server [FILE] [--override name=value]...\n"
-                            "Runs a broker. FILE is a server.properties; without it the broker listens on "
-                            "localhost:9092 and keeps its data in\n"
-                            "./moldau-data.\n";
+/* The lines by which scripts and Testcontainers recognize that Apache Kafka has started. */
+static void print_kafka_lines(struct server *sv)
+{
+    int id = sv->node.id;
+    if (sv->conf.is_broker)
+        printf("[BrokerLifecycleManager id=%d] Transitioning from RECOVERY to RUNNING.\n"
+               "[KafkaServer id=%d] started\n",
+               id, id);
+    printf("[KafkaRaftServer nodeId=%d] Kafka Server started\n", id);
+    fflush(stdout);
+}
+
+static const char usage[] =
+    "usage: moldau server [FILE] [--override name=value]... [OPTION]...\n"
+    "Runs a broker. FILE is a server.properties; without it the broker listens on "
+    "localhost:9092 and keeps its data in\n"
+    "./moldau-data.\n\n"
+    "  --override name=value  set a setting, overriding FILE\n"
+    "  --kafka-log-lines      when ready, print the lines that Apache Kafka logs at that point\n"
+    "  --ephemeral            for tests: listen on a free port, print the address, exit with the\n"
+    "                         parent process, and remove all data on exit\n"
+    "  --brokers N            with --ephemeral: run a cluster of N brokers\n"
+    "  --temp-dir DIR         with --ephemeral: keep the data under DIR instead of in memory\n";
+
+struct options {
+    char *file, *brokers, *temp_dir, **overrides;
+    int overrides_n;
+    bool help, ephemeral, kafka_lines;
+    struct strbuf why;
+};
+
+/* Whether argv[*i] is "NAME VALUE" or "NAME=VALUE". argv ends with NULL. */
+static bool option_value(struct options *o, char **argv, int *i, const char *name, const char *what,
+                         char **out)
+{
+    size_t n = strlen(name);
+    char *arg = argv[*i];
+    if (strncmp(arg, name, n) != 0 || (arg[n] && arg[n] != '=')) return false;
+    *out = arg[n] ? arg + n + 1 : argv[++*i];
+    if (!*out) strbuf_printf(&o->why, "%s needs %s", name, what);
+    return true;
+}
+
+static void options_parse(struct options *o, int argc, char **argv)
+{
+    for (int i = 0; i < argc && !o->why.n && !o->help; i++) {
+        if (option_value(o, argv, &i, "--brokers", "a number", &o->brokers)) continue;
+        if (option_value(o, argv, &i, "--temp-dir", "a directory", &o->temp_dir)) continue;
+        if (option_value(o, argv, &i, "--override", "name=value", &o->overrides[o->overrides_n]))
+            o->overrides_n++;
+        else if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) o->help = true;
+        else if (strcmp(argv[i], "--ephemeral") == 0) o->ephemeral = true;
+        else if (strcmp(argv[i], "--kafka-log-lines") == 0) o->kafka_lines = true;
+        else if (argv[i][0] == '-')
+            strbuf_printf(&o->why, "unknown option %s; see moldau server --help", argv[i]);
+        else if (o->file)
+            strbuf_add_cstr(&o->why, "one configuration file at most; see moldau server --help");
+        else o->file = argv[i];
+    }
+}
+
+static int options_run(struct options *o)
+{
+    static struct server server;
+    int64_t brokers = 1;
+    if (!o->ephemeral && (o->brokers || o->temp_dir))
+        strbuf_printf(&o->why, "%s requires --ephemeral", o->brokers ? "--brokers" : "--temp-dir");
+    else if (o->brokers && conf_int_parse(slice_cstr(o->brokers), 1, OS_FAMILY_MAX, &brokers))
+        strbuf_printf(&o->why, "--brokers must be a number from 1 to %d", OS_FAMILY_MAX);
+    if (o->why.n) return 1;
+    logline_setup(LOG_INFO, os_write_stderr, os_boot_wall_ms);
+    if (conf_read(&server.conf, o->file, o->overrides, o->overrides_n)) return 1;
+    if (o->ephemeral) return ephemeral_run(&server.conf, (int)brokers, o->temp_dir);
+    if (o->kafka_lines) server.on_ready = print_kafka_lines;
+    return server_conf_finish(&server.conf) ? 1 : server_run(&server);
+}
 
 int server_main(int argc, char **argv)
 {
-    static struct server server;
-    const char *file = NULL;
-    char **overrides = xcalloc((size_t)argc, sizeof(char *));
-    int overrides_n = 0;
-    for (int i = 0; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            fputs(usage, stdout);
-            return 0;
-        }
-        if (strcmp(argv[i], "--override") == 0) {
-            if (i + 1 == argc) {
-                server_complain("--override needs name=value");
-                return 1;
-            }
-            overrides[overrides_n++] = argv[++i];
-        } else if (strncmp(argv[i], "--override=", 11) == 0) overrides[overrides_n++] = argv[i] + 11;
-        else if (argv[i][0] == '-') {
-            char why[200];
-            snprintf(why, sizeof why, "unknown option %s; see moldau server --help", argv[i]);
-            server_complain(why);
-            return 1;
-        } else if (file) {
-            server_complain("one configuration file at most; see moldau server --help");
-            return 1;
-        } else file = argv[i];
-    }
-    logline_setup(LOG_INFO, os_write_stderr, os_boot_wall_ms);
-    int rc = server_conf(&server.conf, file, overrides, overrides_n);
-    free(overrides);
-    return rc ? 1 : run(&server);
+    struct options o = {.overrides = xcalloc((size_t)argc, sizeof(char *))};
+    options_parse(&o, argc, argv);
+    if (o.help) fputs(usage, stdout);
+    int code = o.help ? 0 : o.why.n ? 1 : options_run(&o);
+    if (o.why.n) server_complain(o.why.s);
+    strbuf_fini(&o.why);
+    free(o.overrides);
+    return code;
 }

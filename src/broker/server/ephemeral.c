@@ -1,0 +1,247 @@
+/* The process that the user starts only supervises. Each broker is a fork of it, which reports its address
+ * once it knows all the others. Broker 1 is the only controller, so no election delays the start.
+ *
+ * The kernel picks every port and the socket stays open from then on, so concurrent starts cannot collide. */
+#include "server/ephemeral.h"
+#include "os/family.h"
+#include "server/life.h"
+#include "server/server.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define MEMORY_BYTES_MIN (512 << 20) /* containers often have a /dev/shm of only 64 MB */
+#define LOOK_MS 2
+
+struct member {
+    struct server server;
+    struct ephemeral *cluster;
+    struct timer look;
+    char address[OS_FAMILY_TEXT_BYTES];
+};
+struct ephemeral {
+    struct os_family family;
+    struct member *members;
+    int members_n;
+    int controller_fd; /* -1 for a single broker */
+    uint16_t controller_port;
+    char cluster_id[UUID_TEXT_BYTES];
+    struct strbuf why;
+};
+
+/* ---- settings ---- */
+static bool is_set(const struct conf *c, enum conf_id id)
+{
+    return c->settings[id].text[CONF_LAYER_STATIC].p != NULL;
+}
+
+static int settings_check(const struct conf *c, int brokers, struct strbuf *why)
+{
+    static const struct {
+        enum conf_id id;
+        int brokers_min;
+    } fixed[] = {{CONF_LOG_DIR, 1},
+                 {CONF_LOG_DIRS, 1},
+                 {CONF_METADATA_LOG_DIR, 1},
+                 {CONF_PROCESS_ROLES, 1},
+                 {CONF_CONTROLLER_QUORUM_VOTERS, 1},
+                 {CONF_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, 1},
+                 {CONF_CONTROLLER_LISTENER_NAMES, 1},
+                 {CONF_NODE_ID, 2},
+                 {CONF_BROKER_ID, 2},
+                 {CONF_LISTENERS, 2},
+                 {CONF_ADVERTISED_LISTENERS, 2}};
+    for (size_t i = 0; i < NELEMS(fixed); i++) {
+        if (brokers < fixed[i].brokers_min || !is_set(c, fixed[i].id)) continue;
+        strbuf_printf(why, "%s cannot be set with --ephemeral%s", conf_def(fixed[i].id)->name,
+                      fixed[i].brokers_min > 1 ? " and more than one broker" : "");
+        return ERR_INVALID_CONFIG;
+    }
+    return 0;
+}
+
+static void PRINTF_LIKE(3, 4) set_default(struct conf *c, enum conf_id id, const char *fmt, ...)
+{
+    if (is_set(c, id)) return;
+    struct strbuf value = {0}, why = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    strbuf_vprintf(&value, fmt, ap);
+    va_end(ap);
+    int rc = conf_set(c, slice_cstr(conf_def(id)->name), strbuf_slice(&value), CONF_LAYER_STATIC, &why);
+    ASSERT(rc == 0);
+    strbuf_fini(&value);
+    strbuf_fini(&why);
+}
+
+static void cluster_defaults(const struct ephemeral *e, struct conf *c, int id)
+{
+    int replicas = (int)min_i64(e->members_n, 3), in_sync = replicas - 1;
+    set_default(c, CONF_NODE_ID, "%d", id);
+    set_default(c, CONF_PROCESS_ROLES, id == 1 ? "broker,controller" : "broker");
+    set_default(c, CONF_CONTROLLER_LISTENER_NAMES, "CONTROLLER");
+    set_default(c, CONF_CONTROLLER_QUORUM_VOTERS, "1@127.0.0.1:%u", e->controller_port);
+    if (id == 1)
+        set_default(c, CONF_LISTENERS, "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:%u",
+                    e->controller_port);
+    set_default(c, CONF_DEFAULT_REPLICATION_FACTOR, "%d", replicas);
+    set_default(c, CONF_OFFSETS_TOPIC_REPLICATION_FACTOR, "%d", replicas);
+    set_default(c, CONF_TRANSACTION_STATE_LOG_REPLICATION_FACTOR, "%d", replicas);
+    set_default(c, CONF_TRANSACTION_STATE_LOG_MIN_ISR, "%d", in_sync);
+    set_default(c, CONF_MIN_INSYNC_REPLICAS, "%d", in_sync);
+}
+
+static void member_defaults(const struct ephemeral *e, struct conf *c, int id)
+{
+    if (e->members_n > 1) cluster_defaults(e, c, id);
+    set_default(c, CONF_LISTENERS, "PLAINTEXT://127.0.0.1:0");
+    set_default(c, CONF_LOG_DIRS, "%s/%d", e->family.dir, id);
+    set_default(c, CONF_MOLDAU_SHARDS, "1");
+    set_default(c, CONF_MOLDAU_ACK_SYNC, "never");
+    set_default(c, CONF_MOLDAU_LOG_LEVEL, "WARN");
+    set_default(c, CONF_OFFSETS_TOPIC_NUM_PARTITIONS, "%d", e->members_n);
+    set_default(c, CONF_TRANSACTION_STATE_LOG_NUM_PARTITIONS, "%d", e->members_n);
+    set_default(c, CONF_GROUP_INITIAL_REBALANCE_DELAY_MS, "0");
+    set_default(c, CONF_GROUP_MIN_SESSION_TIMEOUT_MS, "100");
+    set_default(c, CONF_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS, "100");
+    set_default(c, CONF_GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS, "100");
+    set_default(c, CONF_GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS, "%s",
+                conf_str(c, CONF_GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS));
+}
+
+/* ---- in a broker's process ---- */
+static void member_look_cb(struct timer *t, struct shard *s)
+{
+    struct member *m = CONTAINER_OF(t, struct member, look);
+    const struct image *im = &m->server.brokers[0].image;
+    int serving = 0;
+    for (int i = 0; i < im->brokers_n; i++) serving += !im->brokers[i].fenced;
+    if (serving < m->cluster->members_n) {
+        timer_set_ms(s, t, LOOK_MS);
+        return;
+    }
+    const struct conf_listener *l = &m->server.conf.advertised[0];
+    snprintf(m->address, sizeof m->address, strchr(l->host, ':') ? "[%s]:%d" : "%s:%d", l->host, l->port);
+    os_family_report(&m->cluster->family, m->address);
+}
+
+static void member_ready_cb(struct server *sv)
+{
+    struct member *m = CONTAINER_OF(sv, struct member, server);
+    m->look.fire = member_look_cb;
+    member_look_cb(&m->look, &sv->shards[0]);
+}
+
+static int member_main(void *arg)
+{
+    struct member *m = arg;
+    m->server.on_ready = member_ready_cb;
+    m->server.controller_fd = m->cluster->controller_fd >= 0 ? &m->cluster->controller_fd : NULL;
+    logline_set_level(logline_level_of(slice_cstr(conf_str(&m->server.conf, CONF_MOLDAU_LOG_LEVEL))));
+    return server_run(&m->server);
+}
+
+/* ---- in the supervisor ---- */
+static int member_format(struct ephemeral *e, const struct conf *c, struct prng *prng)
+{
+    const char *dir = conf_str(c, CONF_LOG_DIRS);
+    struct meta meta = {.node_id = (int32_t)conf_i64(c, CONF_NODE_ID), .dir_id = prng_uuid(prng)};
+    memcpy(meta.cluster_id, e->cluster_id, sizeof e->cluster_id);
+    int rc = os_mkdir(NULL, dir);
+    if (rc == 0) rc = storage_meta_write(NULL, dir, &meta);
+    if (rc)
+        strbuf_printf(&e->why, "cannot write to %s: %s; choose another directory with --temp-dir",
+                      e->family.dir, os_why());
+    return rc;
+}
+
+static int ephemeral_prepare(struct ephemeral *e, const struct conf *given)
+{
+    struct prng prng;
+    uint64_t seed;
+    os_entropy(NULL, &seed, sizeof seed);
+    prng_init(&prng, seed);
+    uuid_format(prng_uuid(&prng), e->cluster_id);
+    if (e->members_n > 1 && (e->controller_fd = os_listen_plain("127.0.0.1", 0, &e->controller_port)) < 0) {
+        strbuf_printf(&e->why, "cannot listen on 127.0.0.1: %s", os_why());
+        return ERR_IO;
+    }
+    int rc = 0;
+    for (int i = 0; i < e->members_n && rc == 0; i++) {
+        struct conf *c = &e->members[i].server.conf;
+        e->members[i].cluster = e;
+        conf_copy(c, given);
+        member_defaults(e, c, i + 1);
+        rc = server_conf_finish(c);
+        if (rc == 0) rc = member_format(e, c, &prng);
+        logline_set_level(LOG_ERROR); /* the other brokers would repeat the warnings */
+    }
+    return rc;
+}
+
+static int ephemeral_announce(struct ephemeral *e)
+{
+    for (int i = 0; i < e->members_n; i++)
+        printf("%s%c", e->members[i].address, i + 1 < e->members_n ? ',' : '\n');
+    if (fflush(stdout) == 0) return 0;
+    strbuf_printf(&e->why, "cannot write the address to standard output: %s", os_why());
+    return ERR_IO;
+}
+
+static int ephemeral_supervise(struct ephemeral *e)
+{
+    for (int i = 0; i < e->members_n; i++)
+        if (os_family_fork(&e->family, member_main, &e->members[i])) {
+            strbuf_printf(&e->why, "cannot start a process for broker %d: %s", i + 1, os_why());
+            return ERR_IO;
+        }
+    for (int ready = 0;;) {
+        struct os_family_event event = os_family_wait(&e->family);
+        switch (event.kind) {
+        case OS_FAMILY_REPORT:
+            memcpy(e->members[event.member].address, event.text, sizeof event.text);
+            if (++ready == e->members_n && ephemeral_announce(e)) return ERR_IO;
+            break;
+        case OS_FAMILY_EXIT: /* unless it was killed, the broker has printed the reason */
+            if (event.code > 128)
+                strbuf_printf(&e->why, "broker %d was killed by signal %d", event.member + 1,
+                              event.code - 128);
+            return event.code ? ERR_IO : 0;
+        case OS_FAMILY_ORPHANED:
+            strbuf_add_cstr(&e->why, "shutting down because the parent process has exited");
+            return 0;
+        case OS_FAMILY_STOP:
+            return 0;
+        }
+    }
+}
+
+int ephemeral_run(const struct conf *given, int brokers, const char *temp_dir)
+{
+    struct ephemeral e = {.members_n = brokers, .controller_fd = -1};
+    e.members = xcalloc((size_t)brokers, sizeof *e.members);
+    if (!temp_dir) temp_dir = os_temp_dir(MEMORY_BYTES_MIN);
+    int rc = settings_check(given, brokers, &e.why);
+    if (rc) goto out;
+    if (!*temp_dir || (unsigned char)*temp_dir <= ' ' || strchr(temp_dir, ',')) { /* log.dirs is a list */
+        strbuf_printf(
+            &e.why, "the temporary directory \"%s\" must not be empty, start with a space or contain a comma",
+            temp_dir);
+        rc = ERR_INVALID_CONFIG;
+        goto out;
+    }
+    if ((rc = os_family_init(&e.family, temp_dir)) != 0) {
+        strbuf_printf(&e.why, "cannot create a directory in %s: %s", temp_dir, os_why());
+        goto out;
+    }
+    rc = ephemeral_prepare(&e, given);
+    if (rc == 0) rc = ephemeral_supervise(&e);
+    os_family_fini(&e.family);
+out:
+    if (e.why.n) server_complain(e.why.s);
+    if (e.controller_fd >= 0) os_close(NULL, e.controller_fd);
+    for (int i = 0; i < brokers && e.members[i].cluster; i++) conf_fini(&e.members[i].server.conf);
+    free(e.members);
+    strbuf_fini(&e.why);
+    return rc ? 1 : 0;
+}

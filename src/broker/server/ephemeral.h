@@ -1,0 +1,11 @@
+/* moldau server --ephemeral: brokers for tests, which leave nothing behind (docs/TESTING.md). */
+#ifndef MOLDAU_EPHEMERAL_H
+#define MOLDAU_EPHEMERAL_H
+
+#include "conf/conf.h"
+
+/* Runs until a stop signal arrives, the parent process exits or a broker fails; returns the exit code.
+ * given holds the user's settings, before conf_finish. temp_dir may be NULL. */
+int ephemeral_run(const struct conf *given, int brokers, const char *temp_dir);
+
+#endif

@@ -1,0 +1,138 @@
+/* The kernel kills the members when this process exits. The directory is removed by a janitor: a child in a
+ * session of its own, so that a signal to the process group misses it. The janitor reads a pipe that this
+ * process and all members hold open, and so starts its work only when nobody can write files any more. */
+#include "os/family.h"
+#include "os/os.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+_Static_assert(sizeof(struct os_family_event) <= PIPE_BUF, "reports are written atomically");
+
+const char *os_temp_dir(int64_t memory_bytes_min)
+{
+    int64_t total, usable;
+    if (access("/dev/shm", W_OK | X_OK) == 0 && os_disk_usage(NULL, "/dev/shm", &total, &usable) == 0 &&
+        usable >= memory_bytes_min)
+        return "/dev/shm";
+    const char *dir = getenv("TMPDIR");
+    return dir && *dir ? dir : "/tmp";
+}
+
+static int janitor_start(struct os_family *f)
+{
+    int fds[2];
+    char byte;
+    if (pipe2(fds, O_CLOEXEC) < 0) return ERR_IO;
+    f->janitor = fork();
+    if (f->janitor == 0) {
+        setsid();
+        close(fds[1]);
+        while (read(fds[0], &byte, 1) < 0 && errno == EINTR) continue;
+        _exit(os_remove_tree(NULL, f->dir) != 0);
+    }
+    close(fds[0]);
+    f->janitor_fd = fds[1];
+    return f->janitor < 0 ? ERR_IO : 0;
+}
+
+static int signals_open(void)
+{
+    static const int signals[] = {SIGTERM, SIGINT, SIGHUP, SIGCHLD};
+    sigset_t set;
+    sigemptyset(&set);
+    for (size_t i = 0; i < NELEMS(signals); i++) sigaddset(&set, signals[i]);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    signal(SIGCHLD, SIG_DFL);
+    signal(SIGPIPE, SIG_IGN);
+    /* This signal also arrives when only the thread that started us exits, so it is merely a wake-up. */
+    prctl(PR_SET_PDEATHSIG, SIGCHLD);
+    return signalfd(-1, &set, SFD_CLOEXEC);
+}
+
+int os_family_init(struct os_family *f, const char *temp_dir)
+{
+    *f = (struct os_family){.parent = getppid(), .janitor_fd = -1, .report_fds = {-1, -1}};
+    f->signal_fd = signals_open();
+    if (f->signal_fd < 0) return ERR_IO;
+    errno = ENAMETOOLONG;
+    bool made = (size_t)snprintf(f->dir, sizeof f->dir, "%s/moldau-XXXXXX", temp_dir) < sizeof f->dir &&
+                mkdtemp(f->dir);
+    if (made && pipe2(f->report_fds, O_CLOEXEC) == 0 && janitor_start(f) == 0) return 0;
+    int why = errno;
+    if (made) rmdir(f->dir);
+    os_family_fini(f);
+    errno = why;
+    return ERR_IO;
+}
+
+void os_family_fini(struct os_family *f)
+{
+    /* Stop them all first, or the last would log that it has lost the first. */
+    for (int i = 0; i < f->members_n; i++)
+        if (f->members[i]) kill(f->members[i], SIGSTOP);
+    for (int i = 0; i < f->members_n; i++)
+        if (f->members[i] && kill(f->members[i], SIGKILL) == 0) waitpid(f->members[i], NULL, 0);
+    const int fds[] = {f->signal_fd, f->janitor_fd, f->report_fds[0], f->report_fds[1]};
+    for (size_t i = 0; i < NELEMS(fds); i++)
+        if (fds[i] >= 0) close(fds[i]);
+    if (f->janitor > 0) waitpid(f->janitor, NULL, 0);
+}
+
+int os_family_fork(struct os_family *f, int (*run)(void *arg), void *arg)
+{
+    ASSERT(f->members_n < OS_FAMILY_MAX);
+    int self = getpid(), pid = fork();
+    if (pid < 0) return ERR_IO;
+    if (pid == 0) {
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        _exit(getppid() == self ? run(arg) : 1);
+    }
+    f->members[f->members_n++] = pid;
+    return 0;
+}
+
+void os_family_report(const struct os_family *f, const char *text)
+{
+    /* A member's copy of f counts the members that were forked before it. */
+    struct os_family_event e = {.kind = OS_FAMILY_REPORT, .member = f->members_n};
+    snprintf(e.text, sizeof e.text, "%s", text);
+    (void)!write(f->report_fds[1], &e, sizeof e);
+}
+
+static bool member_exited(struct os_family *f, struct os_family_event *e)
+{
+    for (int i = 0, status; i < f->members_n; i++) {
+        if (!f->members[i] || waitpid(f->members[i], &status, WNOHANG) <= 0) continue;
+        f->members[i] = 0;
+        int code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+        *e = (struct os_family_event){.kind = OS_FAMILY_EXIT, .member = i, .code = code};
+        return true;
+    }
+    return false;
+}
+
+struct os_family_event os_family_wait(struct os_family *f)
+{
+    struct os_family_event e;
+    struct signalfd_siginfo info;
+    while (getppid() == f->parent) {
+        struct pollfd fds[] = {{f->signal_fd, POLLIN, 0}, {f->report_fds[0], POLLIN, 0}};
+        if (poll(fds, NELEMS(fds), -1) < 0) continue;
+        if (fds[0].revents && read(f->signal_fd, &info, sizeof info) > 0) {
+            if (info.ssi_signo != SIGCHLD) return (struct os_family_event){.kind = OS_FAMILY_STOP};
+            if (member_exited(f, &e)) return e;
+        }
+        if (fds[1].revents && read(f->report_fds[0], &e, sizeof e) > 0) return e;
+    }
+    return (struct os_family_event){.kind = OS_FAMILY_ORPHANED};
+}

@@ -85,23 +85,23 @@ const char *err_text(int err)
     case 0:
         return "no error";
     case ERR_IO:
-        return "the operating system refused an input or output operation";
+        return "the operating system reported an I/O error";
     case ERR_EOF:
-        return "the data ends before its format says";
+        return "the data is truncated";
     case ERR_FORMAT:
-        return "the data does not follow its format";
+        return "the data is malformed";
     case ERR_NOSPACE:
         return "the disk is full";
     case ERR_EXISTS:
-        return "it exists already";
+        return "it already exists";
     case ERR_NOENT:
         return "it does not exist";
     case ERR_BUSY:
-        return "another process holds it";
+        return "another process has locked it";
     case ERR_NOMEM:
-        return "a bounded memory pool is empty";
+        return "a memory pool is exhausted";
     case ERR_NOFILES:
-        return "no file can be opened for the moment";
+        return "no file descriptor is available";
     default:
         return kafka_error_text(err_kafka(err));
     }

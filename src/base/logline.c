@@ -74,7 +74,8 @@ bool log_may(struct log_pace *p, int64_t now_ns, char more[LOG_PACE_BYTES])
     }
     p->next_ns += SECOND_NS;
     more[0] = 0;
-    if (p->untold) snprintf(more, LOG_PACE_BYTES, " (%lld others were not told)", (long long)p->untold);
+    if (p->untold)
+        snprintf(more, LOG_PACE_BYTES, " (%lld similar messages suppressed)", (long long)p->untold);
     p->untold = 0;
     return true;
 }

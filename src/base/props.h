@@ -17,7 +17,7 @@ void props_fini(struct props *p);
 /* The next setting: 1; 0 at the end. ERR_FORMAT: \u without four hexadecimal digits; the next call goes on
  * behind that line. */
 int props_next(struct props *p) MUST_USE;
-#define PROPS_BAD_ESCAPE "four hexadecimal digits were expected behind \\u"
+#define PROPS_BAD_ESCAPE "four hexadecimal digits were expected after \\u"
 
 /* Java's String.trim: the value without blanks and control characters around it. */
 struct slice java_trim(struct slice s);

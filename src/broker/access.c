@@ -19,7 +19,7 @@ int access_check(const struct conf *c, struct strbuf *why)
                *open = conf_extra(c, "allow.everyone.if.no.acl.found"), *users = conf_extra(c, "super.users");
     if (*name && !ends_with(name, ".StandardAuthorizer") && !ends_with(name, ".AclAuthorizer"))
         strbuf_printf(why,
-                      "authorizer.class.name: %s cannot be loaded; this broker has Kafka's own rules, "
+                      "authorizer.class.name: %s cannot be loaded; this broker supports only "
                       "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                       name);
     else if (open && !is_true(open) && strcasecmp(open, "false") != 0)

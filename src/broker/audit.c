@@ -35,9 +35,10 @@ static void done(struct os_job *j, void *owner)
     (void)owner;
     a->busy = false;
     if (a->rc)
-        logline(LOG_ERROR, "audit", "%s cannot be written, and its lines are lost: %s", a->path, a->why);
+        logline(LOG_ERROR, "audit", "%s cannot be written, so audit events are lost: %s", a->path, a->why);
     if (a->lost)
-        logline(LOG_ERROR, "audit", "%lld lines did not fit: they come faster than they are written",
+        logline(LOG_ERROR, "audit",
+                "%lld audit events were dropped because they arrived faster than they could be written",
                 (long long)a->lost);
     a->lost = 0;
     strbuf_reset(&a->writing);
@@ -111,7 +112,7 @@ void audit_login(struct audit *a, const char *peer, struct slice host, const cha
 {
     char more[LOG_PACE_BYTES];
     if (log_may(&a->pace, os_mono_ns(a->shard->os), more))
-        logline(LOG_WARN, peer, "a login by %s is refused%s%s", mechanism, why, more);
+        logline(LOG_WARN, peer, "login with %s refused%s%s", mechanism, why, more);
     const struct audit_event e = {
         .host = host, .what = "login", .operation = mechanism, .why = why + strspn(why, ": ")};
     if (a->path) audit_note(a, &e);

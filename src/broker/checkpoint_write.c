@@ -162,7 +162,8 @@ static void cp_done(struct os_job *j, void *owner)
     if (g->rc && !b->checkpoint_failed)
         logline(LOG_ERROR, "checkpoints",
                 "cannot write the offset checkpoints: %s; a restart after a crash will read more", g->why);
-    if (!g->rc && b->checkpoint_failed) logline(LOG_INFO, "checkpoints", "they can be written again");
+    if (!g->rc && b->checkpoint_failed)
+        logline(LOG_INFO, "checkpoints", "the offset checkpoints can be written again");
     b->checkpoint_failed = g->rc;
     if (g->rc || !g->cuts) {
         cp_end(b, g);

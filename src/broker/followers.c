@@ -78,8 +78,8 @@ static void rest(struct follow *x, int64_t ms)
 static void rest_after(struct follow *x, int rc, const char *why)
 {
     if (!x->told)
-        logline(LOG_WARN, x->part->log->dir, "cannot follow broker %d: %s; it is tried again",
-                x->fetcher->leader, why ? why : err_text(rc));
+        logline(LOG_WARN, x->part->log->dir, "cannot follow broker %d: %s; retrying", x->fetcher->leader,
+                why ? why : err_text(rc));
     x->told = true;
     rest(x, conf_i64(&x->fetcher->b->conf, CONF_REPLICA_FETCH_BACKOFF_MS));
 }
@@ -242,7 +242,7 @@ static void begins(struct client_call *call, int rc)
     else if (o->offset > p->log->end_offset) {
         rc = part_restart_at(p, o->offset);
         if (rc == ERR_BUSY) rest(x, BUSY_MS);
-        else if (rc) (void)part_failed(p, rc, "beginning anew");
+        else if (rc) (void)part_failed(p, rc, "restarting the log");
     } else rest(x, BUSY_MS); /* its log has moved meanwhile */
     struct fetcher *f = x->fetcher;
     offsets_free(x);
@@ -326,7 +326,7 @@ static void take_answer(struct fetcher *f, struct uuid topic_id,
     int rc = take(x, d);
     if (p->cut_offset >= 0) broker_ask_checkpoints(f->b);
     if (rc == ERR_BUSY) rest(x, BUSY_MS);
-    else if (rc == ERR_FORMAT) rest_after(x, rc, "it sent records that do not follow ours");
+    else if (rc == ERR_FORMAT) rest_after(x, rc, "it sent records that do not continue the local log");
     else if (rc) {
         (void)part_failed(p, rc, "copying from its leader");
         rest_after(x, rc, os_why());
@@ -339,7 +339,7 @@ static void answered(struct client_call *call, int rc)
     int16_t error = rc ? 0 : f->resp.error_code;
     size_t bytes = 0;
     if ((rc || error) && !f->told)
-        logline(LOG_WARN, "broker", "cannot copy from broker %d: %s; it is tried again", f->leader,
+        logline(LOG_WARN, "broker", "cannot copy from broker %d: %s; retrying", f->leader,
                 rc ? strbuf_cstr(&call->why) : kafka_error_text(error));
     f->told = rc || error;
     for (int32_t i = 0; rc == 0 && i < f->resp.responses_n; i++) {

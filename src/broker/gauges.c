@@ -88,8 +88,8 @@ static void write(struct broker *b, struct gauges *g)
     put(t, rates, "BytesInPerSec", g->bytes_in);
     put(t, rates, "BytesOutPerSec", g->bytes_out);
     head(t, "moldau_partition_fenced", "gauge",
-         "Partitions that answer KAFKA_STORAGE_ERROR to some or all requests, and why; the log names the "
-         "place.");
+         "Partitions that return KAFKA_STORAGE_ERROR for some or all requests, by reason; see the log for "
+         "details.");
     if (g->fenced.n) strbuf_add(t, g->fenced.s, g->fenced.n);
     for (int i = 0; i < GRP_NOTES_N; i++) {
         head(t, tally_name((enum grp_note_kind)i), "counter", tally_help((enum grp_note_kind)i));
@@ -100,7 +100,7 @@ static void write(struct broker *b, struct gauges *g)
         strbuf_add_slice(t, strbuf_slice(&g->quotas[i]));
     }
     write_times(t, g);
-    head(t, "kafka_server_socket_server_metrics_connection_count", "untyped", "Connections that are open.");
+    head(t, "kafka_server_socket_server_metrics_connection_count", "untyped", "Number of open connections.");
     strbuf_printf(t, "kafka_server_socket_server_metrics_connection_count{listener=\"all\",} %lld.0\n",
                   (long long)g->connections);
     head(t, "kafka_log_LogCleanerManager_Value", "untyped",

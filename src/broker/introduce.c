@@ -79,8 +79,7 @@ static void answered(struct controller_ask *a, struct shard *zero)
     struct introduction *x = CONTAINER_OF(a, struct introduction, ask);
     int rc = a->rc ? a->rc : err_of_kafka(x->resp.error_code);
     if (rc)
-        logline(LOG_WARN, "controller",
-                "the active controller does not register this one: %s; it is asked again",
+        logline(LOG_WARN, "controller", "cannot register with the active controller: %s; retrying",
                 a->rc ? strbuf_cstr(&a->call.why) : err_text(rc));
     controller_ask_fini(a);
     x->busy = false;

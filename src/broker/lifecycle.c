@@ -85,8 +85,7 @@ static void registered(struct client_call *call, int rc)
     int16_t code = rc ? 0 : l->registered.error_code;
     if (rc || code) { /* an earlier run of this broker may have to be given up first */
         if (is_news(l, rc, code))
-            logline(LOG_WARN, "broker",
-                    "the controller does not register this broker yet: %s; it is asked again",
+            logline(LOG_WARN, "broker", "the controller has not registered this broker yet: %s; retrying",
                     rc ? strbuf_cstr(&call->why) : kafka_error_text(code));
         timer_set_ms(l->b->shard, &l->timer, min_i64(interval_ms(l), 500));
         return;
@@ -111,10 +110,10 @@ static void registered_in_vain(struct lifecycle *l)
         timer_set_ms(l->b->shard, &l->timer, session_ms(l));
         return;
     }
-    logline(LOG_WARN, "broker",
-            "the controller registered this broker in epoch %lld, of which the metadata says nothing; it is "
-            "asked again",
-            (long long)l->epoch);
+    logline(
+        LOG_WARN, "broker",
+        "the controller registered this broker in epoch %lld, but the metadata does not show it; retrying",
+        (long long)l->epoch);
     ask_registration(l);
 }
 
@@ -176,7 +175,7 @@ static void beaten(struct client_call *call, int rc)
     const struct kp_broker_heartbeat_response *r = &l->beaten;
     bool bad = rc || r->error_code, soon = false;
     if (bad && is_news(l, rc, r->error_code))
-        logline(LOG_WARN, "broker", "a heartbeat was not taken: %s; it is sent again",
+        logline(LOG_WARN, "broker", "a heartbeat was not accepted: %s; retrying",
                 rc ? strbuf_cstr(&call->why) : kafka_error_text(r->error_code));
     if (!rc && r->error_code == KERR_STALE_BROKER_EPOCH && l->state != LEAVING) {
         l->state = REGISTERING; /* it was unregistered while it lives */
@@ -282,8 +281,7 @@ static void look_for_controllers(struct timer *t, struct shard *s)
     int64_t now = os_mono_ms(s->os);
     if (is_led(l)) l->led_ms = now;
     bool silent = now - l->answered_ms >= session_ms(l); /* it is fenced by then, others lead */
-    if (silent)
-        logline(LOG_WARN, "broker", "no controller answers; this broker leaves without its permission");
+    if (silent) logline(LOG_WARN, "broker", "no controller responds; stopping without a controlled shutdown");
     if (silent || now - l->led_ms >= LEADERLESS_MS) gone(l);
     else timer_set_ms(s, t, LOOK_MS);
 }

@@ -72,9 +72,8 @@ void old_names_tell(const struct broker *b)
     free(quotas);
     if (f.n)
         logline(LOG_WARN, "access",
-                "%d ACLs, quotas or super users name certificates as Apache Kafka's brokers do not: %s%s; "
-                "they hold "
-                "here, and the audit log has the names that hold everywhere",
+                "%d ACLs, quotas or super users spell certificate names differently from Apache Kafka: %s%s; "
+                "they still apply here, and the audit log shows the portable names",
                 f.n, strbuf_cstr(&f.names), f.n > SHOWN ? "; …" : "");
     strbuf_fini(&f.names);
     arena_fini(&a);

@@ -124,7 +124,7 @@ static void stays_unopened(struct broker *b, struct unopened *u, const struct un
     if (!before || before->no_room != u->no_room)
         logline(LOG_ERROR, u->topic, "cannot open partition %d in %s: %s; it stays offline%s", u->index,
                 b->node->dirs[u->dir].path, rc == ERR_FORMAT && cut[0] ? cut : os_why(),
-                u->no_room ? " until there is room" : "");
+                u->no_room ? " until space is freed" : "");
     unopened_put(&b->unopened, u);
     if (!before && !conf_alone(&b->conf)) moves_tell_lost(b, u->topic_id, u->index);
     if (u->no_room) timer_set_ms(b->shard, &b->reopen, REOPEN_MS);
@@ -200,8 +200,8 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
         if (!before)
             logline(
                 LOG_ERROR, t->name,
-                "partition %d lies in a log directory that is not there; it stays offline until the "
-                "directory is back, or until `leader-election --election-type unclean` gives its records up",
+                "partition %d is in a missing log directory; it stays offline until the directory is "
+                "restored, or until you abandon its records with `leader-election --election-type unclean`",
                 index);
         return ERR_IO;
     }
@@ -222,12 +222,11 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
     if (u.clean_offset >= 0) p->clean_offset = p->log->compacted_below = u.clean_offset;
     if (anew)
         logline(LOG_WARN, t->name,
-                "partition %d has lost its log directory; it begins anew in %s and copies what other "
-                "replicas have",
-                index, b->node->dirs[u.dir].path);
+                "partition %d has lost its log directory; recreating it in %s from the other replicas", index,
+                b->node->dirs[u.dir].path);
     else if (before)
         logline(LOG_INFO, t->name, "partition %d is open%s", index,
-                before->no_room ? ": there is room again" : " again");
+                before->no_room ? ": space is available again" : " again");
     if (before) unopened_free(before);
     /* What is committed of a log with replicas only they know; this node remembers how far it was. */
     if (t->parts[index].replicas_n > 1)

@@ -60,7 +60,7 @@ static void answered(struct controller_ask *a, struct shard *home)
     const struct kp_allocate_producer_ids_response r = x->resp;
     int rc = a->rc ? a->rc : err_of_kafka(r.error_code);
     if (rc)
-        logline(LOG_WARN, "broker", "no producer ids are left, and the controller gives no more: %s",
+        logline(LOG_WARN, "broker", "no producer ids are left, and the controller did not allocate more: %s",
                 err_text(rc));
     controller_ask_fini(a);
     free(x);

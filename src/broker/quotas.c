@@ -11,7 +11,7 @@ static void address_changed(struct broker *b, const struct kp_client_quota_recor
     if (b->shard->id != 0 || !slice_eq_cstr(r->key, "connection_creation_rate")) return;
     if (name.p && !ip_parse(name, &ip))
         logline(LOG_WARN, "quotas",
-                "the limit of %.*s is kept, but has no effect: give its address in numbers", (int)name.n,
+                "the quota for %.*s is stored but has no effect: use a numeric IP address", (int)name.n,
                 (const char *)name.p);
     else doors_limit_ip(&b->net.doors, name.p ? &ip : NULL, r->remove ? 0 : r->value);
 }
@@ -199,19 +199,21 @@ bool quota_changes_allow(struct quota_changes *x, struct broker *zero, int64_t n
 
 /* ---- metrics ---- */
 const struct quota_gauge quota_gauges[QUOTA_GAUGES_N] = {
-    {"kafka_server_Produce_byte_rate", "Bytes a second of a limited client.", QUOTA_PRODUCE, QUOTA_RATE},
-    {"kafka_server_Produce_throttle_time", "Its mean throttle time, ms.", QUOTA_PRODUCE, QUOTA_WAIT},
-    {"kafka_server_Fetch_byte_rate", "Bytes a second of a limited client.", QUOTA_FETCH, QUOTA_RATE},
-    {"kafka_server_Fetch_throttle_time", "Its mean throttle time, ms.", QUOTA_FETCH, QUOTA_WAIT},
-    {"kafka_server_Request_request_time", "Percent of one thread that a limited client takes.", QUOTA_REQUEST,
+    {"kafka_server_Produce_byte_rate", "Bytes per second used by a client with a quota.", QUOTA_PRODUCE,
      QUOTA_RATE},
-    {"kafka_server_Request_throttle_time", "Its mean throttle time, ms.", QUOTA_REQUEST, QUOTA_WAIT},
-    {"kafka_server_ControllerMutation_mutation_rate", "Partitions a second that a limited client changes.",
-     QUOTA_MUTATION, QUOTA_RATE},
-    {"kafka_server_ControllerMutation_throttle_time", "Its mean throttle time, ms.", QUOTA_MUTATION,
+    {"kafka_server_Produce_throttle_time", "Mean throttle time in milliseconds.", QUOTA_PRODUCE, QUOTA_WAIT},
+    {"kafka_server_Fetch_byte_rate", "Bytes per second used by a client with a quota.", QUOTA_FETCH,
+     QUOTA_RATE},
+    {"kafka_server_Fetch_throttle_time", "Mean throttle time in milliseconds.", QUOTA_FETCH, QUOTA_WAIT},
+    {"kafka_server_Request_request_time", "Percentage of one thread used by a client with a quota.",
+     QUOTA_REQUEST, QUOTA_RATE},
+    {"kafka_server_Request_throttle_time", "Mean throttle time in milliseconds.", QUOTA_REQUEST, QUOTA_WAIT},
+    {"kafka_server_ControllerMutation_mutation_rate",
+     "Partition changes per second by a client with a quota.", QUOTA_MUTATION, QUOTA_RATE},
+    {"kafka_server_ControllerMutation_throttle_time", "Mean throttle time in milliseconds.", QUOTA_MUTATION,
      QUOTA_WAIT},
-    {"kafka_server_ControllerMutation_tokens", "Partitions that it may change now.", QUOTA_MUTATION,
-     QUOTA_TOKENS},
+    {"kafka_server_ControllerMutation_tokens", "Partition changes that the client may still make.",
+     QUOTA_MUTATION, QUOTA_TOKENS},
 };
 void quotas_write(struct broker *b, const struct quota_gauge *g, struct strbuf *out)
 {

@@ -50,11 +50,11 @@ static void rename_all(struct strays *x)
     char path[4200];
     for (int i = 0; i < x->n; i++) {
         snprintf(path, sizeof path, "%s/%s", x->dir, x->names[i]);
-        if (part_dir_set_aside(
-                x->b->shard->os, path,
-                "the cluster no longer has this partition here, it was deleted or moved meanwhile"))
+        if (part_dir_set_aside(x->b->shard->os, path,
+                               "this partition was deleted or reassigned while the broker was down"))
             logline(LOG_WARN, path,
-                    "the cluster no longer has this partition here, and it cannot be renamed: %s", os_why());
+                    "this partition is no longer assigned to this broker, and it cannot be renamed: %s",
+                    os_why());
     }
 }
 
@@ -69,8 +69,8 @@ void strays_set_aside(struct broker *zero)
         if (zero->image.by_name.n) rename_all(&x);
         else if (x.n) /* perhaps it is the metadata log that is missing */
             logline(LOG_WARN, x.dir,
-                    "%d partitions lie here, %s among them, but the metadata log has no topic: they are left "
-                    "alone",
+                    "found %d partitions, including %s, but the metadata log has no topics; leaving them "
+                    "unchanged",
                     x.n, x.names[0]);
         for (int k = 0; k < x.n; k++) free(x.names[k]);
         free(x.names);

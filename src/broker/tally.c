@@ -16,9 +16,9 @@ static const struct {
 } kinds[] = {
     [GRP_COMMIT_REFUSED] = {"moldau_group_commits_refused_total", "Offset commits that were refused"},
     [GRP_MEMBER_SILENT] = {"moldau_group_members_silent_total",
-                           "Members put out because no heartbeat came for session.timeout.ms"},
+                           "Members removed because no heartbeat arrived for session.timeout.ms"},
     [GRP_MEMBER_ABSENT] = {"moldau_group_members_absent_total",
-                           "Members put out because they missed a rebalance"},
+                           "Members removed because they missed a rebalance"},
     [GRP_MEMBER_IDLE] = {"moldau_group_members_idle_total",
                          "Members that left because max.poll.interval.ms passed without a poll"},
     [GRP_OFFSETS_EXPIRED] = {"moldau_group_offsets_expired_total",
@@ -76,26 +76,24 @@ static void tell(const struct grp_note *n, int64_t times)
     switch (n->kind) {
     case GRP_COMMIT_REFUSED:
         logline(LOG_WARN, subject,
-                "%lld offset commits refused, the last with %s: the member had been put out or the "
-                "group had rebalanced; its records go to others",
+                "%lld offset commits refused, the last with %s: the member had been removed or the group had "
+                "rebalanced; its records go to others",
                 (long long)times, kafka_error_name(n->code));
         break;
     case GRP_MEMBER_SILENT:
-        logline(LOG_WARN, subject, "member %.*s put out: no heartbeat for session.timeout.ms", client_n,
+        logline(LOG_WARN, subject, "member %.*s removed: no heartbeat for session.timeout.ms", client_n,
                 client);
         break;
     case GRP_MEMBER_ABSENT:
         logline(LOG_WARN, subject,
-                "member %.*s put out: it did not come to the rebalance in time (max.poll.interval.ms); its "
-                "application "
-                "works too long between polls",
+                "member %.*s removed: it did not rejoin in time (max.poll.interval.ms); its application "
+                "takes too long between polls",
                 client_n, client);
         break;
     case GRP_MEMBER_IDLE:
         logline(LOG_WARN, subject,
-                "member %.*s left: its application did not poll for max.poll.interval.ms; take fewer records "
-                "a poll "
-                "(max.poll.records) or allow more time",
+                "member %.*s left: its application did not poll for max.poll.interval.ms; fetch fewer "
+                "records per poll (max.poll.records) or allow more time",
                 client_n, client);
         break;
     case GRP_OFFSETS_EXPIRED:

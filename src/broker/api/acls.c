@@ -21,8 +21,7 @@ static bool words_known(int8_t resource, int8_t pattern, int8_t operation, int8_
     return resource && pattern && operation && permission;
 }
 static const char UNKNOWN_WORDS[] =
-    "a request about ACLs holds an unknown resource type, pattern type, operation "
-    "or permission";
+    "an ACL request contains an unknown resource type, pattern type, operation or permission";
 
 /* Why the lists are closed to this request, 0 if they are not. */
 static int16_t lists_closed(struct req *r, enum acl_operation operation, struct slice *message)
@@ -281,7 +280,8 @@ static void delete_acls_build(struct ctl_op *op, struct broker *zero, struct ctl
         x->cap = 0;
         if ((uint64_t)i * acls->by_id.n > LOOKS_MAX) {
             x->o->error_code = KERR_POLICY_VIOLATION;
-            x->o->error_message = slice_cstr("Too many filters for so many entries: send fewer at a time.");
+            x->o->error_message =
+                slice_cstr("Too many filters for this number of ACLs: send fewer at a time.");
             continue;
         }
         acls_each(acls, &filter, delete_one, x);

@@ -93,10 +93,8 @@ void api_handle(struct req *r)
             return;
         }
         if (is_of_zookeeper(r)) {
-            req_kill(
-                r,
-                "it speaks ZooKeeper's protocol, which no broker does: give the tool --bootstrap-server with "
-                "this address instead of --zookeeper");
+            req_kill(r, "the client uses the ZooKeeper protocol, which brokers do not support: pass this "
+                        "address to --bootstrap-server instead of --zookeeper");
             return;
         }
         if (r->key == KP_API_PRODUCE && r->version >= 0 && r->version < KP_PRODUCE_FIRST) {

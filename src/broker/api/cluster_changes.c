@@ -100,7 +100,7 @@ static void features_build(struct ctl_op *op, struct broker *zero, struct ctl_no
     strbuf_init(&why);
     int rc = ERR_INVALID_UPDATE_VERSION;
     if (upgrades_quorum(x) && conf_alone(&zero->conf))
-        strbuf_add_cstr(&why, "This node runs alone, and the form of its quorum was chosen at the format.");
+        strbuf_add_cstr(&why, "This is a standalone node; its quorum type was fixed when it was formatted.");
     else rc = ctl_update_features(&zero->image, now, &x->update, rs, &why);
     if (rc || x->update.validate_only || x->trial) ctl_records_cut(rs, 0);
     change_result(x, rc, &why);

@@ -209,7 +209,7 @@ static void describe_next(struct describing *x, struct strbuf *why)
     if (o.error_code) o.error_message = slice_cstr(kafka_error_text(o.error_code));
     else if (pieces_full(&x->pieces)) {
         o.error_code = KERR_POLICY_VIOLATION;
-        o.error_message = slice_cstr("The answer would be too large: ask for fewer resources at a time.");
+        o.error_message = slice_cstr("The response would be too large: ask for fewer resources at a time.");
     } else describe_one(x, why);
     struct kp_describe_configs_response one;
     kp_describe_configs_response_init(&one);
@@ -359,7 +359,7 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
         /* Only here Kafka wants to know the names. */
         for (int32_t i = 0; x->replace && x->name.n == 0 && i < x->n; i++)
             if (!conf_def_broker(x->changes[i].name))
-                return refuse(why, ERR_INVALID_CONFIG, "There is no setting %s for all brokers",
+                return refuse(why, ERR_INVALID_CONFIG, "There is no cluster-wide setting %s",
                               x->changes[i].name);
         break;
     case RESOURCE_BROKER_LOGGER:
@@ -373,7 +373,7 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
                 const struct change *c = &x->changes[i];
                 bool set = c->op == OP_SET;
                 if (!set && c->op != OP_DELETE)
-                    return refuse(why, ERR_INVALID_REQUEST, "A logger's level is set, not appended to%s",
+                    return refuse(why, ERR_INVALID_REQUEST, "A log level can only be set, not appended to%s",
                                   (struct slice){0});
                 int rc = loggers_alter(c->name, set ? c->value : (struct slice){0},
                                        pass == 1 && !al->validate_only, why);

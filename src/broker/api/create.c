@@ -93,14 +93,13 @@ static void auto_build(struct ctl_op *op, struct broker *zero, struct ctl_now *n
         strbuf_reset(&why);
     }
     if (refused)
-        logline(LOG_WARN, "controller", "cannot create %d topics by mention, the first one because: %s",
-                refused, strbuf_cstr(&first));
+        logline(LOG_WARN, "controller", "cannot auto-create %d topics; the first error was: %s", refused,
+                strbuf_cstr(&first));
     if (parts > CTL_PARTITIONS_MAX) {
         ctl_records_cut(rs, 0);
         logline(
             LOG_WARN, "controller",
-            "no topic is created by mention: a request names so many that are missing that they would have "
-            "more than %d partitions",
+            "cannot auto-create topics: the missing topics in one request would need more than %d partitions",
             CTL_PARTITIONS_MAX);
     }
     strbuf_fini(&why);
@@ -137,10 +136,10 @@ static void auto_answered(struct controller_ask *a, struct shard *home)
     for (int32_t i = 0; a->rc == 0 && i < x->resp.topics_n; i++) {
         const struct kp_create_topics_response_creatable_topic_result *t = &x->resp.topics[i];
         if (t->error_code && t->error_code != KERR_TOPIC_ALREADY_EXISTS)
-            logline(LOG_WARN, "broker", "cannot create topic %.*s by mention: %.*s", (int)t->name.n,
+            logline(LOG_WARN, "broker", "cannot auto-create topic %.*s: %.*s", (int)t->name.n,
                     (const char *)t->name.p, (int)t->error_message.n, (const char *)t->error_message.p);
     }
-    if (a->rc) logline(LOG_WARN, "broker", "cannot create topics by mention: %s", strbuf_cstr(&a->call.why));
+    if (a->rc) logline(LOG_WARN, "broker", "cannot auto-create topics: %s", strbuf_cstr(&a->call.why));
     arena_fini(&x->arena);
     controller_ask_fini(a);
     free(x);

@@ -14,6 +14,6 @@ bool api_read_done(struct req *r, int rc)
 {
     if (rc == 0) return true;
     req_kill(r, rc == ERR_MESSAGE_TOO_LARGE ? "a request asks for more memory than its size justifies"
-                                            : "a request is cut short or malformed");
+                                            : "a request is truncated or malformed");
     return false;
 }

@@ -45,7 +45,7 @@ static void answered(struct controller_ask *x, struct shard *home)
     }
     if (f->out.error_code || !f->out.response_data.n) {
         char why[200];
-        snprintf(why, sizeof why, "%s could not be passed on to the controller: %s",
+        snprintf(why, sizeof why, "%s could not be forwarded to the controller: %s",
                  kp_api_find(r->key)->name, kafka_error_text(f->out.error_code));
         req_kill(r, why);
         return;

@@ -11,14 +11,14 @@ void loggers_describe(void *ctx, conf_describe_cb *cb)
                            .value = slice_cstr(names[logline_level()]),
                            .source = (enum conf_source)DYNAMIC_BROKER_LOGGER,
                            .type = CONF_TYPE_STRING,
-                           .doc = "The least severe lines that the broker's log has."};
+                           .doc = "The minimum severity of messages in the broker's log."};
     cb(ctx, &e);
 }
 
 int loggers_alter(struct slice name, struct slice value, bool apply, struct strbuf *why)
 {
     if (!slice_eq_cstr(name, "root")) {
-        strbuf_printf(why, "There is no logger %.*s; the broker has one, root", (int)name.n,
+        strbuf_printf(why, "There is no logger %.*s; the only logger is root", (int)name.n,
                       (const char *)name.p);
         return ERR_INVALID_CONFIG;
     }
@@ -30,12 +30,12 @@ int loggers_alter(struct slice name, struct slice value, bool apply, struct strb
     if (level != LOG_NONE) {
         if (!apply || level == logline_level()) return 0;
         logline_set_level(level);
-        logline(LOG_ERROR, "server", "the log level is %.*s from now on", (int)value.n,
-                (const char *)value.p);
+        logline(LOG_ERROR, "server", "the log level is now %.*s", (int)value.n, (const char *)value.p);
         return 0;
     }
     strbuf_printf(
-        why, "Cannot set the log level of root to %.*s: it is one of DEBUG, INFO, WARN, ERROR, FATAL, TRACE",
+        why,
+        "Cannot set the log level of root to %.*s: it must be one of DEBUG, INFO, WARN, ERROR, FATAL, TRACE",
         (int)value.n, (const char *)value.p);
     return ERR_INVALID_CONFIG;
 }

@@ -44,7 +44,7 @@ void api_sasl_handshake(struct req *r)
         l->sasl = sasl_new(rules, (enum sasl_mechanism)m);
         l->bare = r->version == 0;
     } else if (!c->known)
-        logline(LOG_WARN, c->peer, "a login by %.*s is refused: this listener does not offer it",
+        logline(LOG_WARN, c->peer, "login with %.*s refused: this listener does not offer that mechanism",
                 (int)min_size(in.mechanism.n, 40), (const char *)in.mechanism.p);
     API_REPLY(r, sasl_handshake, &out);
 }
@@ -240,7 +240,8 @@ static void step_done(struct os_job *j, void *owner)
     if (r->conn->closing || l->sasl) {
         sasl_free(x->sasl);
         r->close_after = true;
-        answer(r, KERR_ILLEGAL_SASL_STATE, slice_cstr("One message of a login at a time"), slice_cstr(""), 0);
+        answer(r, KERR_ILLEGAL_SASL_STATE, slice_cstr("Only one SASL message may be in flight at a time"),
+               slice_cstr(""), 0);
     } else {
         l->sasl = x->sasl;
         if (sasl_key_unknown(l->sasl)) ask_for_key(r);
@@ -269,7 +270,7 @@ void api_sasl_authenticate(struct req *r)
                    slice_cstr(""), 0);
         else
             refuse(r, KERR_ILLEGAL_SASL_STATE,
-                   slice_cstr("SaslAuthenticate comes after a SaslHandshake that names a mechanism"));
+                   slice_cstr("SaslAuthenticate must follow a SaslHandshake that names a mechanism"));
         return;
     }
     struct step *x = xcalloc(1, sizeof *x);
@@ -294,11 +295,11 @@ bool login_allows(struct req *r)
     if (r->key == KP_API_SASL_HANDSHAKE || r->key == KP_API_SASL_AUTHENTICATE) return true;
     if (!c->known) {
         if (r->key == KP_API_API_VERSIONS) return true;
-        req_kill(r, "it asks for more than to log in before it has (a client without sasl.mechanism?)");
+        req_kill(r, "the client sent a request before logging in (is sasl.mechanism set?)");
         return false;
     }
     if (c->login && c->login->ends_ns && os_mono_ns(r->net->shard->os) > c->login->ends_ns) {
-        req_kill(r, "its session has ended, and it did not log in again (connections.max.reauth.ms)");
+        req_kill(r, "the session expired and the client did not reauthenticate (connections.max.reauth.ms)");
         return false;
     }
     return true;

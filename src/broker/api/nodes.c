@@ -63,7 +63,7 @@ static void registration_build(struct ctl_op *op, struct broker *zero, struct ct
     strbuf_init(&why);
     if (slice_eq_cstr(q->cluster_id, zero->node->cluster_id))
         rc = ctl_broker_registration(&zero->image, now, q, rs, &x->number, &why);
-    else strbuf_printf(&why, "it belongs to another cluster than %s", zero->node->cluster_id);
+    else strbuf_printf(&why, "it does not belong to cluster %s", zero->node->cluster_id);
     x->error = err_kafka(rc);
     if (rc && controller_tells(zero, q->broker_id))
         logline(LOG_WARN, "controller", "broker %d cannot register: %s", q->broker_id,
@@ -153,11 +153,10 @@ static void controller_build(struct ctl_op *op, struct broker *zero, struct ctl_
     x->error = err_kafka(rc);
     if (rc) x->message = arena_slice_dup(&x->r->arena, strbuf_slice(&why));
     else if (!zero->image.kraft_version && !controller_has_voter(zero, x->in.controller.controller_id))
-        logline(
-            LOG_WARN, "controller",
-            "node %d is a controller, but none of the voters here: controller.quorum.voters has to name the "
-            "same ones on every node",
-            x->in.controller.controller_id);
+        logline(LOG_WARN, "controller",
+                "node %d is a controller but not a voter here: controller.quorum.voters must be the same on "
+                "every node",
+                x->in.controller.controller_id);
     strbuf_fini(&why);
 }
 

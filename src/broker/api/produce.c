@@ -329,5 +329,5 @@ void produce_refuse_old(struct req *r)
 {
     /* v0-2: throttle time stands at the end from v1 on; an empty answer with no topics tells nothing, so
      * close. */
-    req_kill(r, "produce requests below version 3 carry record formats that are not accepted any more");
+    req_kill(r, "produce requests below version 3 use record formats that are no longer supported");
 }

@@ -339,7 +339,7 @@ static bool may_change_voters(struct req *r, struct slice cluster_id, struct raf
     else if (cluster_id.p && !slice_eq_cstr(cluster_id, own)) w->error = KERR_INCONSISTENT_CLUSTER_ID;
     else if (!r->conn->listener->controller) {
         w->error = KERR_UNSUPPORTED_VERSION;
-        w->why = "This node runs alone: it has to be asked at its controller listener.";
+        w->why = "This is a standalone node: send the request to its controller listener.";
     }
     return !w->error;
 }

@@ -104,11 +104,12 @@ static void note(struct req *r, const char *action, const struct acl_ask *q, con
     const struct kp_api *api = kp_api_find(r->key);
     strbuf_init(&why);
     if (!j->by_policy) acl_answer_say(&j->list, &why);
-    else if (!j->identity) strbuf_add_cstr(&why, "its access key is in moldau.iam.credentials.file no more");
+    else if (!j->identity)
+        strbuf_add_cstr(&why, "its access key is no longer in moldau.iam.credentials.file");
     else if (!j->identity->policies_n) strbuf_add_cstr(&why, "its access key has no policy");
     else {
-        if (j->file) strbuf_printf(&why, "statement %d of %s says so", j->statement, j->file);
-        else if (action) strbuf_printf(&why, "no policy of it allows kafka-cluster:%s", action);
+        if (j->file) strbuf_printf(&why, "statement %d of %s applies", j->statement, j->file);
+        else if (action) strbuf_printf(&why, "none of its policies allows kafka-cluster:%s", action);
         else strbuf_add_cstr(&why, "IAM has no action for it");
     }
     const struct audit_event e = {

@@ -170,7 +170,7 @@ static bool make_keys(struct alter *x)
     struct strbuf why;
     strbuf_init(&why);
     bool well = x->in.upsertions_n == 0 || openssl_load(&o, &why) == 0;
-    if (!well) logline(LOG_ERROR, "api", "SCRAM credentials cannot be made: %s", strbuf_cstr(&why));
+    if (!well) logline(LOG_ERROR, "api", "SCRAM credentials cannot be created: %s", strbuf_cstr(&why));
     strbuf_fini(&why);
     for (int32_t i = 0; i < x->in.upsertions_n && well; i++) {
         const struct kp_alter_user_scram_credentials_request_scram_credential_upsertion *u =

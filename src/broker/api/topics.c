@@ -363,7 +363,7 @@ static void grow_build(struct ctl_op *op, struct broker *zero, struct ctl_now *n
         int before = rs->n;
         int rc = ctl_create_partitions(&zero->image, now, &g->in.topics[i], rs, &why);
         if (rc == 0 && more + rs->n - before > CTL_PARTITIONS_MAX) {
-            strbuf_printf(&why, "One request may create %d partitions.", CTL_PARTITIONS_MAX);
+            strbuf_printf(&why, "One request may create at most %d partitions.", CTL_PARTITIONS_MAX);
             rc = ERR_POLICY_VIOLATION;
         }
         if (rc == 0) rc = may_change(&g->quota, zero, rs->n - before, &why);

@@ -25,8 +25,8 @@ struct apply {
 
 _Noreturn void controller_die(const char *what, const char *why)
 {
-    logline(LOG_ERROR, "controller",
-            "%s: %s; stopping, because a controller that cannot remember must not decide", what, why);
+    logline(LOG_ERROR, "controller", "%s: %s; stopping, because the controller cannot safely continue", what,
+            why);
     os_exit(1);
 }
 
@@ -236,14 +236,14 @@ static int write_records(struct controller *c, const struct ctl_records *rs)
     int rc = controller_write(c, rs, why);
     if (rc && why[0]) {
         logline(LOG_ERROR, "controller",
-                "a change of metadata is refused, because it could not be read back: %s", why);
+                "a metadata change was rejected because it could not be read back: %s", why);
         return ERR_UNKNOWN_SERVER_ERROR;
     }
     if (rc && !err_passes(rc)) controller_die("writing the metadata log failed", os_why());
     if (rc && !c->full)
-        logline(LOG_ERROR, c->dir, "no room to write (%s); changes of metadata are refused until there is",
-                os_why());
-    if (!rc && c->full) logline(LOG_INFO, c->dir, "there is room again; metadata can be changed");
+        logline(LOG_ERROR, c->dir,
+                "no space to write (%s); metadata changes are refused until space is freed", os_why());
+    if (!rc && c->full) logline(LOG_INFO, c->dir, "space is available again; metadata changes resume");
     c->full = rc;
     return rc ? ERR_KAFKA_STORAGE_ERROR : 0;
 }
@@ -310,7 +310,7 @@ static void undecided_over(struct timer *t, struct shard *s)
 static void leave_office(struct controller *c)
 {
     c->active = false;
-    logline(LOG_INFO, "controller", "node %d is not the active controller any more", c->zero->node->id);
+    logline(LOG_INFO, "controller", "node %d is no longer the active controller", c->zero->node->id);
     controller_sessions_end(c);
     controller_elections_end(c);
     if (!c->busy) return;
@@ -396,11 +396,11 @@ static void enqueue(struct os_msg *m, void *owner)
 
 struct slice ctl_op_why(const struct ctl_op *op)
 {
-    return slice_cstr(op->err == ERR_KAFKA_STORAGE_ERROR
-                          ? "The controller has no room on its disk to write the change down."
-                      : op->err == ERR_NOT_CONTROLLER ? "No active controller answers: more than half of the "
-                                                        "controllers have to run and reach each other."
-                                                      : err_text(op->err));
+    return slice_cstr(
+        op->err == ERR_KAFKA_STORAGE_ERROR ? "The controller has no disk space to store the change."
+        : op->err == ERR_NOT_CONTROLLER ? "No active controller responds: a majority of the controllers must "
+                                          "be running and able to reach each other."
+                                        : err_text(op->err));
 }
 
 void ctl_submit(struct broker *b, struct ctl_op *op)

@@ -104,7 +104,7 @@ static void trim(struct controller *c)
         forget_oldest(c);
         int rc = log_advance_start(c->log, c->snapshots[0].end_offset, now);
         if (err_passes(rc)) /* the next snapshot trims it */
-            logline(LOG_WARN, c->dir, "no room to trim the metadata log: %s", os_why());
+            logline(LOG_WARN, c->dir, "no space to trim the metadata log: %s", os_why());
         else if (rc) controller_die("trimming the metadata log failed", os_why());
     }
 }

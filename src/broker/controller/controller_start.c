@@ -48,12 +48,11 @@ static int load_record(void *arg, struct slice value, int64_t offset, int contro
 static void advise(const struct load *x, const char *file, struct strbuf *why)
 {
     if (!x->misfit) return;
-    strbuf_printf(
-        why,
-        "; no file was changed: see `moldau storage metadata-log -c FILE`, and put in the place of this "
-        "directory the copy without the record that `moldau storage metadata-copy -c FILE --leave-out "
-        "%lld%s%s --to DIR` writes",
-        (long long)x->misfit_offset, file ? " --in " : "", file ? file : "");
+    strbuf_printf(why,
+                  "; no file was changed. Inspect the log with `moldau storage metadata-log -c FILE`, write "
+                  "a copy without the record with `moldau storage metadata-copy -c FILE --leave-out %lld%s%s "
+                  "--to DIR`, and replace this directory with the copy",
+                  (long long)x->misfit_offset, file ? " --in " : "", file ? file : "");
 }
 
 static int load_batch(void *arg, const uint8_t *batch, const struct batch_head *h)
@@ -121,7 +120,7 @@ static int load_snapshot(struct controller *c, struct load *x, struct strbuf *wh
             x->snapshot = false;
             if (rc == ERR_FORMAT && !loaded && x->images[0]->offset < 0 && !x->images[0]->features_n) {
                 logline(LOG_WARN, path,
-                        "the snapshot is not sound: %s; an older one and the log are read instead", x->why);
+                        "the snapshot is invalid: %s; using an older snapshot and the log instead", x->why);
                 x->why[0] = 0;
                 f->bytes = -1;
                 rc = 0;
@@ -244,7 +243,8 @@ static int read_epoch(struct controller *c, struct strbuf *why)
     if (rc == ERR_NOENT) rc = 0;
     else if (rc == 0 && (rc = quorum_state_read(strbuf_slice(&b), &c->election)) !=
                             0) { /* the log and the snapshots know it, too */
-        logline(LOG_WARN, path, "it is damaged: it names no leaderEpoch; the log's newest is used");
+        logline(LOG_WARN, path,
+                "the file is damaged: it has no leaderEpoch; using the latest epoch in the log");
         rc = 0;
     } else if (rc) strbuf_printf(why, "cannot read %s: %s", path, os_why());
     c->epoch = c->election.epoch;
@@ -283,15 +283,15 @@ int controller_open(struct broker *zero, struct image **images, int n, const cha
     }
     if (start > x.from) {
         strbuf_printf(why,
-                      "%s: the log begins at offset %lld, but no sound snapshot reaches beyond offset %lld",
+                      "%s: the log begins at offset %lld, but no valid snapshot reaches beyond offset %lld",
                       path, (long long)start, (long long)x.from);
         return ERR_FORMAT;
     }
     if (bad.why && bad.sound_behind > UNSYNCED_BATCHES_MAX) {
         strbuf_printf(
             why,
-            "%s: damage at position %lld of segment %020lld, with sound records behind it: %s; cutting "
-            "there would lose what was acknowledged, restore the file or remove it to go on without",
+            "%s: damage at position %lld of segment %020lld, followed by valid records: %s; truncating would "
+            "lose acknowledged changes, so restore the file, or remove it to continue without it",
             path, (long long)bad.pos, (long long)bad.base_offset, bad.why);
         return ERR_FORMAT;
     }
@@ -331,7 +331,7 @@ static int open_log(struct controller *c, struct strbuf *why)
     if (rc == 0 &&
         c->log->end_offset < end) { /* the snapshot knows more than the log: the log begins anew behind it */
         logline(LOG_WARN, c->dir,
-                "the log ends at offset %lld, before the snapshot's %lld; it begins anew there",
+                "the log ends at offset %lld, before the snapshot's %lld; restarting the log at the snapshot",
                 (long long)c->log->end_offset, (long long)end);
         log_free(c->log);
         c->log = NULL;
@@ -481,8 +481,7 @@ static struct uuid where(void *arg, const struct image_topic *t, int32_t index, 
         d->parts_n++;
         return d->id;
     }
-    logline(LOG_ERROR, t->name, "partition %d lies in a log directory that is not there; it stays offline",
-            index);
+    logline(LOG_ERROR, t->name, "partition %d is in a missing log directory; it stays offline", index);
     return (struct uuid){{0}};
 }
 

@@ -71,9 +71,8 @@ void kraft_blame(struct kraft *k, int32_t node, const char *what, const char *de
     char name[40] = "a controller";
     if (!tells(k, what)) return;
     if (node >= 0 && node < BOOTSTRAP_NODES) snprintf(name, sizeof name, "node %d, a controller,", node);
-    logline(LOG_WARN, "controller",
-            "%s %s%s%s; it is asked again, and until then this node knows no newer metadata", name, what,
-            detail ? ": " : "", detail ? detail : "");
+    logline(LOG_WARN, "controller", "%s %s%s%s; retrying, and using the current metadata in the meantime",
+            name, what, detail ? ": " : "", detail ? detail : "");
 }
 
 /* Elections pass without a word; longer silence does not. */
@@ -91,7 +90,7 @@ static void listen_to(struct kraft *k, const struct kraft_call *x, int rc, const
     else if (a->leader_id >= 0 && a->leader_id != x->call.node)
         snprintf(detail, sizeof detail, "it says that node %d leads in epoch %d", a->leader_id, a->epoch);
     else snprintf(detail, sizeof detail, "%s", kafka_error_text(a->error));
-    kraft_blame(k, x->call.node, "has told no metadata for a while", detail);
+    kraft_blame(k, x->call.node, "has not sent metadata for some time", detail);
 }
 
 /* ---- effects ---- */
@@ -108,8 +107,8 @@ static void answered(struct client_call *call, int rc)
         listen_to(k, x, rc, &e->ev.answered.answer);
     else if (tells(k, "another cluster"))
         logline(LOG_ERROR, "controller",
-                "node %d belongs to another cluster than this one, whose cluster.id is %s: one of them was "
-                "formatted with a wrong id, or the settings name a wrong address",
+                "node %d belongs to another cluster (this node's cluster.id is %s): either a node was "
+                "formatted with the wrong id, or a configured address is wrong",
                 call->node < BOOTSTRAP_NODES ? call->node : -1, k->c->zero->node->cluster_id);
     kraft_run(k);
 }

@@ -151,7 +151,7 @@ static int64_t read_piece(struct kraft *k, int64_t from, int64_t limit, int64_t 
         if (n != r.bytes) rc = n < 0 ? (int)n : ERR_EOF;
         log_seg_put(r.seg);
     }
-    if (rc) controller_die("reading the metadata log failed", rc == ERR_EOF ? "it is cut short" : os_why());
+    if (rc) controller_die("reading the metadata log failed", rc == ERR_EOF ? "it is truncated" : os_why());
     return r.next_offset;
 }
 
@@ -247,7 +247,7 @@ void kraft_log_grew(struct kraft *k)
 static void refuse(struct kraft *k, int rc, const char *what)
 {
     if (rc != ERR_FORMAT && !err_passes(rc)) controller_die(what, os_why());
-    if (rc != ERR_FORMAT) logline(LOG_WARN, k->c->dir, "%s: %s; it is tried again", what, os_why());
+    if (rc != ERR_FORMAT) logline(LOG_WARN, k->c->dir, "%s: %s; retrying", what, os_why());
     kraft_post(k, RAFT_REFUSED);
 }
 
@@ -259,11 +259,11 @@ static void cut(struct kraft *k, int64_t to)
     int rc = log_close(l, false);
     if (rc == 0) rc = log_cut(l, to);
     if (rc == 0) rc = controller_reopen_log(k->c, l->start_offset);
-    if (rc) controller_die("cutting the metadata log failed", os_why());
+    if (rc) controller_die("truncating the metadata log failed", os_why());
     ASSERT(log_of(k)->end_offset == to);
     k->synced = min_i64(k->synced, to);
     kraft_post(k, RAFT_LOG_MOVED)->ev.synced = k->synced; /* a sync may have ended while the cut waited */
-    logline(LOG_INFO, k->c->dir, "cut from offset %lld to %lld, where the leader's log parts from it",
+    logline(LOG_INFO, k->c->dir, "truncated from offset %lld to %lld, where the leader's log diverges",
             (long long)from, (long long)to);
 }
 
@@ -281,12 +281,12 @@ static const char *wrong_with(struct kraft *k, const uint8_t *batch, const struc
 {
     struct raft_status st;
     if (!batch_crc_ok(batch, h->bytes)) return "sends records that fail their checksum";
-    if (h->attributes & BATCH_CODEC_MASK) return "sends compressed records, which metadata never are";
-    if (h->base_offset != log_of(k)->end_offset)
-        return "sends records of other offsets than it was asked for";
-    if (h->leader_epoch < end(k).epoch) return "sends records of an older epoch than those before them";
+    if (h->attributes & BATCH_CODEC_MASK)
+        return "sends compressed records, which are not valid in the metadata log";
+    if (h->base_offset != log_of(k)->end_offset) return "sends records at offsets that were not requested";
+    if (h->leader_epoch < end(k).epoch) return "sends records with an older epoch than the preceding ones";
     raft_status(k->raft, &st);
-    if (h->leader_epoch > st.epoch) return "sends records of an epoch that has not begun";
+    if (h->leader_epoch > st.epoch) return "sends records from a future epoch";
     if (ctl_each(slice_of(batch, (size_t)h->bytes), check_record, why)) return "sends malformed records";
     return NULL;
 }
@@ -297,7 +297,7 @@ static int append_one(struct kraft *k, struct slice *batches)
     char why[IMAGE_WHY_BYTES] = "";
     int rc = batch_head_parse(*batches, &h);
     if (rc == ERR_EOF) return rc;
-    const char *wrong = rc ? "sends bytes that are no records" : wrong_with(k, batches->p, &h, why);
+    const char *wrong = rc ? "sends bytes that are not records" : wrong_with(k, batches->p, &h, why);
     if (wrong) {
         kraft_blame(k, kraft_leader(k), wrong, *why ? why : NULL);
         return ERR_FORMAT;
@@ -320,7 +320,7 @@ static void append_fetched(struct kraft *k)
     }
     if (log_of(k)->end_offset == before) {
         if (!rc) /* ERR_EOF at the first one */
-            kraft_blame(k, kraft_leader(k), "sends a piece of a record batch instead of a whole one", NULL);
+            kraft_blame(k, kraft_leader(k), "sends an incomplete record batch", NULL);
         refuse(k, rc ? rc : ERR_FORMAT, "cannot copy the leader's metadata log");
         return;
     }
@@ -472,11 +472,11 @@ static void install(struct kraft *k)
     if (rc == 0) rc = log_close(c->log, false);
     if (rc == 0) rc = log_wipe(os, c->dir);
     if (rc == 0) rc = controller_reopen_log(c, f.end_offset);
-    if (rc) controller_die("putting a snapshot in the place of the metadata log failed", os_why());
+    if (rc) controller_die("replacing the metadata log with a snapshot failed", os_why());
     k->synced = f.end_offset;
     controller_snapshot_fetched(c, &f);
     rc = snapshot_read(bytes, &f.last_ms, take_quorum, k, why);
-    if (rc) controller_die("cannot take in the leader's snapshot", why);
+    if (rc) controller_die("cannot install the leader's snapshot", why);
     k->applying = true;
     controller_apply(c, bytes, f.end_offset, installed);
 }
@@ -486,7 +486,7 @@ static void write_snapshot(struct kraft *k)
     struct slice piece = kraft_answer_bytes(k->at->call);
     if (k->at->ev.answered.answer.snapshot.position == 0) strbuf_reset(&k->snapshot);
     if (k->at->ev.answered.answer.snapshot.size > SNAPSHOT_MAX) {
-        refuse_snapshot(k, "it has more than 1 GiB");
+        refuse_snapshot(k, "it is larger than 1 GiB");
         return;
     }
     strbuf_add(&k->snapshot, piece.p, piece.n);

@@ -25,8 +25,9 @@ static void fence_done(struct ctl_op *op, struct shard *s)
         return;
     }
     if (c->fenced >= 0)
-        logline(LOG_WARN, "controller", "broker %d is fenced: it is gone, or was silent for %lld ms",
-                c->fenced, (long long)c->sessions.timeout_ms);
+        logline(LOG_WARN, "controller",
+                "broker %d is fenced: it disconnected or sent no heartbeat for %lld ms", c->fenced,
+                (long long)c->sessions.timeout_ms);
     controller_sessions_watch(c);
 }
 

@@ -189,9 +189,8 @@ static void load_more(struct os_msg *m, void *owner)
     }
     p->fenced = "damaged";
     logline(LOG_ERROR, p->topic,
-            "partition %d: reading it stopped at offset %lld: %s; what it keeps has no coordinator, or it "
-            "would go "
-            "back to an older state",
+            "partition %d: loading stopped at offset %lld: %s; its coordinator stays unavailable to avoid "
+            "serving stale state",
             p->index, (long long)c->load_at, err_text(rc));
     c->load_at = -1;
     c->kind->unload(c);

@@ -148,7 +148,8 @@ static int check_listeners(registration *q, struct strbuf *why)
         if (!l->name.n || !l->host.n || !l->port || l->security_protocol < 0 || l->security_protocol > 3)
             return refuse(why, "A listener has no name, no host, no port or no known security protocol");
         for (int32_t k = 0; k < i; k++)
-            if (slice_eq(l->name, q->listeners[k].name)) return refuse(why, "Two listeners have one name");
+            if (slice_eq(l->name, q->listeners[k].name))
+                return refuse(why, "Two listeners have the same name");
     }
     return 0;
 }

@@ -18,7 +18,8 @@ int ctl_unregister_broker(const struct image *im, struct ctl_now *now, int32_t i
         return ERR_BROKER_ID_NOT_REGISTERED;
     }
     if (id == now->node_id) { /* it would have no leader for any partition, itself included */
-        strbuf_printf(why, "Broker %d is the one that answers; it stays registered while it runs.", id);
+        strbuf_printf(why, "Broker %d is handling this request and cannot be unregistered while it runs.",
+                      id);
         return ERR_INVALID_REQUEST;
     }
     arena_init(&a);
@@ -147,7 +148,7 @@ static int check_update(const struct image *im, int16_t mv, update *u, struct st
                              "information.");
     }
     if (slice_eq_cstr(u->feature, KRAFT_VERSION) && to < now)
-        return invalid(why, u, "The log names the voters, and the configuration may not know them any more.");
+        return invalid(why, u, "The voters are stored in the log and may no longer match the configuration.");
     return check_dependencies(u, mv, why);
 }
 

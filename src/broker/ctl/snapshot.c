@@ -74,14 +74,14 @@ int snapshot_read(struct slice bytes, int64_t *last_ms, ctl_record_cb *cb, void 
     for (; at < bytes.n && !wrong; at += (size_t)h.bytes) {
         struct slice rest = slice_of(bytes.p + at, bytes.n - at);
         int rc = batch_head_parse(rest, &h);
-        if (rc == ERR_EOF) wrong = "it is cut short";
-        else if (rc) wrong = "it holds bytes that are no record batch";
+        if (rc == ERR_EOF) wrong = "it is truncated";
+        else if (rc) wrong = "it contains bytes that are not a record batch";
         else if (!batch_crc_ok(rest.p, h.bytes)) wrong = "a batch fails its checksum";
         else if (ctl_each(slice_of(rest.p, (size_t)h.bytes), check_record, &x))
             wrong = "its records are malformed";
         if (wrong) break;
     }
-    if (!wrong && !x.footer) wrong = "it has no end";
+    if (!wrong && !x.footer) wrong = "it has no footer";
     if (wrong) {
         snprintf(why, IMAGE_WHY_BYTES, "%s (at position %zu)", wrong, at);
         return ERR_FORMAT;

@@ -241,10 +241,10 @@ static int next_batch(struct log_clean *c, const uint8_t **p, struct batch_head 
         *h = (struct batch_head){0};
         int rc = batch_head_parse(slice_of(c->in + c->in_at, c->in_have - c->in_at), h);
         if (rc == 0) break;
-        if (rc != ERR_EOF) return damaged(c, "bytes that are no record batch");
+        if (rc != ERR_EOF) return damaged(c, "bytes that are not a record batch");
         size_t have = c->in_have - c->in_at,
                need = have >= BATCH_HEAD_BYTES ? (size_t)h->bytes : BATCH_HEAD_BYTES;
-        if ((int64_t)need > size - c->pos) return damaged(c, "a batch that is cut short");
+        if ((int64_t)need > size - c->pos) return damaged(c, "a batch that is truncated");
         if (have) memmove(c->in, c->in + c->in_at, have);
         c->in_at = 0;
         c->in_have = have;

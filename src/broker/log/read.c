@@ -52,9 +52,9 @@ static int head_at(struct log *l, struct log_seg *s, int64_t pos, struct batch_h
     if (n < 0) return (int)n;
     int rc = batch_head_parse(slice_of(b, (size_t)n), h);
     if (n < BATCH_HEAD_BYTES || (rc == 0 || rc == ERR_EOF ? pos + h->bytes > size : false))
-        return damaged(l, s, pos, "a batch that is cut short");
+        return damaged(l, s, pos, "a batch that is truncated");
     if ((rc && rc != ERR_EOF) || h->base_offset < s->base_offset)
-        return damaged(l, s, pos, "bytes that are no record batch");
+        return damaged(l, s, pos, "bytes that are not a record batch");
     return 0;
 }
 
@@ -62,7 +62,7 @@ static int head_at(struct log *l, struct log_seg *s, int64_t pos, struct batch_h
 static void distrust_index(struct log *l, struct log_seg *s)
 {
     char path[LOG_PATH_MAX];
-    logline(LOG_WARN, l->dir, "the index of segment %020lld is damaged and not used any more",
+    logline(LOG_WARN, l->dir, "the index of segment %020lld is damaged and no longer used",
             (long long)s->base_offset);
     log_path(l, s->base_offset, "index", path, sizeof path);
     if (os_unlink(l->os, path)) logline(LOG_WARN, path, "cannot remove it: %s", os_why());
@@ -249,7 +249,8 @@ bool log_check_max_time(struct log *l, struct log_seg *s)
     int rc = log_seg_open(s);
     if (rc == 0) rc = locate(l, s, s->max_time_offset, &pos, &h);
     if (rc == 0 && h.max_time_ms == s->max_time_ms) return true;
-    logline(LOG_WARN, l->dir, "the time index of segment %020lld is damaged; its records tell their age",
+    logline(LOG_WARN, l->dir,
+            "the time index of segment %020lld is damaged; using the timestamps in its records",
             (long long)s->base_offset);
     rc = log_seg_open(s);
     for (pos = 0; rc == 0 && (rc = head_at(l, s, pos, &h)) == 0; pos += h.bytes) {

@@ -38,7 +38,7 @@ int log_scan(struct log_seg *s, int64_t pos, bool rebuild, int64_t cb_from, log_
             /* Need more. A length that lies is bounded by the file's size. */
             size_t need = have - at >= BATCH_HEAD_BYTES ? (size_t)h.bytes : BATCH_HEAD_BYTES;
             if (have - at >= BATCH_HEAD_BYTES && pos + h.bytes > st.size) {
-                *why = "the last batch is cut short";
+                *why = "the last batch is truncated";
                 rc = 0;
                 break;
             }
@@ -56,7 +56,7 @@ int log_scan(struct log_seg *s, int64_t pos, bool rebuild, int64_t cb_from, log_
             read_pos += n;
             continue;
         }
-        if (rc) *why = rc == ERR_EOF ? "the last batch is cut short" : "bytes that are no record batch";
+        if (rc) *why = rc == ERR_EOF ? "the last batch is truncated" : "bytes that are not a record batch";
         else if (!batch_crc_ok(b + at, h.bytes)) *why = "a batch fails its checksum";
         else if (h.base_offset < *next_offset) *why = "offsets go backwards";
         rc = 0;
@@ -249,7 +249,7 @@ static int below_recovery_point(const struct log_seg *s, int64_t pos, const char
                                 struct log_open_opts *o)
 {
     snprintf(o->cut, sizeof o->cut,
-             "found damage at position %lld of segment %020lld, which was synced long ago: %s",
+             "found damage at position %lld of segment %020lld, which had already been synced: %s",
              (long long)pos, (long long)s->base_offset, why);
     return ERR_FORMAT;
 }

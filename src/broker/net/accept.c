@@ -67,7 +67,7 @@ static void turn_away(struct net_listener *l, int fd, const char *peer, enum doo
         logline(LOG_WARN, peer, "closing the connection: its address %s (%lld refused on %s so far)",
                 why == DOOR_HASTY     ? "connects too often (connection_creation_rate)"
                 : why == DOOR_SUSPECT ? "was refused too often (moldau.failed.logins.per.ip)"
-                                      : "has as many as it may (max.connections.per.ip)",
+                                      : "has too many connections (max.connections.per.ip)",
                 (long long)l->refused, l->name);
         l->told_ms = now_ms;
     }

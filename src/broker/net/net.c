@@ -206,7 +206,7 @@ static bool has_room(struct conn *c, uint32_t frame_bytes)
     struct net *n = c->net;
     if (frame_bytes <= LOGIN_BYTES || c->large_login || !list_linked(&c->in_strangers)) return true;
     if (n->large_logins >= LARGE_LOGINS_MAX) {
-        conn_tell(c, "too many others send large logins");
+        conn_tell(c, "too many large login requests are in progress");
         return false;
     }
     c->large_login = true;
@@ -394,7 +394,7 @@ void req_reply(struct req *r)
     if (r->origin) r->origin->seal(r);
     size_t n = r->no_reply ? 4 : kp_writer_total(&r->out);
     if (n - 4 > INT32_MAX) {
-        conn_tell(c, "an answer of %zu bytes is more than a frame holds", n);
+        conn_tell(c, "a response of %zu bytes exceeds the maximum frame size", n);
         r->no_reply = true;
         r->close_after = true;
     } else if (!r->no_reply) kp_writer_patch_i32(&r->out, 0, (int32_t)(n - 4));
@@ -471,7 +471,7 @@ static bool start_request(struct conn *c, struct buf *b, const uint8_t *frame, s
     }
     if (api && kp_request_header_version(api, r->version) >= 2) kp_skip_tags(&in);
     if (in.err) {
-        conn_tell(c, "a request header is cut short or malformed");
+        conn_tell(c, "a request header is truncated or malformed");
         r->answered = true;
         req_free(r);
         return false;
@@ -507,7 +507,7 @@ static size_t run_frames(struct conn *c, struct buf *b, size_t off, size_t n)
             break;
         }
         if (!c->known && ++c->asked > LOGIN_REQUESTS_MAX) {
-            conn_tell(c, "%d requests, and no login", c->asked);
+            conn_tell(c, "%d requests without a login", c->asked);
             return SIZE_MAX;
         }
         c->net->starts++;
@@ -885,8 +885,9 @@ static void shake_hands(struct conn *c)
         strbuf_reset(&why);
         if (rc)
             strbuf_printf(&why,
-                          fits ? "%s makes it " CONN_NOBODY ", which is who shows no certificate"
-                               : "no rule of ssl.principal.mapping.rules fits %s",
+                          fits ? "%s maps to " CONN_NOBODY
+                                 ", which is reserved for clients without a certificate"
+                               : "no rule of ssl.principal.mapping.rules matches %s",
                           tls_peer(c->tls));
     }
     if (rc == 0) {

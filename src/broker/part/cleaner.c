@@ -175,12 +175,13 @@ static void finish(struct cleaner *c, int rc)
     } else if (rc == 0) {
         p->clean_offset = p->log->compacted_below = log_clean_end_offset(c->clean);
         tell(p, c->clean);
-        if (p->no_room_to_clean) logline(LOG_INFO, p->log->dir, "there is room to compact again");
+        if (p->no_room_to_clean)
+            logline(LOG_INFO, p->log->dir, "space is available again; compaction resumes");
         p->no_room_to_clean = false;
     } else if (p->log->faulted) part_fault(p, "write_error", "compaction", why);
     else if (err_passes(rc)) {
         if (!p->no_room_to_clean)
-            logline(LOG_WARN, p->log->dir, "no room to compact (%s); trying again later", why);
+            logline(LOG_WARN, p->log->dir, "no space to compact (%s); retrying later", why);
         p->no_room_to_clean = true;
     } else {
         p->uncleanable = true;

@@ -105,7 +105,7 @@ static void make_run(struct os_job *j)
 static void off(struct commit *c, const char *why)
 {
     c->state = OFF;
-    logline(LOG_WARN, c->path, "no journal from here on (%s); every partition is synced by itself", why);
+    logline(LOG_WARN, c->path, "journal disabled (%s); each partition is now synced separately", why);
 }
 
 static void make_done(struct os_job *j, void *owner)
@@ -383,7 +383,7 @@ int part_restore(struct part *p, const struct journal *j)
              in = slice_of(in.p + bytes, in.n - (size_t)bytes))
             rc = restore_batch(p, in, now_ms, &bytes);
     if (rc == ERR_FORMAT) {
-        logline(LOG_WARN, l->dir, "the journal does not go on at offset %lld", (long long)l->end_offset);
+        logline(LOG_WARN, l->dir, "the journal has a gap at offset %lld", (long long)l->end_offset);
         rc = 0;
     }
     if (rc == 0 && n && l->synced_offset < l->end_offset) {
@@ -392,7 +392,7 @@ int part_restore(struct part *p, const struct journal *j)
     }
     if (rc || l->end_offset == from) return rc;
     if ((rc = log_flush(l)) != 0) return rc;
-    logline(LOG_INFO, l->dir, "offsets %lld to %lld are back, out of the journal", (long long)from,
+    logline(LOG_INFO, l->dir, "restored offsets %lld to %lld from the journal", (long long)from,
             (long long)l->end_offset - 1);
     p->high_watermark = l->flushed_offset;
     producers_committed(&p->producers, p->high_watermark);

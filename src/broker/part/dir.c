@@ -35,7 +35,7 @@ int part_dir_set_aside(struct os *os, const char *path, const char *why)
     if (os_stat(os, path, &st) == ERR_NOENT) return 0;
     char *name = part_dir_other_name(os, path, strlen(path), "stray");
     int rc = os_rename(os, path, name);
-    if (rc == 0) logline(LOG_WARN, path, "%s; it is %s now, look at it and remove it", why, name);
+    if (rc == 0) logline(LOG_WARN, path, "%s; renamed to %s, which you should inspect and remove", why, name);
     free(name);
     return rc;
 }
@@ -66,7 +66,7 @@ int part_dir_claim(struct os *os, const char *path, struct uuid topic_id)
     if (whole && other == 0) return 0;
     if (whole && other > DAMAGED_LETTERS) return part_dir_set_aside(os, path, PART_DIR_IN_THE_WAY);
     if (rc && rc != ERR_FORMAT) return rc;
-    logline(LOG_WARN, path, "partition.metadata is damaged and is written anew");
+    logline(LOG_WARN, path, "partition.metadata is damaged; rewriting it");
     return os_unlink(os, file);
 }
 

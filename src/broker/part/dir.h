@@ -15,7 +15,7 @@ char *part_dir_other_name(struct os *os, const char *path, size_t n, const char 
 /* Gives a directory a name that nothing looks for (TOPIC-PARTITION.ID-stray, as Kafka does), and says why;
  * its files are for a person to look at. Nothing to do if it is not there. */
 int part_dir_set_aside(struct os *os, const char *path, const char *why) MUST_USE;
-#define PART_DIR_IN_THE_WAY "another log of this name was in the way"
+#define PART_DIR_IN_THE_WAY "another log with this name already existed"
 /* Whether the directory may be opened as this topic's. A loss of power can bring back that of a deleted
  * topic, whose name a new one has: it is set aside. */
 int part_dir_claim(struct os *os, const char *path, struct uuid topic_id) MUST_USE;

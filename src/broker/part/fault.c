@@ -9,7 +9,8 @@
 void part_fault(struct part *p, const char *reason, const char *what, const char *why)
 {
     logline(LOG_ERROR, p->log->dir,
-            "%s failed (%s); the partition is offline until the broker restarts on a sound disk", what, why);
+            "%s failed (%s); the partition is offline until the broker restarts with a working disk", what,
+            why);
     p->log->faulted = true;
     part_stop_journal(p);
     p->fenced = reason;
@@ -46,7 +47,7 @@ void part_no_room(struct part *p, int rc, const char *why)
     struct list refused;
     if (!p->full && may_tell(p, &p->full_told_ns)) {
         logline(LOG_ERROR, p->log->dir,
-                "no room to write (%s); appends are refused until there is, what is there can be read", why);
+                "no space to write (%s); appends are refused until space is freed, but reads continue", why);
         p->full_told = true;
     }
     p->full = rc == ERR_NOFILES ? "no_files" : "disk_full";
@@ -66,7 +67,7 @@ void part_no_room(struct part *p, int rc, const char *why)
 void part_room_again(struct part *p)
 {
     p->full = NULL;
-    if (p->full_told) logline(LOG_INFO, p->log->dir, "there is room again; appends go on");
+    if (p->full_told) logline(LOG_INFO, p->log->dir, "space is available again; appends resume");
     p->full_told = false;
     if (p->home->writable_changed) p->home->writable_changed(p);
 }
@@ -84,8 +85,8 @@ void part_fence(struct part *p, int64_t base_offset, int64_t pos, int64_t offset
     if (!log_fence(p->log, base_offset, pos)) return;
     p->fenced = "damaged";
     logline(LOG_ERROR, p->log->dir,
-            "damage at position %lld of segment %020lld, offset %lld: %s; reads of it are refused, the rest "
-            "of the partition goes on",
+            "damage at position %lld of segment %020lld, offset %lld: %s; reads of it are refused, but the "
+            "rest of the partition is available",
             (long long)pos, (long long)base_offset, (long long)offset, what);
 }
 
@@ -102,8 +103,8 @@ void part_read(struct part *p, int rc, const char *why)
         part_fence(p, d->base_offset, d->pos, d->offset, d->why);
     } else if (rc == ERR_IO && !p->read_failed) {
         if (may_tell(p, &p->read_told_ns)) {
-            logline(LOG_ERROR, p->log->dir, "a read failed (%s); the consumer is told, the rest goes on",
-                    why);
+            logline(LOG_ERROR, p->log->dir,
+                    "a read failed (%s); the consumer gets an error and the partition stays online", why);
             p->read_told = true;
         }
         p->read_failed = true;

@@ -122,7 +122,9 @@ static void drop_copy(struct mover *m, const char *dir)
 static void give_up(struct mover *m, const char *why)
 {
     struct move *x = first(m);
-    if (why) logline(LOG_ERROR, x->part->log->dir, "moving it to %s failed: %s; it stays", x->root, why);
+    if (why)
+        logline(LOG_ERROR, x->part->log->dir, "moving it to %s failed: %s; the partition stays where it is",
+                x->root, why);
     if (x->copy) drop_copy(m, log_copy_dir(x->copy));
     end(m);
 }
@@ -162,7 +164,7 @@ static void take_over(struct mover *m)
         wake_after(m, PATIENCE_MS);
         return;
     }
-    if (!p->log->faulted && take_copy(m, x)) part_fault(p, "move_failed", "taking its copy", os_why());
+    if (!p->log->faulted && take_copy(m, x)) part_fault(p, "move_failed", "switching to its copy", os_why());
     end(m);
 }
 
@@ -295,7 +297,7 @@ void mover_stop(struct mover *m)
         x->copy = NULL;
         int rc = os_remove_tree(os, name);
         if (rc == 0 || rc == ERR_NOENT) rc = os_mkdir(os, name);
-        if (rc) logline(LOG_WARN, p->log->dir, "its move to %s is forgotten: %s", x->root, os_why());
+        if (rc) logline(LOG_WARN, p->log->dir, "its move to %s was abandoned: %s", x->root, os_why());
         free(name);
     }
 }

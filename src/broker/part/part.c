@@ -300,7 +300,7 @@ int part_append_to_log(struct part *p, const uint8_t *batch, const struct batch_
     p->snapshot_pos = 0;
     if (part_snapshot(p, l->segs[l->segs_n - 1]->base_offset))
         logline(LOG_WARN, l->dir,
-                "cannot write a snapshot of producers: %s; a start after a crash will read more", os_why());
+                "cannot write a producer snapshot: %s; a restart after a crash will read more", os_why());
     return 0;
 }
 
@@ -473,7 +473,7 @@ void part_tick(struct part *p, int64_t now_ms, bool retain)
     }
     if (p->log->synced_offset >= p->log->flushed_offset && !part_upkeep_due(p)) return;
     if (log_note_progress(p->log))
-        logline(LOG_WARN, p->log->dir, "cannot write its index: %s; a start after a crash will read more",
+        logline(LOG_WARN, p->log->dir, "cannot write its index: %s; a restart after a crash will read more",
                 os_why());
     p->upkeep = true;
     part_start_sync(p); /* the recovery point follows, so that a restart reads little */

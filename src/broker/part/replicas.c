@@ -269,7 +269,7 @@ int part_truncate(struct part *p, int64_t offset)
     if (rc == 0) rc = log_cut(l, offset);
     if (rc == 0) rc = reopen(p, offset);
     if (rc == 0)
-        logline(LOG_INFO, p->log->dir, "cut from offset %lld to %lld, where its leader's log parts from it",
+        logline(LOG_INFO, p->log->dir, "truncated from offset %lld to %lld, where the leader's log diverges",
                 (long long)from, (long long)p->log->end_offset);
     return rc;
 }
@@ -286,7 +286,7 @@ int part_restart_at(struct part *p, int64_t offset)
     p->high_watermark = offset;
     if ((rc = reopen(p, offset)) != 0) return rc;
     p->high_watermark = offset;
-    logline(LOG_INFO, p->log->dir, "begins anew at offset %lld, where its leader's log does",
+    logline(LOG_INFO, p->log->dir, "restarting the log at offset %lld, the leader's log start offset",
             (long long)offset);
     return 0;
 }

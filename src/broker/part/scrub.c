@@ -68,11 +68,11 @@ static int check_some(struct scrub_slice *x)
         if (rc == ERR_EOF) {
             bool head = (size_t)n - at >= BATCH_HEAD_BYTES;
             if (head ? h.bytes > x->size - x->pos : x->size - x->pos < BATCH_HEAD_BYTES)
-                return damaged(x, "a batch is cut short");
+                return damaged(x, "a batch is truncated");
             if (head && at == 0) x->buf = xrealloc(x->buf, x->cap = (size_t)h.bytes);
             return 0; /* the rest of it with the next read */
         }
-        if (rc) return damaged(x, "bytes that are no record batch");
+        if (rc) return damaged(x, "bytes that are not a record batch");
         if ((rc = check_batch(x, x->buf + at, &h)) != 0) return rc;
         at += (size_t)h.bytes;
     }

@@ -104,7 +104,7 @@ static void keep_state(struct part_syncer *y)
         rc = os_unlink(y->os, path);
     }
     if (rc && rc != ERR_NOENT) /* its directory may be on its way out */
-        logline(LOG_WARN, path, "%s; a start after a crash will read more", os_why());
+        logline(LOG_WARN, path, "%s; a restart after a crash will read more", os_why());
 }
 
 /* Entries of the active segment: a recovery that begins in the middle of it believes what is there. */

@@ -210,7 +210,7 @@ static const uint8_t *any_record(const uint8_t *p, const uint8_t *end, int32_t l
     p++; /* attributes, unused */
     w->why = "a record is malformed";
     if (!varlong(&p, next, &w->time) || !varint(&p, next, &w->offset) || !varint(&p, next, &key)) return NULL;
-    w->why = "a record's offset lies outside its batch";
+    w->why = "a record's offset is outside its batch";
     if (w->offset < 0 || w->offset > last_delta) return NULL;
     w->why = "a key's length does not fit its record";
     if (key < -1 || key > next - p) return NULL;
@@ -352,8 +352,8 @@ int validate_batch(const struct part *p, struct part_append *a, struct batch_hea
         return bad(a, ERR_INVALID_RECORD, "the base offset of a produced batch is not 0");
     int rc = batch_head_parse(in, h);
     if (rc && head && load_be32(in.p + BATCH_AT_LAST_DELTA) > INT32_MAX && batch_crc_ok(in.p, (int64_t)in.n))
-        return bad(a, ERR_INVALID_RECORD, "the last offset of the batch lies below its first");
-    if (rc) return bad(a, ERR_CORRUPT_MESSAGE, "the record batch is cut short or malformed");
+        return bad(a, ERR_INVALID_RECORD, "the last offset of the batch is below its first");
+    if (rc) return bad(a, ERR_CORRUPT_MESSAGE, "the record batch is truncated or malformed");
     a->records.n =
         (size_t)h->bytes; /* the start of another batch may follow: what is not whole does not count */
     if (h->bytes > cfg->max_message_bytes && !a->internal) return bad(a, ERR_MESSAGE_TOO_LARGE, NULL);

@@ -28,11 +28,11 @@ static int16_t change_error(const struct raft *r, const char **why)
     *why = NULL;
     int16_t error = raft_leader_error(r, r->election.epoch);
     if (error) return error;
-    *why = "another change of voters is under way";
+    *why = "another change of voters is in progress";
     if (r->change.pending) return KERR_REQUEST_TIMED_OUT;
     *why = "the leader has committed nothing in its epoch yet";
     if (!raft_established(r)) return KERR_REQUEST_TIMED_OUT;
-    *why = "the voters of a quorum with kraft.version 0 are those of the configuration";
+    *why = "with kraft.version 0, the voters are fixed by the configuration";
     if (raft_version_now(r) < 1) return KERR_UNSUPPORTED_VERSION;
     *why = "the last change of voters is not committed yet";
     if (raft_voters_offset(r) >= r->committed) return KERR_REQUEST_TIMED_OUT;
@@ -76,9 +76,9 @@ static void add_asked(struct raft *r, struct raft_asked *a)
     struct raft_voters now = raft_voters_now(r);
     struct raft_dest to = raft_dest_voter(v);
     if (raft_voter_of(&now, v->key.id)) {
-        refuse(r, a, KERR_DUPLICATE_VOTER, "a voter of this id is in the set already");
+        refuse(r, a, KERR_DUPLICATE_VOTER, "a voter with this id is already in the set");
     } else if (!raft_can_call(r, &to)) {
-        refuse(r, a, KERR_REQUEST_TIMED_OUT, "the new voter does not answer");
+        refuse(r, a, KERR_REQUEST_TIMED_OUT, "the new voter does not respond");
     } else {
         struct raft_request q = {.api = RAFT_API_VERSIONS, .epoch = -1, .from = {.id = -1}, .to = {.id = -1}};
         change_begin(r, a);
@@ -105,7 +105,7 @@ static void update_asked(struct raft *r, struct raft_asked *a)
     const struct raft_voter *old = raft_voter_of(&now, v->key.id);
     int16_t version = raft_version_now(r);
     if (v->version_min > version || v->version_max < version) {
-        refuse(r, a, KERR_INVALID_REQUEST, "the voter does not speak the kraft.version of the quorum");
+        refuse(r, a, KERR_INVALID_REQUEST, "the voter does not support the kraft.version of the quorum");
     } else if (!old || !raft_key_fits(&old->key, &v->key)) {
         refuse(r, a, KERR_VOTER_NOT_FOUND, NULL);
     } else {
@@ -149,7 +149,7 @@ static void upgrade(struct raft *r)
         const struct raft_voter *one = raft_voter_of(&r->known.voters, now.v[i].key.id);
         if (!one) return;
         if (one->version_max < 1) {
-            raft_change_end(r, KERR_INVALID_UPDATE_VERSION, "a voter does not speak kraft.version 1");
+            raft_change_end(r, KERR_INVALID_UPDATE_VERSION, "a voter does not support kraft.version 1");
             return;
         }
         v[i] = raft_voter_copy(&r->e->arena, one);
@@ -184,7 +184,7 @@ void raft_change_asked(struct raft *r, struct raft_asked *a)
     int16_t error = q->api == RAFT_UPDATE_VOTER ? raft_leader_error(r, q->epoch) : KERR_NONE;
     if (q->api == RAFT_UPDATE_VOTER) sound &= v->version_min >= 0 && v->version_min <= v->version_max;
     if (!error) error = raft_leader_error(r, r->election.epoch);
-    if (!error && !sound) refuse(r, a, KERR_INVALID_REQUEST, "the request names no whole voter");
+    if (!error && !sound) refuse(r, a, KERR_INVALID_REQUEST, "the voter in the request is incomplete");
     else if (!error && q->api == RAFT_UPDATE_VOTER && raft_version_now(r) < 1) introduced(r, a);
     else if (error || (error = change_error(r, &why)) != 0) refuse(r, a, error, why);
     else if (q->api == RAFT_ADD_VOTER) add_asked(r, a);
@@ -204,10 +204,10 @@ void raft_versions_answered(struct raft *r, const struct call *c, const struct r
     if (r->role != RAFT_LEADER || !r->change.pending || r->change.call != c->id) return;
     r->change.call = 0;
     if (a->error) {
-        raft_change_end(r, KERR_REQUEST_TIMED_OUT, "the new voter does not answer");
+        raft_change_end(r, KERR_REQUEST_TIMED_OUT, "the new voter does not respond");
     } else if (a->versions.min > version || a->versions.max < version) {
         raft_change_end(r, KERR_INVALID_REQUEST,
-                        "the new voter does not speak the kraft.version of the quorum");
+                        "the new voter does not support the kraft.version of the quorum");
     } else if (!caught_up(r, &r->change.voter.key)) {
         raft_change_end(r, KERR_REQUEST_TIMED_OUT, "the new voter lags behind");
     } else {
@@ -234,5 +234,5 @@ void raft_change_turn(struct raft *r)
     else if (r->now >= r->change.until_ms)
         raft_change_end(
             r, KERR_REQUEST_TIMED_OUT,
-            r->change.upgrades ? "not every controller of controller.quorum.voters has been heard of" : NULL);
+            r->change.upgrades ? "not every controller in controller.quorum.voters has made contact" : NULL);
 }

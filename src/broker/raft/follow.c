@@ -158,10 +158,10 @@ void raft_fetch_answered(struct raft *r, const struct call *c, const struct raft
     const char *wrong = NULL;
     if (a->fetch.diverging.offset >= 0) {
         if (a->fetch.diverging.epoch < 0 || !cut(r, a->fetch.diverging))
-            wrong = "asks to cut records that were committed";
+            wrong = "asks to truncate committed records";
     } else if (a->fetch.snapshot.offset >= 0) {
         if (a->fetch.snapshot.epoch < 0 || a->fetch.snapshot.offset < r->committed)
-            wrong = "names a snapshot that ends before what was committed";
+            wrong = "names a snapshot that ends before the committed offset";
         else r->snapshot = a->fetch.snapshot;
         r->snapshot_position = 0;
     } else {
@@ -187,7 +187,7 @@ void raft_snapshot_answered(struct raft *r, const struct call *c, const struct r
     }
     int64_t left = a->snapshot.size - r->snapshot_position;
     if (a->snapshot.position != r->snapshot_position || a->snapshot.bytes <= 0 || a->snapshot.bytes > left) {
-        disbelieve(r, c, "sends parts of a snapshot that do not follow each other");
+        disbelieve(r, c, "sends snapshot chunks out of sequence");
         return;
     }
     e->write_snapshot = true;

@@ -112,7 +112,7 @@ bool raft_answer_counts(struct raft *r, const struct call *c, const struct raft_
     int32_t epoch = r->election.epoch;
     bool leaderless = r->election.leader_id < 0;
     bool sent_away = a->error == KERR_FENCED_LEADER_EPOCH || a->error == KERR_NOT_LEADER_OR_FOLLOWER;
-    if (!raft_epoch_can_be(r, a->epoch)) r->e->disbelief = "speaks of an epoch that cannot have come";
+    if (!raft_epoch_can_be(r, a->epoch)) r->e->disbelief = "reports an impossible epoch";
     else if (a->epoch >= epoch && a->error != KERR_UNKNOWN_LEADER_EPOCH) {
         bool news = a->epoch > epoch || (leaderless && a->leader_id >= 0);
         if (news || sent_away)

@@ -218,7 +218,7 @@ static bool forget_epoch(struct raft *r)
 {
     int32_t epoch = raft_log_end(r).epoch;
     if (r->conf.self.endpoints_n || r->election.epoch <= epoch || r->installing.offset >= 0) return false;
-    if (r->role == RAFT_FOLLOWER) r->e->disbelief = "named a leader that does not answer as one";
+    if (r->role == RAFT_FOLLOWER) r->e->disbelief = "named a leader that does not respond as the leader";
     r->election = (struct raft_election){epoch, -1, nobody};
     r->timer_ms = election_timeout(r);
     enter(r, RAFT_UNATTACHED);
@@ -262,9 +262,8 @@ bool raft_learn(struct raft *r, int32_t epoch, int32_t leader_id, const struct r
     if (leader_id == r->conf.self.key.id) {
         bool leads = epoch == r->election.epoch && r->election.leader_id == leader_id;
         if (!leads)
-            r->e->disbelief =
-                "says that this node leads, which it does not: another broker uses this node id, "
-                "or this one has lost its disk";
+            r->e->disbelief = "wrongly reports this node as the leader: another broker uses this node id, or "
+                              "this one has lost its disk";
         return leads;
     }
     if (epoch > r->election.epoch) {

@@ -61,7 +61,7 @@ static void stop_asked(struct os_msg *m, void *owner)
 static void why_not_listening(const struct net_listener *l, int rc, struct strbuf *why)
 {
     if (rc == ERR_NOENT)
-        strbuf_printf(why, "cannot listen: %s has no address here (listener %s)", l->host, l->name);
+        strbuf_printf(why, "cannot listen: %s cannot be resolved (listener %s)", l->host, l->name);
     else
         strbuf_printf(why, "cannot listen on %s:%u (listener %s): %s", *l->host ? l->host : "*", l->port,
                       l->name, os_why());
@@ -315,11 +315,10 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     sv->conf.others = controller_joins(&sv->brokers[0]);
     for (int i = 0; i < sv->shards_n; i++) sv->brokers[i].conf.others = sv->conf.others;
     if (sv->conf.others && !sv->node.cluster_id[0]) {
-        strbuf_printf(
-            why,
-            "%s is not formatted, and this node belongs to a cluster of others: give it their cluster "
-            "id with `moldau storage format -t CLUSTER_ID -c FILE`",
-            sv->node.meta_dir);
+        strbuf_printf(why,
+                      "%s is not formatted, and this node is part of a multi-node cluster: format it with "
+                      "that cluster's id using `moldau storage format -t CLUSTER_ID -c FILE`",
+                      sv->node.meta_dir);
         storage_undo(sv->shards[0].os, st);
         free(images);
         return ERR_INVALID_CONFIG;
@@ -450,7 +449,7 @@ static int read_checkpoints(struct server *sv, struct strbuf *why)
         if (rc) strbuf_printf(why, "cannot read %s: %s", path, os_why());
         snprintf(path, sizeof path, "%s/cleaner-offset-checkpoint", d->path);
         if (checkpoint_read(os, path, &sv->checkpoints.clean)) /* compaction does some of its work again */
-            logline(LOG_WARN, "storage", "%s is damaged and ignored; compaction begins anew", path);
+            logline(LOG_WARN, "storage", "%s is damaged and ignored; compaction starts over", path);
         snprintf(path, sizeof path, "%s/replication-offset-checkpoint", d->path);
         if (checkpoint_read(os, path, &sv->checkpoints.high)) /* the leaders tell how far all replicas are */
             logline(LOG_WARN, "storage", "%s is damaged and ignored", path);
@@ -538,7 +537,7 @@ static int make_listeners(struct server *sv, struct os *os, struct strbuf *why)
         n->index = sv->listeners_n - 1;
         n->controller = l->controller;
         if (n->index == NET_LISTENERS_MAX) {
-            strbuf_printf(why, "listeners: there may be %d of them", NET_LISTENERS_MAX);
+            strbuf_printf(why, "listeners: at most %d are allowed", NET_LISTENERS_MAX);
             return ERR_INVALID_CONFIG;
         }
         rc = secure_open(os, &sv->conf, l->security, n, &sv->logins[n->index], why);

@@ -11,7 +11,7 @@ static void look_up(struct limits *x, struct slice host, int64_t n)
     bool found = ip_parse(host, &ip) || (os_resolve(x->net->shard->os, name, address, 1) > 0 &&
                                          ip_parse(slice_cstr(address[0]), &ip));
     if (found) x->found[x->found_n++] = (struct door_ip){ip, n};
-    else logline(LOG_WARN, "config", "max.connections.per.ip.overrides: %s has no address", name);
+    else logline(LOG_WARN, "config", "max.connections.per.ip.overrides: %s cannot be resolved", name);
     free(name);
 }
 static void look(struct os_job *j)

@@ -45,7 +45,7 @@ static int open_one(struct os *os, const struct peer *p, const char *whom, struc
     strbuf_init(&fault);
     int rc = client_security_new(os, setting, p, out, &fault);
     if (rc)
-        strbuf_printf(why, "cannot speak to other %s at their listener %s: %s", whom, p->listener,
+        strbuf_printf(why, "cannot connect to other %s through listener %s: %s", whom, p->listener,
                       strbuf_cstr(&fault));
     strbuf_fini(&fault);
     return rc;

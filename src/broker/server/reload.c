@@ -110,17 +110,16 @@ static void looked(struct os_job *j, void *owner)
     for (int i = 0; i < r->n; i++) {
         struct reload_listener *l = &r->v[i];
         const char *name = l->listener->name;
-        if (l->rc) logline(LOG_ERROR, name, "new certificates are not taken up: %s", strbuf_cstr(&l->why));
+        if (l->rc) logline(LOG_ERROR, name, "cannot reload certificates: %s", strbuf_cstr(&l->why));
         if (l->rc_logins)
-            logline(LOG_ERROR, name, "new users and policies are not taken up: %s",
-                    strbuf_cstr(&l->why_logins));
+            logline(LOG_ERROR, name, "cannot reload users and policies: %s", strbuf_cstr(&l->why_logins));
         if (l->fresh) {
-            logline(LOG_INFO, name, "new connections get the certificates as they are now");
+            logline(LOG_INFO, name, "reloaded the certificates for new connections");
             tls_context_put(l->listener->tls);
             l->listener->tls = l->fresh;
         }
         if (l->fresh_rules) {
-            logline(LOG_INFO, name, "logins go by the users, keys and policies as they are now");
+            logline(LOG_INFO, name, "reloaded users, keys and policies");
             swap_rules(r, l);
         }
         l->fresh = NULL;

@@ -138,11 +138,11 @@ int sandbox_enter(const struct conf *c, struct strbuf *why)
     bool well = os_confine(r.v, r.n);
     if (well)
         logline(LOG_INFO, "sandbox",
-                "this process writes to its log directories only, reads what its settings name, and starts "
-                "no program");
+                "this process writes to its log directories only, reads only system and configured files, "
+                "and cannot run programs");
     else if (strcmp(when, "auto") == 0)
-        logline(LOG_WARN, "sandbox", "none: this kernel has no Landlock for it (%s)", os_why());
-    else strbuf_printf(why, "moldau.sandbox=always, but this kernel has no Landlock for it: %s", os_why());
+        logline(LOG_WARN, "sandbox", "disabled: Landlock is not available (%s)", os_why());
+    else strbuf_printf(why, "moldau.sandbox=always, but Landlock is not available: %s", os_why());
     for (int i = 0; i < r.n; i++) free((char *)(uintptr_t)r.v[i].path);
     free(r.v);
     return why->n ? ERR_INVALID_CONFIG : 0;

@@ -62,13 +62,9 @@ static int aws_keys(struct os *os, const struct conf *c, const char *l, struct s
                *cluster = conf_str(c, CONF_MOLDAU_IAM_CLUSTER_ARN);
     if (!path && r->tokens && !r->enabled[SASL_AWS_MSK_IAM]) return 0;
     if (!path) {
-        strbuf_printf(why,
-                      "listener %s: %s has nobody to let in: name a file of access keys in "
-                      "moldau.iam.credentials.file%s",
+        strbuf_printf(why, "listener %s: %s has no credentials to check: set moldau.iam.credentials.file%s",
                       l, r->enabled[SASL_AWS_MSK_IAM] ? "AWS_MSK_IAM" : "OAUTHBEARER",
-                      r->enabled[SASL_AWS_MSK_IAM]
-                          ? ""
-                          : ", or where the keys of tokens are in sasl.oauthbearer.jwks.endpoint.url");
+                      r->enabled[SASL_AWS_MSK_IAM] ? "" : " or sasl.oauthbearer.jwks.endpoint.url");
         return ERR_INVALID_CONFIG;
     }
     r->cluster_arn = cluster && *cluster ? xstrdup(cluster) : NULL;
@@ -113,8 +109,8 @@ static int enable(const char *l, struct slice name, struct sasl_rules *r, struct
     if (m >= 0) r->enabled[m] = true;
     else
         strbuf_printf(why,
-                      "listener %s: the SASL mechanism %.*s is not there; sasl.enabled.mechanisms may name "
-                      "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI, AWS_MSK_IAM, OAUTHBEARER",
+                      "listener %s: the SASL mechanism %.*s is not supported; sasl.enabled.mechanisms "
+                      "accepts PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI, AWS_MSK_IAM, OAUTHBEARER",
                       l, (int)name.n, (const char *)name.p);
     return m >= 0 ? 0 : ERR_INVALID_CONFIG;
 }

@@ -233,7 +233,7 @@ static void options_parse(struct options *o, int argc, char **argv)
         else if (argv[i][0] == '-')
             strbuf_printf(&o->why, "unknown option %s; see moldau server --help", argv[i]);
         else if (o->file)
-            strbuf_add_cstr(&o->why, "one configuration file at most; see moldau server --help");
+            strbuf_add_cstr(&o->why, "only one configuration file is allowed; see moldau server --help");
         else o->file = argv[i];
     }
 }

@@ -80,7 +80,7 @@ static int lock(struct os *os, struct place *p, struct strbuf *why)
     p->made_lock = fd >= 0;
     if (fd == ERR_EXISTS) fd = os_open(os, path, OS_WRITE);
     if (fd < 0) {
-        strbuf_printf(why, "cannot write into the log directory %s: %s", p->path, os_why());
+        strbuf_printf(why, "cannot write to the log directory %s: %s", p->path, os_why());
         return fd;
     }
     int rc = os_lock(os, fd); /* held until the process ends */
@@ -94,7 +94,7 @@ static int check_place(struct os *os, struct place *p, struct node *n, struct st
 {
     int rc = os_mkdir_p(os, p->path);
     if (rc) {
-        strbuf_printf(why, "cannot make the log directory %s: %s", p->path, os_why());
+        strbuf_printf(why, "cannot create the log directory %s: %s", p->path, os_why());
         return rc;
     }
     if ((rc = lock(os, p, why)) != 0 || (rc = storage_meta_read(os, p->path, &p->meta, why)) != 0) return rc;
@@ -105,8 +105,8 @@ static int check_place(struct os *os, struct place *p, struct node *n, struct st
         return ERR_INVALID_CONFIG;
     }
     if (m->found && n->cluster_id[0] && strcmp(n->cluster_id, m->cluster_id) != 0) {
-        strbuf_printf(why, "the log directory %s belongs to cluster %s, another one to %s", p->path,
-                      m->cluster_id, n->cluster_id);
+        strbuf_printf(why, "the log directory %s belongs to cluster %s, but another directory belongs to %s",
+                      p->path, m->cluster_id, n->cluster_id);
         return ERR_INVALID_CONFIG;
     }
     if (m->found) memcpy(n->cluster_id, m->cluster_id, sizeof n->cluster_id);
@@ -147,7 +147,7 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
         rc = check_place(os, p, n, why);
         bool unsettled;
         if (rc == 0 && (rc = os_settle_marked(os, p->path, &unsettled)) != 0)
-            strbuf_printf(why, "cannot settle the files of %s, where a sync failed: %s", p->path, os_why());
+            strbuf_printf(why, "cannot reread the files of %s after a failed sync: %s", p->path, os_why());
         else if (rc == 0 && unsettled)
             logline(LOG_WARN, "storage",
                     "a sync to %s failed before this start; its files were read again from the disk",
@@ -196,7 +196,7 @@ int storage_format(struct os *os, struct storage *st, struct node *n, struct prn
     if (!n->cluster_id[0]) {
         uuid_format(prng_uuid(prng), n->cluster_id);
         n->formatted = true;
-        logline(LOG_INFO, "storage", "a first start: formatting %s for the new cluster %s", n->dirs[0].path,
+        logline(LOG_INFO, "storage", "first start: formatting %s for the new cluster %s", n->dirs[0].path,
                 n->cluster_id);
     }
     for (int i = 0; i < st->n && rc == 0; i++) {

@@ -59,7 +59,8 @@ static int unsecured(const struct conf *c, const char *listener, struct jwt_rule
         t->skew_ms = skew ? strtoll(skew, NULL, 10) : 0;
     }
     if (t->skew_ms < 0 || t->skew_ms > INT32_MAX) {
-        strbuf_printf(why, "listener %s: unsecuredValidatorAllowableClockSkewMs is no number of milliseconds",
+        strbuf_printf(why,
+                      "listener %s: unsecuredValidatorAllowableClockSkewMs is not a number of milliseconds",
                       listener);
         rc = ERR_INVALID_CONFIG;
     }
@@ -83,11 +84,10 @@ int token_rules(const struct conf *c, const char *listener, struct sasl_rules *r
     const char *name = class && strncmp(class, CLASSES, strlen(CLASSES)) == 0 ? class + strlen(CLASSES) : "";
     bool open = strcmp(name, "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler") == 0;
     if (class && !open && strcmp(name, "OAuthBearerValidatorCallbackHandler") != 0) {
-        strbuf_printf(
-            why,
-            "listener %s: sasl.server.callback.handler.class=%s is a Java class, which moldau does not "
-            "load; it knows " CLASSES "OAuthBearerValidatorCallbackHandler",
-            listener, class);
+        strbuf_printf(why,
+                      "listener %s: sasl.server.callback.handler.class=%s is a Java class, which moldau does "
+                      "not load; the supported classes are " CLASSES "OAuthBearerValidatorCallbackHandler",
+                      listener, class);
         return ERR_INVALID_CONFIG;
     }
     if (!open && !keys) return 0;
@@ -153,7 +153,7 @@ static int ask_server(const struct token_keys *k, struct strbuf *out, struct str
     c->easy_cleanup(easy);
     if (status == 200) return 0;
     if (got) strbuf_add_cstr(why, *what ? what : c->easy_strerror(got));
-    else strbuf_printf(why, "it answers with status %ld", status);
+    else strbuf_printf(why, "the server returned status %ld", status);
     return ERR_IO;
 }
 /* Any thread but a loop's. fresh stays NULL if a file has not changed. */
@@ -173,15 +173,15 @@ static void read_keys(struct token_keys *k)
     if (k->rc == 0) k->rc = jwks_read(&k->crypto, &k->json, strbuf_slice(&text), &k->fresh, &k->why);
     if (k->rc) k->seen = (struct os_stat){0};
     else if (k->why.n) {
-        logline(LOG_WARN, k->listener->name, "keys of %s are passed over: %s", k->url, strbuf_cstr(&k->why));
+        logline(LOG_WARN, k->listener->name, "skipping keys from %s: %s", k->url, strbuf_cstr(&k->why));
         strbuf_reset(&k->why);
     }
     strbuf_fini(&text);
 }
 static void complain(struct token_keys *k)
 {
-    logline(LOG_ERROR, k->listener->name, "the keys of tokens cannot be read from %s: %s%s", k->url,
-            strbuf_cstr(&k->why), k->now ? "; the old ones hold" : "; nobody can log in with a token");
+    logline(LOG_ERROR, k->listener->name, "cannot read token signing keys from %s: %s%s", k->url,
+            strbuf_cstr(&k->why), k->now ? "; keeping the current keys" : "; nobody can log in with a token");
 }
 
 /* Whom the server of the keys is trusted by, and where the rest of its settings are. */
@@ -215,7 +215,7 @@ int token_keys_open(struct os *os, const struct conf *c, const struct net_listen
     if (!k->is_file && !http) {
         strbuf_printf(
             why,
-            "listener %s: sasl.oauthbearer.jwks.endpoint.url=%s begins with none of file:, http://, https://",
+            "listener %s: sasl.oauthbearer.jwks.endpoint.url=%s must start with file:, http:// or https://",
             l->name, url);
         return ERR_INVALID_CONFIG;
     }
@@ -230,7 +230,7 @@ int token_keys_open(struct os *os, const struct conf *c, const struct net_listen
     k->now = k->fresh;
     k->fresh = NULL;
     if (k->rc && k->is_file) {
-        strbuf_printf(why, "listener %s: the keys of tokens cannot be read from %s: %s", l->name, k->url,
+        strbuf_printf(why, "listener %s: cannot read token signing keys from %s: %s", l->name, k->url,
                       strbuf_cstr(&k->why));
         return k->rc;
     }
@@ -273,7 +273,7 @@ static void looked(struct os_job *j, void *owner)
     (void)owner;
     if (k->rc && !k->failures) complain(k);
     if (k->rc == 0 && k->failures)
-        logline(LOG_INFO, k->listener->name, "the keys of tokens can be read again");
+        logline(LOG_INFO, k->listener->name, "token signing keys can be read again");
     k->failures = k->rc ? k->failures + 1 : 0;
     strbuf_reset(&k->why);
     for (int i = 0; k->fresh && i < k->shard->n; i++) {

@@ -12,8 +12,8 @@ static char *look_beside(const char *name, bool (*use)(const char *path, void *a
     char self[PATH_MAX];
     ssize_t n = readlink("/proc/self/exe", self, sizeof self);
     if (n <= 0 || (size_t)n == sizeof self) {
-        strbuf_printf(why, "cannot tell where this program lies, and so where %s does: /proc/self/exe: %s",
-                      name, strerror(n < 0 ? errno : ENAMETOOLONG));
+        strbuf_printf(why, "cannot locate this program in order to find %s: /proc/self/exe: %s", name,
+                      strerror(n < 0 ? errno : ENAMETOOLONG));
         return NULL;
     }
     while (n > 0 && self[n - 1] != '/') n--;

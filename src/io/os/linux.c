@@ -167,8 +167,8 @@ static int check(long rc)
 const char *os_why(void)
 {
     if (errno == EACCES && os_confined())
-        return "permission denied, perhaps by moldau.sandbox: what was not named at the start is out of "
-               "reach";
+        return "permission denied, perhaps by moldau.sandbox: only paths configured at startup are "
+               "accessible";
     return strerror(errno);
 }
 
@@ -941,7 +941,7 @@ struct os *os_linux_new(struct os_pool *pool)
     os->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     struct epoll_event ev = {.events = EPOLLIN | EPOLLET, .data.ptr = NULL};
     if (os->epoll_fd < 0 || os->wake_fd < 0 || epoll_ctl(os->epoll_fd, EPOLL_CTL_ADD, os->wake_fd, &ev) < 0) {
-        fprintf(stderr, "moldau: cannot make an event loop: %s\n", strerror(errno));
+        fprintf(stderr, "moldau: cannot create an event loop: %s\n", strerror(errno));
         exit(1);
     }
     os->mono_ns = clock_ns(CLOCK_MONOTONIC);

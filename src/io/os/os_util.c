@@ -117,8 +117,7 @@ void os_mark_unsettled(struct os *os, const char *dir)
     } else if (fd >= 0) os_close(os, fd);
     else
         logline(LOG_ERROR, dir,
-                "cannot leave a mark of the failed sync (%s); restart the machine, not only the broker",
-                os_why());
+                "cannot record the failed sync (%s); restart the machine, not only the broker", os_why());
     strbuf_fini(&path);
 }
 

@@ -174,10 +174,10 @@ static int read_any(const struct openssl *o, struct slice in, const char *passwo
     else if (der) well = read_pkcs12(o, in, password, f);
     else well = read_pem(o, in, key_password ? key_password : password, f);
     if (well && f->certs_n) return 0;
-    strbuf_add_cstr(why, !well && der    ? "the password does not open it, or it is damaged"
+    strbuf_add_cstr(why, !well && der    ? "the password is wrong, or the file is damaged"
                          : !well && !jks ? "one of its certificates is damaged"
                          : !well         ? "it is damaged"
-                                         : "there is no certificate in it (PEM, PKCS12 and JKS are read)");
+                                 : "it contains no certificate (supported formats: PEM, PKCS12, JKS)");
     found_fini(o, f);
     return ERR_INVALID_CONFIG;
 }
@@ -189,10 +189,10 @@ int store_use_key(struct tls_context *c, struct slice bytes, const char *store_p
     struct found f;
     int rc = read_any(o, bytes, store_password, key_password, &f, why);
     if (rc) return rc;
-    if (!f.key) strbuf_add_cstr(why, "there is no private key in it, or its password is another one");
+    if (!f.key) strbuf_add_cstr(why, "it contains no private key, or the key's password is wrong");
     else if (!o->SSL_CTX_use_certificate(c->ctx, f.certs[0]) || !o->SSL_CTX_use_PrivateKey(c->ctx, f.key) ||
              !o->SSL_CTX_check_private_key(c->ctx))
-        strbuf_add_cstr(why, "the private key does not fit the first certificate");
+        strbuf_add_cstr(why, "the private key does not match the first certificate");
     for (int i = 1; i < f.certs_n; i++) o->SSL_CTX_ctrl(c->ctx, SSL_CTRL_CHAIN_CERT, 1, f.certs[i]);
     found_fini(o, &f);
     return why->n ? ERR_INVALID_CONFIG : 0;

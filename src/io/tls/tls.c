@@ -146,7 +146,7 @@ static void explain(const struct tls *t, struct strbuf *why)
     unsigned long e = t->o->ERR_get_error();
     const char *reason = e ? t->o->ERR_reason_error_string(e) : NULL;
     if (verified != X509_V_OK) strbuf_add_cstr(why, t->o->X509_verify_cert_error_string(verified));
-    else if (t->eof || !reason) strbuf_add_cstr(why, "the other side broke it off");
+    else if (t->eof || !reason) strbuf_add_cstr(why, "the peer closed the connection");
     else strbuf_add_cstr(why, reason);
 }
 int tls_handshake(struct tls *t, struct os *os, struct os_sock *s, struct strbuf *why)
@@ -160,7 +160,7 @@ int tls_handshake(struct tls *t, struct os *os, struct os_sock *s, struct strbuf
     }
     int out = tls_flush(t, os, s);
     if (out && out != ERR_BUSY) {
-        strbuf_add_cstr(why, "the other side broke it off");
+        strbuf_add_cstr(why, "the peer closed the connection");
         return ERR_IO;
     }
     return wants ? ERR_BUSY : 0;

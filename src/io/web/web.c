@@ -282,13 +282,11 @@ static const char *why_foreign(const struct request *q)
     const struct web_asked a = {q->pub.method, web_header(&q->pub, MHD_HTTP_HEADER_HOST),
                                 web_header(&q->pub, MHD_HTTP_HEADER_ORIGIN),
                                 web_header(&q->pub, "Sec-Fetch-Site")};
-    if (foreign_write(&a)) return "a page from elsewhere may not write here\n";
+    if (foreign_write(&a)) return "cross-site write requests are not allowed\n";
     if (c->allow || (c->metrics && strcmp(c->metrics, q->pub.path) == 0) ||
         !foreign_host(a.host, q->web->names))
         return NULL;
-    return "this server does not know the name that it was asked by: ask it by its address, or add the name "
-           "to "
-           "allowed-hosts\n";
+    return "unknown host name: use the server's IP address, or add the name to allowed-hosts\n";
 }
 
 /* Finds the route, or refuses on what the head says. */
@@ -303,13 +301,13 @@ static enum MHD_Result request_screen(struct request *q, const char *method)
     q->route = route_find(q->web, q->pub.path, method);
     if (!q->route && route_find(q->web, q->pub.path, NULL)) {
         allowed_methods(q);
-        return request_refuse(q, MHD_HTTP_METHOD_NOT_ALLOWED, "not by this method\n");
+        return request_refuse(q, MHD_HTTP_METHOD_NOT_ALLOWED, "method not allowed\n");
     }
     if (!q->route) q->route = route_of_rest(q->web);
-    if (!q->route) return request_refuse(q, MHD_HTTP_NOT_FOUND, "there is nothing here\n");
+    if (!q->route) return request_refuse(q, MHD_HTTP_NOT_FOUND, "not found\n");
     const char *length = web_header(&q->pub, MHD_HTTP_HEADER_CONTENT_LENGTH);
     if (length && strtoull(length, NULL, 10) > q->route->body_bytes_max)
-        return request_refuse(q, MHD_HTTP_CONTENT_TOO_LARGE, "too long\n");
+        return request_refuse(q, MHD_HTTP_CONTENT_TOO_LARGE, "request too large\n");
     return MHD_YES;
 }
 
@@ -340,10 +338,10 @@ static enum MHD_Result asked(void *cls, struct MHD_Connection *mhd, const char *
         *data_n = 0;
         return MHD_YES;
     }
-    if (q->too_long) return request_refuse(q, MHD_HTTP_CONTENT_TOO_LARGE, "too long\n");
+    if (q->too_long) return request_refuse(q, MHD_HTTP_CONTENT_TOO_LARGE, "request too large\n");
     q->pub.body = strbuf_slice(&q->body);
     if (!request_hand_over(q, q->route->answer, q->route->arg))
-        return request_refuse(q, MHD_HTTP_SERVICE_UNAVAILABLE, "the end is near\n");
+        return request_refuse(q, MHD_HTTP_SERVICE_UNAVAILABLE, "the server is shutting down\n");
     return MHD_YES;
 }
 
@@ -459,7 +457,7 @@ int web_start(const struct web_config *config, uint16_t *port_out, struct web **
     int fd = -1, rc = mhd_load(&w->mhd, why);
     if (rc == 0) {
         fd = os_listen_plain(w->c.host, w->c.port, &port);
-        if (fd == ERR_NOENT) strbuf_printf(why, "cannot find the address of %s", w->c.host);
+        if (fd == ERR_NOENT) strbuf_printf(why, "cannot resolve %s", w->c.host);
         else if (fd < 0)
             strbuf_printf(why, "cannot listen on %s:%u: %s", *w->c.host ? w->c.host : "*", w->c.port,
                           os_why());
@@ -473,7 +471,7 @@ int web_start(const struct web_config *config, uint16_t *port_out, struct web **
             strbuf_add_cstr(why, w->c.certificate
                                      ? "the certificate and its key cannot be used, or libmicrohttpd "
                                        "was built without TLS"
-                                     : "libmicrohttpd does not start and gives no reason");
+                                     : "libmicrohttpd failed to start without giving a reason");
             rc = ERR_IO;
         }
     }

@@ -479,7 +479,7 @@ TEST(after_a_stop_nobody_is_let_in)
     strbuf_init(&why);
     const struct web_config c = {.setting = "test", .host = "no-such-host.invalid", .port = 1};
     CHECK(web_start(&c, &port, &w, &why) != 0);
-    CHECK(strcmp(strbuf_cstr(&why), "test: cannot find the address of no-such-host.invalid") == 0);
+    CHECK(strcmp(strbuf_cstr(&why), "test: cannot resolve no-such-host.invalid") == 0);
     strbuf_fini(&why);
 }
 

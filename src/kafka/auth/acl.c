@@ -341,13 +341,13 @@ void acl_answer_say(const struct acl_answer *v, struct strbuf *out)
     const struct acl *e = v->entry;
     switch (v->why) {
     case ACL_BY_SUPER_USER:
-        strbuf_add_cstr(out, "super.users names it");
+        strbuf_add_cstr(out, "it is listed in super.users");
         return;
     case ACL_BY_NO_MATCH:
-        strbuf_add_cstr(out, "entries about this resource are there, none allows it");
+        strbuf_add_cstr(out, "the resource has ACLs, but none allows this");
         return;
     case ACL_BY_DEFAULT:
-        strbuf_printf(out, "no entry is about this resource, and allow.everyone.if.no.acl.found=%s",
+        strbuf_printf(out, "the resource has no ACLs, and allow.everyone.if.no.acl.found=%s",
                       v->allowed ? "true" : "false");
         return;
     case ACL_BY_ENTRY:

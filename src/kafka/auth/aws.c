@@ -332,23 +332,23 @@ const struct aws_key *aws_verify(const struct sasl_rules *r, const struct aws_re
     if (!scope_of(q, &sc) || !slice_eq_cstr(strbuf_slice(&q->field[AWS_ACTION]), "kafka-cluster:Connect") ||
         !slice_eq_cstr(strbuf_slice(&q->field[AWS_ALGORITHM]), "AWS4-HMAC-SHA256") ||
         !slice_eq_cstr(strbuf_slice(&q->field[AWS_SIGNED_HEADERS]), "host")) {
-        strbuf_add_cstr(why, "it is no signed request for kafka-cluster:Connect");
+        strbuf_add_cstr(why, "it is not a signed request for kafka-cluster:Connect");
         return NULL;
     }
     const struct aws_key *k = aws_key_of(r, sc.id);
     int64_t begin = aws_time(strbuf_slice(&q->field[AWS_DATE]));
     double expires = strtod(strbuf_cstr(&q->field[AWS_EXPIRES]), NULL);
-    if (!k) what = "no such access key is known here";
-    else if (begin < 0 || !(expires > 0 && expires <= EXPIRES_MAX_S)) what = "its times are malformed";
-    else if (now_ms < begin - AWS_SKEW_MS) what = "it is signed in the future: compare the clocks";
+    if (!k) what = "the access key is unknown";
+    else if (begin < 0 || !(expires > 0 && expires <= EXPIRES_MAX_S)) what = "its timestamps are malformed";
+    else if (now_ms < begin - AWS_SKEW_MS) what = "the signature is dated in the future: check the clocks";
     else if (now_ms > begin + (int64_t)(expires * 1000) + AWS_SKEW_MS) what = "the signature has expired";
     else if (k->expires_ms && now_ms >= k->expires_ms) what = "the credentials have expired";
     else if (q->has[AWS_TOKEN] != (k->token != NULL) ||
              (k->token && !secret_eq(&r->crypto, token, slice_cstr(k->token))))
-        what = "the session token is not that of the access key";
+        what = "the session token does not match the access key";
     else if (!aws_sign(&r->crypto, q, k->secret, signature) ||
              !secret_eq(&r->crypto, strbuf_slice(&q->field[AWS_SIGNATURE]), slice_cstr(signature)))
-        what = "the signature is not that of the secret key";
+        what = "the signature does not match the secret key";
     if (!what) return k;
     strbuf_printf(why, "access key %.*s: %s", (int)min_size(sc.id.n, 128), (const char *)sc.id.p, what);
     return NULL;
@@ -393,7 +393,7 @@ SASL_STEP(aws_step)
     aws_request_init(&q);
     strbuf_add_cstr(why, ": ");
     bool well = aws_read_json(in, &q) && slice_eq_cstr(strbuf_slice(&q.field[AWS_VERSION]), VERSION);
-    if (!well) strbuf_add_cstr(why, "the message is not that of version " VERSION);
+    if (!well) strbuf_add_cstr(why, "the message does not have version " VERSION);
     well = well && accept(s, w, &q, why);
     if (well) strbuf_add_cstr(out, "{\"version\":\"" VERSION "\",\"request-id\":\"");
     else strbuf_add_char(out, '[');
@@ -408,7 +408,7 @@ bool aws_token_step(struct sasl *s, const struct sasl_world *w, struct slice url
     struct aws_request q;
     aws_request_init(&q);
     bool well = aws_read_url(url, &q);
-    if (!well) strbuf_add_cstr(why, "the token is not one of Amazon MSK's signers");
+    if (!well) strbuf_add_cstr(why, "the token is not from an Amazon MSK signer");
     well = well && accept(s, w, &q, why);
     aws_request_fini(&q);
     return well;
@@ -447,7 +447,7 @@ static int refuse_row(const struct ini *i, const char *what, struct strbuf *why)
 }
 static int read_row(struct aws_key *k, const struct ini *i, struct strbuf *why)
 {
-    if (!k) return refuse_row(i, "stands before the first [section]", why);
+    if (!k) return refuse_row(i, "appears before the first [section]", why);
     if (ini_is(i, "region") || ini_is(i, "output")) return 0; /* of AWS's own tools */
     if (ini_is(i, "policy") && i->value.n) {
         k->policy_files = xrealloc(k->policy_files, (size_t)(k->policy_files_n + 1) * sizeof(char *));
@@ -457,10 +457,10 @@ static int read_row(struct aws_key *k, const struct ini *i, struct strbuf *why)
     char **to = field_of_key(k, i);
     if (!to)
         return refuse_row(i,
-                          "is no setting of a key: aws_access_key_id, aws_secret_access_key, "
+                          "is not a valid setting; expected one of aws_access_key_id, aws_secret_access_key, "
                           "aws_session_token, arn, policy",
                           why);
-    if (*to || !i->value.n) return refuse_row(i, *to ? "is there twice" : "has no value", why);
+    if (*to || !i->value.n) return refuse_row(i, *to ? "appears twice" : "has no value", why);
     *to = xstrndup(i->value.p, i->value.n);
     return 0;
 }

@@ -70,7 +70,7 @@ int aws_ask(const struct aws_ask *q, struct strbuf *body, struct strbuf *why)
     if (status == 200) return 0;
     int host_n = (int)(strcspn(q->url, "/") + 2 + strcspn(strstr(q->url, "//") + 2, "/"));
     if (got) strbuf_printf(why, "%.*s: %s", host_n, q->url, *what ? what : c.easy_strerror(got));
-    else strbuf_printf(why, "%.*s answers with status %ld", host_n, q->url, status);
+    else strbuf_printf(why, "%.*s returned status %ld", host_n, q->url, status);
     return ERR_IO;
 }
 
@@ -108,7 +108,7 @@ int aws_read_document(struct slice text, struct aws_key *out, struct strbuf *why
     free(until);
     jansson_free(&j, root);
     if (out->id && out->secret) return 0;
-    strbuf_add_cstr(why, "it gives no AccessKeyId and SecretAccessKey");
+    strbuf_add_cstr(why, "the response has no AccessKeyId and SecretAccessKey");
     return ERR_INVALID_CONFIG;
 }
 
@@ -159,8 +159,8 @@ int aws_assume_role(const struct aws_role *r, const struct aws_key *by, struct a
         if (!out->id || !out->secret) rc = ERR_FORMAT;
     }
     if (rc)
-        strbuf_printf(why, "%s, so the role %s cannot be taken", rc == ERR_FORMAT ? "STS gave no key" : "",
-                      r->arn);
+        strbuf_printf(why, "%s, so the role %s cannot be assumed",
+                      rc == ERR_FORMAT ? "STS returned no key" : "", r->arn);
     explicit_bzero(url.s, url.n);
     if (body.n) explicit_bzero(body.s, body.n);
     strbuf_fini(&url);

@@ -57,7 +57,7 @@ bool aws_wish_read(const struct jaas *j, struct aws_wish *out, struct strbuf *wh
         size_t k = 0;
         while (k < NELEMS(known) && strcmp(known[k].name, j->options[i].name) != 0) k++;
         if (k == NELEMS(known)) {
-            strbuf_printf(why, "sasl.jaas.config: IAMLoginModule has no option %.60s here",
+            strbuf_printf(why, "sasl.jaas.config: the IAMLoginModule option %.60s is not supported",
                           j->options[i].name);
             return false;
         }
@@ -112,7 +112,8 @@ static int source_of(struct search *s, const char *profile, int depth, struct aw
              copy(getenv("AWS_SESSION_TOKEN")));
         rc = 0;
     } else
-        strbuf_printf(s->why, "profile %s has a role_arn, but nobody who may take it (source_profile)",
+        strbuf_printf(s->why,
+                      "profile %s has a role_arn but no credentials to assume it with (source_profile)",
                       profile);
     free(source);
     free(kind);
@@ -240,7 +241,7 @@ static int of_profile(struct search *s, const char *name, int depth, struct aws_
     int rc = ERR_NOENT;
     /* A profile may be its own source: its keys take its role. */
     bool itself = depth && role && source && strcmp(source, name) == 0;
-    if (depth > DEPTH_MAX) strbuf_printf(s->why, "profiles name each other: %s", name);
+    if (depth > DEPTH_MAX) strbuf_printf(s->why, "profiles refer to each other in a cycle: %s", name);
     else if (role && web) rc = of_web_identity(s, web, role, session, out);
     else if (role && !itself) rc = of_role(s, name, role, depth, out);
     else if (sso) rc = of_sso(s, name, out);
@@ -279,13 +280,13 @@ static int of_chain(struct search *s, const char *profile, struct aws_key *out)
         strbuf_fini(&nobody);
     }
     if (rc == ERR_NOENT)
-        strbuf_printf(s->why,
-                      "there are no AWS credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not "
-                      "set, %s has no "
-                      "section [%s] with a key, and neither a container nor a machine of Amazon's gives any",
-                      getenv("AWS_SHARED_CREDENTIALS_FILE") ? getenv("AWS_SHARED_CREDENTIALS_FILE")
-                                                            : "~/.aws/credentials",
-                      profile ? profile : aws_profile_default());
+        strbuf_printf(
+            s->why,
+            "there are no AWS credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set, %s has "
+            "no section [%s] with a key, and no container or EC2 instance credentials are available",
+            getenv("AWS_SHARED_CREDENTIALS_FILE") ? getenv("AWS_SHARED_CREDENTIALS_FILE")
+                                                  : "~/.aws/credentials",
+            profile ? profile : aws_profile_default());
     return rc ? ERR_INVALID_CONFIG : 0;
 }
 

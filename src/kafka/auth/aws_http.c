@@ -125,18 +125,18 @@ const struct aws_key *aws_http_verify(const struct sasl_rules *r, const struct a
     char signature[65];
     *error = sent ? "IncompleteSignatureException" : "MissingAuthenticationTokenException";
     if (!authorization_read(sent, &a)) {
-        strbuf_add_cstr(why, sent ? "The header Authorization is not one of Signature Version 4."
+        strbuf_add_cstr(why, sent ? "The Authorization header is not in Signature Version 4 format."
                                   : "The request is not signed.");
         return NULL;
     }
     *error = "InvalidSignatureException";
     int64_t when = aws_time(date);
     if (!aws_scope_read(a.credential, date, service, &scope) || when < 0)
-        strbuf_printf(why,
-                      "The credential is KEYID/DATE/REGION/%s/aws4_request, with the date of X-Amz-Date.",
-                      service);
+        strbuf_printf(
+            why, "The credential must be KEYID/DATE/REGION/%s/aws4_request, with the date of X-Amz-Date.",
+            service);
     else if (now_ms > when + AWS_SKEW_MS || now_ms < when - AWS_SKEW_MS)
-        strbuf_add_cstr(why, "Signature expired: the request was signed more than 5 minutes from now.");
+        strbuf_add_cstr(why, "Signature expired: the request time is more than 5 minutes from the server's.");
     else if ((k = aws_key_of(r, scope.id)) == NULL || (k->expires_ms && now_ms >= k->expires_ms) ||
              (k->token != NULL) != (token != NULL) ||
              (token && !secret_eq(&r->crypto, slice_cstr(token), slice_cstr(k->token)))) {

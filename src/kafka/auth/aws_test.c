@@ -152,7 +152,7 @@ TEST(a_file_of_keys_is_judged_by_line)
         {"[a]\naws_access_key_id=x\n", "line 2"},
         {"aws_access_key_id=x\n", "line 1"},
         {"[a]\naws_access_key_id=x\nSECRET\n", "line 3: neither [section] nor name = value"},
-        {"[a]\naws_secret_key: SECRET\n", "line 2: aws_secret_key is no setting of a key"},
+        {"[a]\naws_secret_key: SECRET\n", "line 2: aws_secret_key is not a valid setting"},
     };
     for (size_t i = 0; i < NELEMS(bad); i++) {
         struct sasl_rules r;

@@ -40,14 +40,14 @@ static enum jwt_result take_jwt(struct sasl *s, const struct sasl_world *w, stru
     struct strbuf p;
     if (!r->tokens) {
         strbuf_add_cstr(why,
-                        "JSON Web Tokens are not taken here: sasl.oauthbearer.jwks.endpoint.url is not set");
+                        "JSON Web Tokens are not accepted: sasl.oauthbearer.jwks.endpoint.url is not set");
         return JWT_REFUSED;
     }
     enum jwt_result got = jwt_check(&r->crypto, r->tokens, w->token_keys, token, w->now_ms, &b, why);
     s->key_unknown = got == JWT_KEY_UNKNOWN;
     if (got != JWT_GOOD) return got;
     if (as.n && !slice_eq_cstr(as, b.name)) {
-        strbuf_printf(why, "%.100s wants to act in another name", b.name);
+        strbuf_printf(why, "%.100s requested a different authorization id", b.name);
         got = JWT_REFUSED;
     } else {
         strbuf_init(&p);
@@ -63,7 +63,7 @@ static bool take_aws(struct sasl *s, const struct sasl_world *w, struct slice to
     struct strbuf url;
     strbuf_init(&url);
     bool well = base64_read(token, &url);
-    if (!well) strbuf_add_cstr(why, "the token is no base64");
+    if (!well) strbuf_add_cstr(why, "the token is not valid base64");
     well = well && aws_token_step(s, w, strbuf_slice(&url), why);
     strbuf_fini(&url);
     return well;

@@ -52,14 +52,14 @@ int jaas_read(struct slice in, struct jaas *j, struct strbuf *why)
         if (!word(&in, &w, &quoted) ||
             (strcasecmp(strbuf_cstr(&w), "required") && strcasecmp(strbuf_cstr(&w), "requisite") &&
              strcasecmp(strbuf_cstr(&w), "sufficient") && strcasecmp(strbuf_cstr(&w), "optional")))
-            what = "behind the module's name stands `required`";
+            what = "the module name must be followed by `required`";
     }
     while (!what && !ended) {
-        if (!word(&in, &w, &quoted)) what = "it ends with a semicolon, and a quote that opens also closes";
+        if (!word(&in, &w, &quoted)) what = "it must end with a semicolon, and all quotes must be closed";
         else if (!quoted && strcmp(strbuf_cstr(&w), ";") == 0) ended = true;
         else if (!word(&in, &value, &quoted) || quoted || strcmp(strbuf_cstr(&value), "=") != 0 ||
                  !word(&in, &value, &quoted) || (!quoted && strcmp(strbuf_cstr(&value), ";") == 0))
-            what = "options are written name=\"value\"";
+            what = "options must be written as name=\"value\"";
         else {
             j->options = xrealloc(j->options, (size_t)(j->options_n + 1) * sizeof *j->options);
             j->options[j->options_n++] =

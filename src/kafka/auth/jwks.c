@@ -112,7 +112,7 @@ static int read_key(struct jwks *set, const struct jansson *j, const json_t *k, 
         to->key = curve_key(&set->crypto, j, k, c);
     } else return 0;
     if (!to->key) {
-        strbuf_printf(why, "the key %.100s is not whole, or RSA of less than %d bits",
+        strbuf_printf(why, "the key %.100s is incomplete, or is an RSA key shorter than %d bits",
                       id ? id : "without a kid", RSA_BITS_MIN);
         return ERR_INVALID_CONFIG;
     }
@@ -130,7 +130,7 @@ int jwks_read(const struct openssl *o, const struct jansson *j, struct slice tex
     struct jwks *set = xcalloc(1, sizeof *set);
     int rc = json_is_array(keys) ? 0 : ERR_INVALID_CONFIG;
     size_t n = rc == 0 ? j->array_size(keys) : 0;
-    if (rc) strbuf_add_cstr(why, "it is no key set: an object whose keys is an array");
+    if (rc) strbuf_add_cstr(why, "it is not a key set: expected an object with a keys array");
     set->refs = 1;
     set->crypto = *o;
     set->v = xcalloc(n + 1, sizeof *set->v);

@@ -123,7 +123,7 @@ static enum jwt_result check_signature(const struct openssl *o, const struct jan
     const struct algorithm *a = name ? algorithm_find(name) : NULL;
     int fit = 0;
     if (!a || j->object_get(header, "crit")) {
-        strbuf_printf(why, "a token signed by %.20s is not taken",
+        strbuf_printf(why, "tokens signed with %.20s are not accepted",
                       !a ? (name ? name : "nothing") : "critical rules");
         return JWT_REFUSED;
     }
@@ -135,7 +135,7 @@ static enum jwt_result check_signature(const struct openssl *o, const struct jan
         fit++;
         if (signed_by(o, a, k, p->text, p->signature)) return JWT_GOOD;
     }
-    if (fit) strbuf_add_cstr(why, "the signature is not that of the key");
+    if (fit) strbuf_add_cstr(why, "the signature does not match the key");
     else if (id) strbuf_printf(why, "no key for %s named %.100s is known", a->name, id);
     else strbuf_printf(why, "no key for %s is known", a->name);
     return fit || !id ? JWT_REFUSED : JWT_KEY_UNKNOWN;
@@ -182,17 +182,18 @@ static const char *wrong_times(const struct jwt_rules *r, const json_t *claims, 
 {
     const struct jansson *j = &r->json;
     double exp = seconds(j, claims, "exp"), iat = seconds(j, claims, "iat"), nbf = seconds(j, claims, "nbf");
-    if (exp == -2 || iat == -2 || nbf == -2) return "exp, iat or nbf is no time";
+    if (exp == -2 || iat == -2 || nbf == -2) return "exp, iat or nbf is not a time";
     if (exp == -1) return "it has no exp";
     if (iat == -1 && !r->unsecured) return "it has no iat";
     int64_t exp_ms = (int64_t)(exp * 1000), iat_ms = (int64_t)(iat * 1000), nbf_ms = (int64_t)(nbf * 1000);
     if (now_ms - r->skew_ms >= exp_ms) return "it has expired";
     if (r->unsecured) {
-        if (iat >= 0 && iat_ms > now_ms + r->skew_ms) return "it is issued in the future: compare the clocks";
+        if (iat >= 0 && iat_ms > now_ms + r->skew_ms)
+            return "its issue time is in the future: check the clocks";
         if (exp_ms <= iat_ms) return "it expires before it is issued";
     } else {
-        if (nbf >= 0 && now_ms + r->skew_ms < nbf_ms) return "it is not good yet: compare the clocks";
-        if (exp_ms < iat_ms || exp_ms < nbf_ms) return "it expires before it begins";
+        if (nbf >= 0 && now_ms + r->skew_ms < nbf_ms) return "it is not valid yet: check the clocks";
+        if (exp_ms < iat_ms || exp_ms < nbf_ms) return "it expires before it becomes valid";
     }
     *expires_ms = exp_ms;
     return NULL;
@@ -211,7 +212,7 @@ static const char *wrong_audience(const struct jwt_rules *r, const json_t *claim
     bool named = false;
     if (!v) return r->audiences_n ? "it has no aud" : NULL;
     while ((one = several_next(&s)) != NULL) {
-        if (!json_is_string(one)) return "aud is no text";
+        if (!json_is_string(one)) return "aud is not a string";
         named |= among(r->audiences, r->audiences_n,
                        slice_of(r->json.string_value(one), r->json.string_length(one)));
     }
@@ -233,8 +234,8 @@ static const char *wrong_scopes(const struct jwt_rules *r, const json_t *claims)
     while ((one = several_next(&s)) != NULL) {
         int times = 0;
         struct slice scope = text_of(&r->json, one);
-        if (!scope.n) return "a scope is empty or no text";
-        if (scope_there(r, claims, scope, &times) && times > 1) return "a scope is there twice";
+        if (!scope.n) return "a scope is empty or not a string";
+        if (scope_there(r, claims, scope, &times) && times > 1) return "a scope appears twice";
     }
     return NULL;
 }
@@ -264,7 +265,7 @@ static enum jwt_result check_claims(const struct jwt_rules *r, const json_t *cla
     }
     if (wrong)
         strbuf_printf(why, "the token of %.*s: %s", (int)min_size(name.n, 100), (const char *)name.p, wrong);
-    else if (!name.n) strbuf_printf(why, "the token does not say whose it is: %.100s", r->subject_claim);
+    else if (!name.n) strbuf_printf(why, "the token has no subject claim: %.100s", r->subject_claim);
     else if (missing) strbuf_printf(why, "the token lacks the scope %.100s", missing);
     else {
         *out = (struct jwt_bearer){xstrndup(name.p, name.n), expires_ms};
@@ -285,7 +286,7 @@ static enum jwt_result check_parts(const struct openssl *o, const struct jwt_rul
     if (got != JWT_GOOD) strbuf_add_cstr(why, "the token has no header");
     else if (!r->unsecured) got = check_signature(o, &r->json, header, keys, p, why);
     else if (!algorithm || strcmp(algorithm, "none") != 0 || p->signature.n) {
-        strbuf_add_cstr(why, "only tokens without a signature are taken here");
+        strbuf_add_cstr(why, "only unsigned tokens are accepted here");
         got = JWT_REFUSED;
     }
     if (got == JWT_GOOD) claims = jansson_read(&r->json, p->claims, &what);
@@ -306,7 +307,7 @@ enum jwt_result jwt_check(const struct openssl *o, const struct jwt_rules *r, co
     enum jwt_result got = JWT_REFUSED;
     for (int i = 0; i < 3; i++) strbuf_init(&p.bytes[i]);
     if (split(token, &p)) got = check_parts(o, r, keys, &p, now_ms, out, why);
-    else strbuf_add_cstr(why, "it is no JSON Web Token");
+    else strbuf_add_cstr(why, "it is not a JSON Web Token");
     for (int i = 0; i < 3; i++) strbuf_fini(&p.bytes[i]);
     return got;
 }

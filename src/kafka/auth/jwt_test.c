@@ -312,7 +312,7 @@ TEST(an_odd_key_of_a_set_is_passed_over)
                   strchr(keys_text, '[') + 1);
     CHECK_INT(jwks_read(&crypto, &rules.json, strbuf_slice(&text), &set, &why), 0);
     CHECK_INT(set->n, all);
-    CHECK(strstr(strbuf_cstr(&why), "the key old is not whole"));
+    CHECK(strstr(strbuf_cstr(&why), "the key old is incomplete"));
     jwks_put(set);
     strbuf_fini(&why);
     strbuf_fini(&text);

@@ -233,7 +233,7 @@ static enum sasl_result chosen(struct sasl *s, struct slice in, struct strbuf *o
         strbuf_add_cstr(why, ": ");
         add_fault(g, major, minor, why);
     } else if (!good)
-        strbuf_add_cstr(why, ": it wants its messages protected, which is not offered (auth alone is)");
+        strbuf_add_cstr(why, ": the client requires message protection, but only auth is supported");
     g->release_buffer(&minor, &plain);
     return good ? SASL_DONE : refuse(out);
 }
@@ -244,7 +244,7 @@ SASL_STEP(kerberos_step)
     if (s->kerberos->offered) return chosen(s, in, out, why);
     if (!s->kerberos->accepted && s->step < STEPS_MAX) return accept(s, in, out, why);
     if (s->kerberos->accepted && !in.n) return offer(s, out, why);
-    strbuf_add_cstr(why, ": its messages are not those of GSSAPI");
+    strbuf_add_cstr(why, ": the client's messages are not valid GSSAPI");
     return refuse(out);
 }
 void kerberos_end(struct sasl *s)

@@ -47,7 +47,7 @@ static bool format_known(const char *format, int parts)
 static const char *rule_read(const struct pcre *pcre, const char *p, struct local_rule *u, struct strbuf *why)
 {
     static const char form[] =
-        "it is DEFAULT or RULE:[PARTS:FORMAT](PATTERN)s/PATTERN/REPLACEMENT/g, and /L or /U";
+        "expected DEFAULT or RULE:[PARTS:FORMAT](PATTERN)s/PATTERN/REPLACEMENT/g, optionally with /L or /U";
     char *end;
     if (*p != '[' || !isdigit((unsigned char)p[1])) return form;
     unsigned long parts = strtoul(p + 1, &end, 10);
@@ -55,7 +55,7 @@ static const char *rule_read(const struct pcre *pcre, const char *p, struct loca
     if (*end != ':' || parts > INT32_MAX || !(u->format = before(&p, ']'))) return form;
     u->parts = (int)parts;
     if (u->parts && u->parts <= PARTS_MAX && !format_known(u->format, u->parts))
-        return "it has no part of that number";
+        return "it refers to a component that does not exist";
     if (*p == '(') {
         p++;
         char *whole = before(&p, ')');
@@ -88,10 +88,10 @@ static int add_rule(struct local_names *n, const char *text, struct strbuf *why)
     int rc = u->usual ? 0 : pcre_load(&n->pcre, why);
     if (rc == 0) {
         const char *wrong = "it is neither DEFAULT nor a RULE:";
-        if (u->usual) wrong = text[7] ? "something stands behind DEFAULT" : NULL;
+        if (u->usual) wrong = text[7] ? "unexpected text after DEFAULT" : NULL;
         else if (strncmp(text, "RULE:", 5) == 0) wrong = rule_read(&n->pcre, text + 5, u, &fault);
         if (wrong) {
-            strbuf_printf(why, "the rule %s is not good: %s%s", text, wrong, strbuf_cstr(&fault));
+            strbuf_printf(why, "the rule %s is invalid: %s%s", text, wrong, strbuf_cstr(&fault));
             rc = ERR_INVALID_CONFIG;
         }
     }
@@ -200,10 +200,10 @@ bool local_names_apply(const struct local_names *n, struct slice principal, stru
         strbuf_reset(out);
         if (!rule_apply(n, u, &p, out)) continue;
         if (!simple(out)) {
-            strbuf_printf(why,
-                          "rule %d of sasl.kerberos.principal.to.local.rules makes %s of it, which is no "
-                          "simple name",
-                          i + 1, strbuf_cstr(out));
+            strbuf_printf(
+                why,
+                "rule %d of sasl.kerberos.principal.to.local.rules maps it to %s, which is not a simple name",
+                i + 1, strbuf_cstr(out));
             return false;
         }
         for (size_t k = 0; u->to_case && k < out->n; k++)
@@ -211,6 +211,6 @@ bool local_names_apply(const struct local_names *n, struct slice principal, stru
                                                  : toupper((unsigned char)out->s[k]));
         return true;
     }
-    strbuf_add_cstr(why, "no rule of sasl.kerberos.principal.to.local.rules fits it");
+    strbuf_add_cstr(why, "no rule of sasl.kerberos.principal.to.local.rules matches it");
     return false;
 }

@@ -123,7 +123,7 @@ static int scram(struct login_run *l, const struct sasl_world *w, struct slice i
                 secret_eq(l->o, strbuf_slice(&signature), slice_of(l->signature, l->digest_n));
     strbuf_fini(&signature);
     l->over = well;
-    if (!well) strbuf_add_cstr(why, "the server does not know the password either: it is not who it says");
+    if (!well) strbuf_add_cstr(why, "the server failed to prove that it knows the password");
     return well ? 0 : ERR_FORMAT;
 }
 
@@ -135,7 +135,7 @@ static int aws(struct login_run *l, const struct sasl_world *w, struct strbuf *o
                               .token = (char *)(uintptr_t)c->token};
     struct aws_request q;
     if (!c->region) {
-        strbuf_printf(why, "%s names no AWS region: set AWS_REGION", l->host);
+        strbuf_printf(why, "%s does not contain an AWS region: set AWS_REGION", l->host);
         return ERR_INVALID_CONFIG;
     }
     aws_request_init(&q);

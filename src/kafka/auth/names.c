@@ -38,7 +38,8 @@ static int add_rule(struct name_rules *r, const char **p, struct strbuf *why)
     if (rc) return rc;
     char *pattern = part(p), *replacement = pattern ? part(p) : NULL;
     struct rule u = {.replacement = replacement};
-    if (!replacement) strbuf_add_cstr(why, "a rule is RULE:pattern/replacement/, and L or U behind it");
+    if (!replacement)
+        strbuf_add_cstr(why, "a rule must be RULE:pattern/replacement/, optionally followed by L or U");
     else {
         u.pattern = pcre_new(&r->pcre, pattern, true, why);
         if (**p == 'L' || **p == 'U') u.to_case = *(*p)++;

@@ -22,7 +22,7 @@ pcre2_code *pcre_new(const struct pcre *p, const char *text, bool whole, struct 
     strbuf_printf(&b, whole ? "\\A(?:%s)\\z" : "%s", text);
     pcre2_code *c =
         p->pcre2_compile_8((PCRE2_SPTR)strbuf_cstr(&b), PCRE2_ZERO_TERMINATED, 0, &error, &at, NULL);
-    if (!c) strbuf_printf(why, "%s is no regular expression", text);
+    if (!c) strbuf_printf(why, "%s is not a regular expression", text);
     strbuf_fini(&b);
     return c;
 }

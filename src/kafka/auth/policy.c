@@ -102,7 +102,7 @@ static int read_strings(const struct reading *r, const char *name, const json_t 
         if (json_is_true(e) || json_is_false(e))
             out->v[out->n++] = xstrdup(json_is_true(e) ? "true" : "false");
         else if (json_is_string(e)) out->v[out->n++] = xstrdup(r->j->string_value(e));
-        else return refuse(r, name, "%s is a text, or a list of texts", name);
+        else return refuse(r, name, "%s must be a string, or a list of strings", name);
     }
     return n ? 0 : refuse(r, name, "%s is empty", name);
 }
@@ -118,18 +118,20 @@ static int check_arn(const struct reading *r, const char *arn)
     static const char *const parts[] = {"arn", "partition", "service", "region", "account"};
     const char *at = arn;
     if (strcmp(arn, "*") == 0) return 0;
-    if (strstr(arn, "${")) return refuse(r, arn, "%s: variables are not known here; write it out", arn);
+    if (strstr(arn, "${"))
+        return refuse(r, arn, "%s: policy variables are not supported; use a literal value", arn);
     for (size_t i = 0; i < NELEMS(parts); i++) {
         size_t n = strcspn(at, ":");
         bool wild = is_wild(at, n), digits = n == 12, last = at[n] == 0;
         if (wild && last) return 0;
         if (last || (i == 0 && (n != 3 || memcmp(at, "arn", 3) != 0)))
-            return refuse(r, arn, "%s is no ARN: arn:aws:kafka:REGION:ACCOUNT:topic/CLUSTER/UUID/TOPIC", arn);
+            return refuse(r, arn, "%s is not an ARN: arn:aws:kafka:REGION:ACCOUNT:topic/CLUSTER/UUID/TOPIC",
+                          arn);
         for (size_t k = 0; k < n; k++) digits &= at[k] >= '0' && at[k] <= '9';
         if (i == 3 && !wild && !memchr(at, '-', n))
-            return refuse(r, arn, "`%.*s` stands where a region belongs, such as ap-northeast-1", (int)n, at);
+            return refuse(r, arn, "`%.*s` is not a region, such as ap-northeast-1", (int)n, at);
         if (i == 4 && !wild && !digits)
-            return refuse(r, arn, "`%.*s` stands where the 12 digits of an account belong", (int)n, at);
+            return refuse(r, arn, "`%.*s` is not a 12-digit account id", (int)n, at);
         at += n + 1;
     }
     return 0;
@@ -191,7 +193,7 @@ static int read_condition(const struct reading *r, const char *operator, const c
            (strlen(operators[i].name) != n || strncmp(operators[i].name, operator, n) != 0))
         i++;
     if (i == NELEMS(operators))
-        return refuse(r, operator, "the condition operator %s is not known here", operator);
+        return refuse(r, operator, "the condition operator %s is not supported", operator);
     s->conditions = xrealloc(s->conditions, (size_t)(s->conditions_n + 1) * sizeof *s->conditions);
     struct condition *c = &s->conditions[s->conditions_n++];
     *c = (struct condition){.how = operators[i].how,
@@ -205,22 +207,23 @@ static int read_condition(const struct reading *r, const char *operator, const c
         uint32_t address;
         int bits;
         const char *v = c->values.v[k];
-        if (strstr(v, "${")) rc = refuse(r, v, "%s: variables are not known here; write it out", v);
+        if (strstr(v, "${"))
+            rc = refuse(r, v, "%s: policy variables are not supported; use a literal value", v);
         else if (c->how == ADDRESS && !read_network(v, &address, &bits) && !strchr(v, ':'))
-            rc = refuse(r, v, "%s is no address or network, such as 10.1.0.0/16", v);
+            rc = refuse(r, v, "%s is not an address or network, such as 10.1.0.0/16", v);
         else if (c->how == DATE && date_ms(v) < 0)
-            rc = refuse(r, v, "%s is no date, such as 2026-01-31T12:00:00Z", v);
+            rc = refuse(r, v, "%s is not a date, such as 2026-01-31T12:00:00Z", v);
     }
     return rc;
 }
 static int read_conditions(const struct reading *r, json_t *v, struct statement *s)
 {
     const struct jansson *j = r->j;
-    int rc = json_is_object(v) ? 0 : refuse(r, "Condition", "Condition is an object");
+    int rc = json_is_object(v) ? 0 : refuse(r, "Condition", "Condition must be an object");
     for (void *o = rc ? NULL : j->object_iter(v); o && rc == 0; o = j->object_iter_next(v, o)) {
         json_t *keys = j->object_iter_value(o);
         if (!json_is_object(keys))
-            return refuse(r, j->object_iter_key(o), "%s is an object", j->object_iter_key(o));
+            return refuse(r, j->object_iter_key(o), "%s must be an object", j->object_iter_key(o));
         for (void *k = j->object_iter(keys); k && rc == 0; k = j->object_iter_next(keys, k))
             rc = read_condition(r, j->object_iter_key(o), j->object_iter_key(k), j->object_iter_value(k), s);
     }
@@ -231,25 +234,27 @@ static int read_statement(const struct reading *r, json_t *v, struct statement *
 {
     const struct jansson *j = r->j;
     const char *effect = NULL;
-    int rc = json_is_object(v) ? 0 : refuse(r, "Statement", "a statement is an object");
+    int rc = json_is_object(v) ? 0 : refuse(r, "Statement", "a statement must be an object");
     for (void *o = rc ? NULL : j->object_iter(v); o && rc == 0; o = j->object_iter_next(v, o)) {
         const char *name = j->object_iter_key(o);
         json_t *value = j->object_iter_value(o);
         if (strcmp(name, "Effect") == 0 && json_is_string(value)) effect = j->string_value(value);
         else if (strcmp(name, "Action") == 0 || strcmp(name, "NotAction") == 0) {
-            if (s->actions.n) return refuse(r, name, "a statement has Action or NotAction, not both");
+            if (s->actions.n) return refuse(r, name, "a statement may have Action or NotAction, not both");
             s->not_action = *name == 'N';
             rc = read_strings(r, name, value, &s->actions);
         } else if (strcmp(name, "Resource") == 0 || strcmp(name, "NotResource") == 0) {
-            if (s->resources.n) return refuse(r, name, "a statement has Resource or NotResource, not both");
+            if (s->resources.n)
+                return refuse(r, name, "a statement may have Resource or NotResource, not both");
             s->not_resource = *name == 'N';
             rc = read_strings(r, name, value, &s->resources);
         } else if (strcmp(name, "Condition") == 0) rc = read_conditions(r, value, s);
-        else if (strcmp(name, "Sid") != 0) rc = refuse(r, name, "%s is no part of a statement here", name);
+        else if (strcmp(name, "Sid") != 0)
+            rc = refuse(r, name, "%s is not a supported statement element", name);
     }
     if (rc) return rc;
     if (!effect || (strcmp(effect, "Allow") != 0 && strcmp(effect, "Deny") != 0))
-        return refuse(r, effect ? effect : "Statement", "the Effect of a statement is Allow or Deny");
+        return refuse(r, effect ? effect : "Statement", "the Effect of a statement must be Allow or Deny");
     s->allows = *effect == 'A';
     if (!s->actions.n) return refuse(r, "Statement", "a statement has no Action");
     if (!s->resources.n) return refuse(r, "Statement", "a statement has no Resource");
@@ -265,7 +270,7 @@ int policy_read(const struct jansson *j, struct slice text, struct policy **out,
     json_t *root = jansson_read(j, text, why), *v = NULL;
     int rc = root ? 0 : ERR_INVALID_CONFIG;
     if (rc == 0 && (!json_is_object(root) || !(v = j->object_get(root, "Statement"))))
-        rc = refuse(&r, "", "a policy is an object with a Statement");
+        rc = refuse(&r, "", "a policy must be an object with a Statement");
     size_t n = json_is_array(v) ? j->array_size(v) : v ? 1 : 0;
     if (rc == 0 && n > STATEMENTS_MAX) rc = refuse(&r, "", "it has more than %d statements", STATEMENTS_MAX);
     if (rc == 0) p->v = xcalloc(n, sizeof *p->v);

@@ -181,22 +181,24 @@ TEST(what_would_not_mean_what_it_says_is_refused_by_line)
     } table[] = {
         {"{\n\"Statement\": {\"Effect\":\"Allow\", "
          "\"Action\":\"*\",\n\"Resource\":\"arn:aws:kafka:region:Account-ID:topic/T/*\"}}",
-         "line 3: `region` stands where a region belongs, such as ap-northeast-1"},
+         "line 3: `region` is not a region, such as ap-northeast-1"},
         {"{\"Statement\": {\"Effect\":\"Allow\", "
          "\"Action\":\"*\",\n\"Resource\":\"arn:aws:kafka:us-east-1:Account-ID:topic/T/*\"}}",
-         "line 2: `Account-ID` stands where the 12 digits of an account belong"},
+         "line 2: `Account-ID` is not a 12-digit account id"},
         {DOCUMENT(ONE("Allow", "\"*\"", "\"topic/t\"", "")),
-         "line 1: topic/t is no ARN: arn:aws:kafka:REGION:ACCOUNT:topic/CLUSTER/UUID/TOPIC"},
-        {DOCUMENT(ONE("Maybe", "\"*\"", "\"*\"", "")), "line 1: the Effect of a statement is Allow or Deny"},
+         "line 1: topic/t is not an ARN: arn:aws:kafka:REGION:ACCOUNT:topic/CLUSTER/UUID/TOPIC"},
+        {DOCUMENT(ONE("Maybe", "\"*\"", "\"*\"", "")),
+         "line 1: the Effect of a statement must be Allow or Deny"},
         {DOCUMENT("\n{\"Effect\":\"Allow\",\"Resource\":\"*\"}"), "line 1: a statement has no Action"},
         {DOCUMENT("{\"Effect\":\"Allow\",\"Actions\":\"*\",\"Resource\":\"*\"}"),
-         "line 1: Actions is no part of a statement here"},
+         "line 1: Actions is not a supported statement element"},
         {DOCUMENT(ONE("Allow", "\"*\"", "\"*\"", ",\n\"Condition\":{\"NumericEquals\":{\"a\":\"1\"}}")),
-         "line 2: the condition operator NumericEquals is not known here"},
+         "line 2: the condition operator NumericEquals is not supported"},
         {DOCUMENT(ONE("Allow", "\"*\"", "\"arn:aws:kafka:*:*:topic/*/${aws:username}\"", "")),
-         "line 1: arn:aws:kafka:*:*:topic/*/${aws:username}: variables are not known here; write it out"},
+         "line 1: arn:aws:kafka:*:*:topic/*/${aws:username}: policy variables are not supported; use a "
+         "literal value"},
         {"{\"Statement\":[]", "line 1: '}' expected near end of file"},
-        {"[]", "line 1: a policy is an object with a Statement"},
+        {"[]", "line 1: a policy must be an object with a Statement"},
     };
     char why[300];
     for (size_t i = 0; i < NELEMS(table); i++) {

@@ -112,7 +112,7 @@ static void call_timer(struct timer *t, struct shard *s)
     else if (call->peer) peer_break(call->peer, ERR_REQUEST_TIMED_OUT, "timed out");
     else {
         if (!call->why.n)
-            strbuf_printf(&call->why, "nobody could be asked for %s: timed out",
+            strbuf_printf(&call->why, "no node was available for %s: timed out",
                           kp_api_find(call->key)->name);
         call_done(call, ERR_REQUEST_TIMED_OUT);
     }

@@ -213,7 +213,7 @@ static void login_send(struct client_peer *p, int16_t key, const void *req, void
     const struct kp_api *api = kp_api_find(key);
     int16_t version = version_of(p, api, -1);
     if (version < 0) {
-        peer_break(p, ERR_UNSUPPORTED_VERSION, "it has no logins by SASL");
+        peer_break(p, ERR_UNSUPPORTED_VERSION, "it does not support SASL");
         return;
     }
     p->login_call.key = key;
@@ -270,7 +270,7 @@ static void login_answered(struct client_peer *p)
     if (p->login_call.key == KP_API_SASL_HANDSHAKE) {
         const struct kp_sasl_handshake_response *r = &p->login_resp.handshake;
         if (r->error_code) {
-            strbuf_printf(&why, "it does not let in by %s, but by",
+            strbuf_printf(&why, "it does not offer %s, only",
                           sasl_mechanism_name(p->client->conf.security->login.mechanism));
             for (int32_t i = 0; i < r->mechanisms_n; i++)
                 strbuf_printf(&why, "%s %.*s", i ? "," : "", (int)r->mechanisms[i].n,
@@ -328,7 +328,7 @@ static void resolve_done(struct os_job *j, void *owner)
         p->addresses_n = r->n < 0 ? 0 : r->n;
         p->address = 0;
         memcpy(p->addresses, r->addresses, sizeof p->addresses);
-        connect_next(p, "its name has no address");
+        connect_next(p, "its name cannot be resolved");
     }
     free(r->host);
     free(r);

@@ -64,9 +64,10 @@ static int sasl(struct client_security *c, const struct settings *s)
     if (!name) name = "GSSAPI";
     int m = sasl_mechanism_find(slice_cstr(name));
     if (m < 0 || m == SASL_OAUTHBEARER || m == SASL_GSSAPI) {
-        strbuf_printf(s->why,
-                      "sasl.mechanism=%s is not there; PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, AWS_MSK_IAM are",
-                      name);
+        strbuf_printf(
+            s->why,
+            "sasl.mechanism=%s is not supported; use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or AWS_MSK_IAM",
+            name);
         return ERR_INVALID_CONFIG;
     }
     c->sasl = true;
@@ -86,7 +87,7 @@ static int sasl(struct client_security *c, const struct settings *s)
         } else
             rc = refuse(
                 s,
-                "sasl.jaas.config names no username and password: … required username=\"…\" password=\"…\";");
+                "sasl.jaas.config has no username and password: … required username=\"…\" password=\"…\";");
     }
     jaas_fini(&j);
     return rc;
@@ -102,7 +103,7 @@ int client_security_new(struct os *os, client_setting_cb *cb, const void *arg, s
     if (!protocol || strcmp(protocol, "PLAINTEXT") == 0) return 0;
     if (strcmp(protocol, "SSL") != 0 && strcmp(protocol, "SASL_SSL") != 0 &&
         strcmp(protocol, "SASL_PLAINTEXT") != 0) {
-        strbuf_printf(why, "security.protocol=%s: it is one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL",
+        strbuf_printf(why, "security.protocol=%s: it must be one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL",
                       protocol);
         return ERR_INVALID_CONFIG;
     }

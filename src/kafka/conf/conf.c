@@ -271,7 +271,7 @@ void conf_warn_unknown(struct slice name, struct strbuf *warnings)
         if (starts_with(name, families[i])) return;
     if (conf_authorizer_has(name)) return;
     const struct conf_def *near = conf_def_nearest(name);
-    strbuf_printf(warnings, "%.*s is not a setting of a broker", (int)name.n, (const char *)name.p);
+    strbuf_printf(warnings, "%.*s is not a broker setting", (int)name.n, (const char *)name.p);
     if (near) strbuf_printf(warnings, "; did you mean %s?", near->name);
     strbuf_add_char(warnings, '\n');
 }

@@ -242,9 +242,8 @@ static void inter_broker_check(struct conf *c, struct strbuf *errors)
 {
     const char *name = conf_str(c, CONF_INTER_BROKER_LISTENER_NAME);
     if (name && in_file(c, CONF_SECURITY_INTER_BROKER_PROTOCOL))
-        strbuf_add_cstr(
-            errors, "inter.broker.listener.name and security.inter.broker.protocol exclude each other; give "
-                    "only one of them\n");
+        strbuf_add_cstr(errors, "inter.broker.listener.name and security.inter.broker.protocol are mutually "
+                                "exclusive; set only one of them\n");
     if (!name) name = conf_str(c, CONF_SECURITY_INTER_BROKER_PROTOCOL);
     const struct conf_listener *l = listener_named(c->advertised, c->advertised_n, name);
     if (l && !l->controller) {
@@ -332,8 +331,7 @@ static void quorum_check(const struct conf *c, struct strbuf *errors)
         strbuf_add_cstr(errors, "controller.listener.names is missing; name the controllers' listener\n");
     if (!c->voters_n && !c->bootstrap_n)
         strbuf_add_cstr(errors,
-                        "controller.quorum.voters or controller.quorum.bootstrap.servers must tell where the "
-                        "controllers are\n");
+                        "controller.quorum.voters or controller.quorum.bootstrap.servers must be set\n");
     if (!conf_has(c, CONF_NODE_ID)) {
         strbuf_add_cstr(errors, "node.id is missing\n");
         return;
@@ -342,16 +340,18 @@ static void quorum_check(const struct conf *c, struct strbuf *errors)
     if (c->is_controller && names && !on_controllers)
         strbuf_add_cstr(errors, "a controller needs one of controller.listener.names in listeners\n");
     if (!c->is_controller && on_controllers)
-        strbuf_add_cstr(errors, "listeners of a node that is only a broker must not hold any of "
-                                "controller.listener.names\n");
+        strbuf_add_cstr(
+            errors,
+            "listeners of a node that is only a broker must not include any of controller.listener.names\n");
     if (!c->is_broker && on_controllers < c->listeners_n)
         strbuf_add_cstr(errors, "listeners of a node that is only a controller must all be in "
                                 "controller.listener.names\n");
     if (c->voters_n && c->is_controller && !is_voter(c, node_id))
-        strbuf_printf(errors, "controller.quorum.voters must hold this controller's node.id %lld\n",
+        strbuf_printf(errors, "controller.quorum.voters must include this controller's node.id %lld\n",
                       (long long)node_id);
     if (c->voters_n && !c->is_controller && is_voter(c, node_id))
-        strbuf_printf(errors, "controller.quorum.voters must not hold node.id %lld, which is only a broker\n",
+        strbuf_printf(errors,
+                      "controller.quorum.voters must not include node.id %lld, which is only a broker\n",
                       (long long)node_id);
 }
 
@@ -421,9 +421,8 @@ static void overrides_check(const struct conf *c, struct strbuf *errors)
     }
     free(items);
     if (conf_i64(c, CONF_MAX_CONNECTIONS_PER_IP) == 0 && n == 0)
-        strbuf_add_cstr(
-            errors, "max.connections.per.ip=0 admits only what max.connections.per.ip.overrides lists, and "
-                    "that is empty\n");
+        strbuf_add_cstr(errors, "max.connections.per.ip=0 admits only addresses in "
+                                "max.connections.per.ip.overrides, which is empty\n");
 }
 
 static void cordoned_check(const struct conf *c, struct strbuf *errors)
@@ -464,7 +463,7 @@ void conf_check_cross(const struct conf *c, struct strbuf *errors)
             strbuf_printf(errors, "%s must be 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 (zstd)\n",
                           conf_def(codecs[i])->name);
     if (!list_has_name(c, CONF_GROUP_COORDINATOR_REBALANCE_PROTOCOLS, "classic"))
-        strbuf_add_cstr(errors, "group.coordinator.rebalance.protocols must hold classic\n");
+        strbuf_add_cstr(errors, "group.coordinator.rebalance.protocols must include classic\n");
 }
 
 static void warn_no_effect(const struct conf *c, struct strbuf *warnings)
@@ -510,7 +509,8 @@ int conf_finish(struct conf *c, struct strbuf *errors, struct strbuf *warnings)
     if (c->solo) solo_defaults(c);
     node_id_defaults(c);
     if (!conf_has(c, CONF_PROCESS_ROLES))
-        strbuf_add_cstr(errors, "process.roles is missing; it is broker, controller, or broker,controller\n");
+        strbuf_add_cstr(errors,
+                        "process.roles is missing; it must be broker, controller, or broker,controller\n");
     c->is_broker = has_role(c, "broker");
     c->is_controller = has_role(c, "controller");
 

@@ -547,9 +547,9 @@ TEST(kafkas_own_file_is_taken_as_it_is)
 TEST(contradictions_are_found_at_the_start)
 {
     static const char *const cases[][2] = {
-        {"node.id=2\n", "controller.quorum.voters must hold this controller's node.id 2"},
+        {"node.id=2\n", "controller.quorum.voters must include this controller's node.id 2"},
         {"broker.id=2\n", "broker.id 2 and node.id 1 must be the same"},
-        {"process.roles=broker\n", "must not hold node.id 1"},
+        {"process.roles=broker\n", "must not include node.id 1"},
         {"process.roles=controller\n", "must all be in controller.listener.names"},
         {"controller.listener.names=X\n", "the listener CONTROLLER has no security protocol"},
         {"listeners=foo\n", "\"foo\" is not NAME://host:port"},
@@ -567,7 +567,7 @@ TEST(contradictions_are_found_at_the_start)
         {"listener.security.protocol.map=PLAINTEXT:FOO\n", "\"PLAINTEXT:FOO\" is not NAME:PROTOCOL"},
         {"inter.broker.listener.name=FOO\n", "FOO must be one of the advertised listeners"},
         {"inter.broker.listener.name=PLAINTEXT\nsecurity.inter.broker.protocol=PLAINTEXT\n",
-         "exclude each other"},
+         "are mutually exclusive"},
         {"early.start.listeners=FOO\n", "FOO is not one of the listeners"},
         {"queued.max.request.bytes=5\n", "queued.max.request.bytes must be at least"},
         {"max.connections.per.ip=0\n", "max.connections.per.ip=0 admits only"},
@@ -577,7 +577,7 @@ TEST(contradictions_are_found_at_the_start)
         {"group.consumer.min.session.timeout.ms=50000\n",
          "group.consumer.session.timeout.ms must be greater than or equal to "
          "group.consumer.min.session.timeout.ms"},
-        {"group.coordinator.rebalance.protocols=consumer\n", "must hold classic"},
+        {"group.coordinator.rebalance.protocols=consumer\n", "must include classic"},
         {"replica.fetch.wait.max.ms=40000\n", "replica.fetch.wait.max.ms must be less than or equal to"},
         {"cordoned.log.dirs=/zzz\n", "/zzz is not in log.dirs"},
         {"controller.quorum.voters=\n", ""}, /* solo */
@@ -614,8 +614,8 @@ TEST(bad_values_in_a_file_name_the_key)
          "Invalid value x for configuration group.consumer.migration.policy: String must be one of (case "
          "insensitive): "
          "DISABLED, DOWNGRADE, UPGRADE, BIDIRECTIONAL"},
-        {"controller.quorum.voters=1@h",
-         "Invalid value 1@h for configuration controller.quorum.voters: a voter is written id@host:port"},
+        {"controller.quorum.voters=1@h", "Invalid value 1@h for configuration controller.quorum.voters: a "
+                                         "voter must be written as id@host:port"},
         {"log.roll.ms=0", "log.roll.ms must be greater than or equal to 1"},
     };
     for (size_t i = 0; i < NELEMS(cases); i++) {
@@ -638,9 +638,8 @@ TEST(unknown_keys_are_kept_and_the_nearest_name_is_told)
              "log.retension.ms=1\nzookeeper.connect=x\nlistener.name.sasl_ssl.plain.sasl.jaas.config=secret\n"
              "super.users=User:a\nsasl.jaas.config=other\n"),
         0);
-    CHECK_STR(strbuf_cstr(&f.warnings),
-              "log.retension.ms is not a setting of a broker; did you mean log.retention.ms?\n"
-              "zookeeper.connect is not a setting of a broker\n");
+    CHECK_STR(strbuf_cstr(&f.warnings), "log.retension.ms is not a broker setting; did you mean "
+                                        "log.retention.ms?\nzookeeper.connect is not a broker setting\n");
     CHECK_STR(conf_extra(&f.c, "super.users"), "User:a");
     CHECK_STR(conf_listener_str(&f.c, "SASL_SSL", "PLAIN", CONF_SASL_JAAS_CONFIG), "secret");
     CHECK_STR(conf_listener_str(&f.c, "SASL_SSL", "SCRAM-SHA-256", CONF_SASL_JAAS_CONFIG), "other");
@@ -685,8 +684,7 @@ TEST(the_reference_page_lists_every_setting)
     for (const char *p = strbuf_cstr(&out); *p; p++) lines += *p == '\n';
     CHECK(lines > 400);
     CHECK(strstr(out.s, "| retention.ms | long | 604800000 | -1 or more | topic | How long messages are "
-                        "retained: older segments are deleted; -1 keeps them for ever. "
-                        "Default from log.retention.ms, then log.retention.minutes, then "
-                        "log.retention.hours. |"));
+                        "retained: older segments are deleted; -1 keeps them forever. Default from "
+                        "log.retention.ms, then log.retention.minutes, then log.retention.hours. |"));
     strbuf_fini(&out);
 }

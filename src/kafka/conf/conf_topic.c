@@ -213,9 +213,9 @@ static int remote_check(const struct conf *c, const struct source *s, struct str
     if (!rc && get_bool(s, CONF_TOPIC_REMOTE_LOG_COPY_DISABLE) &&
         ((local_ms != -2 && local_ms != retention_ms) ||
          (local_bytes != -2 && local_bytes != retention_bytes))) {
-        strbuf_add_cstr(err,
-                        "remote.log.copy.disable needs local.retention.ms and local.retention.bytes equal to "
-                        "retention.ms and retention.bytes: nothing more leaves the local disk");
+        strbuf_add_cstr(
+            err, "remote.log.copy.disable needs local.retention.ms and local.retention.bytes equal to "
+                 "retention.ms and retention.bytes, because no more data is copied from the local disk");
         rc = ERR_INVALID_CONFIG;
     }
     return rc;

@@ -196,11 +196,11 @@ static int list_item_check(const struct conf_def *d, struct slice all, struct sl
             !conf_host_port_parse(slice_of(at + 1, (size_t)(item.p + item.n - at - 1)), &host, &port) &&
             host.n)
             return 0;
-        return refuse(err, d, item, "a voter is written id@host:port");
+        return refuse(err, d, item, "a voter must be written as id@host:port");
     }
     case CONF_RULE_BOOTSTRAP:
         if (!conf_host_port_parse(item, &host, &port) && host.n) return 0;
-        return refuse(err, d, item, "a server is written host:port");
+        return refuse(err, d, item, "a server must be written as host:port");
     default:
         if (!r->allowed || allowed_has(r->allowed, item, false)) return 0;
         char why[256];

@@ -159,7 +159,7 @@ int rk_number_plain(struct properties *p, const char *name, void (*warn)(void *a
     snprintf(digits, sizeof digits, "%lld", (long long)v);
     if (!plain) {
         strbuf_init(&b);
-        strbuf_printf(&b, "%s=%s is taken as %s; Java's clients refuse it", name, text, digits);
+        strbuf_printf(&b, "%s=%s is treated as %s; Java's clients refuse it", name, text, digits);
         warn(arg, b.s);
         strbuf_fini(&b);
     }

@@ -68,7 +68,7 @@ static void warn(struct reading *r, const struct setting *t, const char *text)
 
 static int refuse_login(struct reading *r, const struct setting *t)
 {
-    return refuse(r, t, " is Java's way to a login; write spring.kafka.properties.sasl.jaas.config");
+    return refuse(r, t, " is not supported; use spring.kafka.properties.sasl.jaas.config");
 }
 
 /* ---- names ---- */
@@ -107,7 +107,7 @@ static bool nearest_tell(const char *name, const char *prefix, bool java, int mo
     for (size_t i = 0; i < NELEMS(known); i++) nearest_look(&n, "", known[i].name);
     for (size_t i = 0; java && i < NELEMS(java_names); i++) nearest_look(&n, prefix, java_names[i].name);
     if (!n.best) return false;
-    strbuf_printf(out, " is no setting; the nearest is %s%s", n.prefix, n.best);
+    strbuf_printf(out, " is not a known setting; the closest match is %s%s", n.prefix, n.best);
     return true;
 }
 
@@ -117,7 +117,7 @@ static void warn_unknown(struct reading *r, const struct setting *t, const char 
     struct strbuf b;
     strbuf_init(&b);
     bool near = nearest_tell(t->name, prefix, java, always ? NAME_MAX_BYTES : 2, &b);
-    if (near || always) warn(r, t, near ? b.s : " is no setting");
+    if (near || always) warn(r, t, near ? b.s : " is not a known setting");
     strbuf_fini(&b);
 }
 
@@ -173,7 +173,7 @@ static int convert(struct reading *r, const struct setting *t, enum form form, c
         char *end;
         double x = strtod(text, &end);
         if (*end || end == text || !(x >= 0 && x <= INT32_MAX))
-            return refuse(r, t, ": a number from 0 on was expected, not '%s'", text);
+            return refuse(r, t, ": a non-negative number was expected, not '%s'", text);
         strbuf_add_cstr(out, text);
         return 0;
     }
@@ -194,7 +194,7 @@ static int convert(struct reading *r, const struct setting *t, enum form form, c
         return 0;
     case CHOICE:
         if (choose(choices, text, out, &index)) return 0;
-        return refuse(r, t, ": '%s' is none of %s", text, choices);
+        return refuse(r, t, ": '%s' is not one of %s", text, choices);
     }
     return 0;
 }
@@ -236,12 +236,13 @@ static int expand_one(struct reading *r, const struct setting *t, const char *na
                       int depth, struct strbuf *out)
 {
     const char *colon = memchr(name, ':', (size_t)(end - name)), *name_end = colon ? colon : end;
-    if (depth > NESTED_MAX) return refuse(r, t, ": too many placeholders in each other");
+    if (depth > NESTED_MAX) return refuse(r, t, ": placeholders are nested too deeply");
     const char *v = lookup(r, name, (size_t)(name_end - name));
     if (v) return expand(r, t, v, strlen(v), depth + 1, out);
     if (colon) return expand(r, t, colon + 1, (size_t)(end - colon - 1), depth + 1, out);
     return refuse(
-        r, t, ": ${%.*s} has no value: neither the environment nor the file says it, and it has no default",
+        r, t,
+        ": ${%.*s} has no value: neither the environment nor the file defines it, and it has no default",
         (int)min_size((size_t)(name_end - name), NAME_MAX_BYTES), name);
 }
 
@@ -274,7 +275,7 @@ static void warn_class(struct reading *r, const struct setting *t, const char *c
 {
     struct strbuf b;
     strbuf_init(&b);
-    strbuf_printf(&b, ": the class %.200s is not known here: its bytes are taken as they are", class);
+    strbuf_printf(&b, ": the class %.200s is unknown; using the raw bytes", class);
     warn(r, t, b.s);
     strbuf_fini(&b);
 }
@@ -298,8 +299,8 @@ static int check_class(struct reading *r, const struct setting *t, const char *j
     bool reads = ends_with(java, ".deserializer");
     if (type_of(class, reads) != SPRING_OTHER) return 0;
     if (type_of(class, !reads) != SPRING_OTHER)
-        return refuse(r, t, ": a %s was expected, and %.200s is none", reads ? "deserializer" : "serializer",
-                      class);
+        return refuse(r, t, ": a %s was expected, but %.200s is not one",
+                      reads ? "deserializer" : "serializer", class);
     warn_class(r, t, class);
     return 0;
 }
@@ -472,7 +473,7 @@ static int set_ssl(struct reading *r, const struct setting *t, const struct know
                    const char *text)
 {
     if (strncmp(text, "classpath:", 10) == 0)
-        return refuse(r, t, ": '%.200s' lies in a Java program; name a file", text);
+        return refuse(r, t, ": '%.200s' is a classpath resource; specify a file", text);
     if (strncmp(text, "file:", 5) == 0) text += 5;
     for (size_t i = 0; i < NELEMS(ssl_names); i++)
         if (spring_same(ssl_names[i].spring, strlen(ssl_names[i].spring), name, strlen(name)))
@@ -538,7 +539,8 @@ static int drop_inactive(struct reading *r)
             if (is(l->v[end].name, "spring.config.activate.on-profile") ||
                 is(l->v[end].name, "spring.profiles"))
                 if (profile_match(active, l->v[end].value, &on) && rc == 0)
-                    rc = refuse(r, &l->v[end], ": '%.200s' is no expression of profiles", l->v[end].value);
+                    rc = refuse(r, &l->v[end], ": '%.200s' is not a valid profile expression",
+                                l->v[end].value);
         for (int j = i; j < end; j++)
             if (on) l->v[kept++] = l->v[j];
             else {
@@ -620,7 +622,7 @@ static int read_variable(struct reading *r, const char *entry)
         for (const char *p = variable; *p; p++) strbuf_add_char(&name, *p == '_' ? '.' : *p);
         struct strbuf b;
         strbuf_init(&b);
-        warn(r, &t, nearest_tell(name.s, "", false, NAME_MAX_BYTES, &b) ? b.s : " is no setting");
+        warn(r, &t, nearest_tell(name.s, "", false, NAME_MAX_BYTES, &b) ? b.s : " is not a known setting");
         strbuf_fini(&b);
     }
     strbuf_fini(&name);

@@ -153,8 +153,8 @@ TEST(javas_names_alone)
     CHECK_STR(consumer(&r, "acks"), "(none)");
     CHECK_STR(producer(&r, "acks"), "1");
     CHECK_STR(consumer(&r, "queued.min.messages"), "7");
-    CHECK_STR(strbuf_cstr(&r.said),
-              "client.properties:5: max.pol.records is no setting; the nearest is max.poll.records\n");
+    CHECK_STR(strbuf_cstr(&r.said), "client.properties:5: max.pol.records is not a known setting; the "
+                                    "closest match is max.poll.records\n");
     read_fini(&r);
 }
 
@@ -180,9 +180,8 @@ TEST(the_environment_goes_before_the_file)
     CHECK_STR(consumer(&r, "client.id"), "me");
     CHECK_INT(r.s.server_port, 99);
     CHECK_INT(r.s.ack_mode, SPRING_ACK_RECORD);
-    CHECK_STR(strbuf_cstr(&r.said),
-              "the environment: SPRING_KAFKA_CONSUMER_GROUPS is no setting; the nearest is "
-              "spring.kafka.consumer.group-id\n");
+    CHECK_STR(strbuf_cstr(&r.said), "the environment: SPRING_KAFKA_CONSUMER_GROUPS is not a known setting; "
+                                    "the closest match is spring.kafka.consumer.group-id\n");
     read_fini(&r);
     read_env(&r, NULL, "", env);
     CHECK_INT(r.s.server_port, 99);
@@ -239,7 +238,7 @@ TEST(placeholders_profiles_and_documents)
     read_fini(&r);
     read_text(&r, "f.yml", "a: b\n---\nspring.config.activate.on-profile: a & b | c\n");
     CHECK_STR(r.why.s,
-              "f.yml:3: spring.config.activate.on-profile: 'a & b | c' is no expression of profiles");
+              "f.yml:3: spring.config.activate.on-profile: 'a & b | c' is not a valid profile expression");
     read_fini(&r);
     read_text(&r, "f.properties",
               "spring.kafka.consumer.group-id=a\n#---\nspring.config.activate.on-profile=x\n"
@@ -269,7 +268,7 @@ TEST(scalars_without_quotes_are_numbers_and_words)
     CHECK_STR(producer(&r, "client.id"), "83");
     read_fini(&r);
     read_text(&r, "f.yml", "a: b\nc: \xfc\n");
-    CHECK(strstr(r.why.s, "f.yml:2: this is not YAML"));
+    CHECK(strstr(r.why.s, "f.yml:2: invalid YAML"));
     read_fini(&r);
 }
 
@@ -326,14 +325,14 @@ TEST(what_is_wrong_is_told_with_its_line)
         const char *file, *text, *why;
     } cases[] = {
         {"f.yml", "spring:\n  kafka:\n    listener:\n      ack-mode: all\n",
-         "f.yml:4: spring.kafka.listener.ack-mode: 'all' is none of RECORD, BATCH, TIME, COUNT, COUNT_TIME, "
-         "MANUAL, MANUAL_IMMEDIATE"},
+         "f.yml:4: spring.kafka.listener.ack-mode: 'all' is not one of RECORD, BATCH, TIME, COUNT, "
+         "COUNT_TIME, MANUAL, MANUAL_IMMEDIATE"},
         {"f.properties", "\n\nspring.kafka.producer.acks=2\n",
-         "f.properties:3: spring.kafka.producer.acks: '2' is none of all, -1, 0, 1"},
+         "f.properties:3: spring.kafka.producer.acks: '2' is not one of all, -1, 0, 1"},
         {"f.properties", "auto.offset.reset=newest",
-         "f.properties:1: auto.offset.reset: 'newest' is none of latest, earliest, none"},
+         "f.properties:1: auto.offset.reset: 'newest' is not one of latest, earliest, none"},
         {"f.properties", "spring.kafka.producer.acks=1\\\n1",
-         "f.properties:1: spring.kafka.producer.acks: '11' is none of all, -1, 0, 1"},
+         "f.properties:1: spring.kafka.producer.acks: '11' is not one of all, -1, 0, 1"},
         {"f.yml", "spring.kafka.listener.concurrency: many",
          "f.yml:1: spring.kafka.listener.concurrency: a whole number was expected, not 'many'"},
         {"f.yml", "spring.kafka.listener.concurrency: 0",
@@ -346,37 +345,37 @@ TEST(what_is_wrong_is_told_with_its_line)
          "f.yml:1: spring.kafka.listener.ack-time: a duration such as 500ms, 5s or PT5S was expected, not '5 "
          "parsecs'"},
         {"f.yml", "spring.kafka.retry.topic.multiplier: nan",
-         "f.yml:1: spring.kafka.retry.topic.multiplier: a number from 0 on was expected, not 'nan'"},
+         "f.yml:1: spring.kafka.retry.topic.multiplier: a non-negative number was expected, not 'nan'"},
         {"f.yml", "spring.kafka.retry.topic.backoff.multiplier: -1",
-         "f.yml:1: spring.kafka.retry.topic.backoff.multiplier: a number from 0 on was expected, not '-1'"},
+         "f.yml:1: spring.kafka.retry.topic.backoff.multiplier: a non-negative number was expected, not "
+         "'-1'"},
         {"f.yml", "spring.kafka.producer.batch-size: 1XB",
          "f.yml:1: spring.kafka.producer.batch-size: a size such as 16384, 64KB or 1MB was expected, not "
          "'1XB'"},
         {"f.yml", "spring.kafka.client-id: ${NOBODY}",
-         "f.yml:1: spring.kafka.client-id: ${NOBODY} has no value: neither the environment nor the file says "
-         "it, and it has no default"},
+         "f.yml:1: spring.kafka.client-id: ${NOBODY} has no value: neither the environment nor the file "
+         "defines it, and it has no default"},
         {"f.yml", "spring.kafka.client-id: ${a}\na: ${b}\nb: ${a}\n",
-         "f.yml:1: spring.kafka.client-id: too many placeholders in each other"},
+         "f.yml:1: spring.kafka.client-id: placeholders are nested too deeply"},
         {"f.yml",
          "spring:\n  kafka:\n    consumer:\n      key-deserializer: "
          "org.apache.kafka.common.serialization.StringSerializer\n",
-         "f.yml:4: spring.kafka.consumer.key-deserializer: a deserializer was expected, and "
-         "org.apache.kafka.common.serialization.StringSerializer is none"},
+         "f.yml:4: spring.kafka.consumer.key-deserializer: a deserializer was expected, but "
+         "org.apache.kafka.common.serialization.StringSerializer is not one"},
         {"f.yml", "spring.kafka:\n  security:\n    protocol: TLS\n",
-         "f.yml:3: spring.kafka.security.protocol: 'TLS' is none of PLAINTEXT, SSL, SASL_PLAINTEXT, "
+         "f.yml:3: spring.kafka.security.protocol: 'TLS' is not one of PLAINTEXT, SSL, SASL_PLAINTEXT, "
          "SASL_SSL"},
         {"f.yml", "spring.kafka.ssl.trust-store-location: classpath:x.jks\n",
-         "f.yml:1: spring.kafka.ssl.trust-store-location: 'classpath:x.jks' lies in a Java program; name a "
-         "file"},
+         "f.yml:1: spring.kafka.ssl.trust-store-location: 'classpath:x.jks' is a classpath resource; specify "
+         "a file"},
         {"f.yml", "spring.kafka.jaas.enabled: true\n",
-         "f.yml:1: spring.kafka.jaas.enabled is Java's way to a login; write "
-         "spring.kafka.properties.sasl.jaas.config"},
-        {"f.yml", "a: 1\na: 2\n", "f.yml:2: a stands here and at line 1"},
+         "f.yml:1: spring.kafka.jaas.enabled is not supported; use spring.kafka.properties.sasl.jaas.config"},
+        {"f.yml", "a: 1\na: 2\n", "f.yml:2: a is also defined at line 1"},
         {"f.yml", "a: [1\n",
-         "f.yml:2: this is not YAML: while parsing a flow sequence, did not find expected ',' or ']'"},
+         "f.yml:2: invalid YAML: while parsing a flow sequence, did not find expected ',' or ']'"},
         {"f.yml", "- a\n", "f.yml:1: a map of names and values was expected"},
-        {"f.yml", "a: &a [*a]\n", "f.yml:1: maps lie too deep in each other"},
-        {"f.properties", "a=\\u12x", "f.properties:1: four hexadecimal digits were expected behind \\u"},
+        {"f.yml", "a: &a [*a]\n", "f.yml:1: maps are nested too deeply"},
+        {"f.properties", "a=\\u12x", "f.properties:1: four hexadecimal digits were expected after \\u"},
     };
     for (size_t i = 0; i < NELEMS(cases); i++) {
         struct read r;
@@ -394,21 +393,21 @@ TEST(what_has_no_effect_is_told)
     } cases[] = {
         {"f.yml", "spring:\n  kafka:\n    consumer:\n      groupid: g\n", ""},
         {"f.yml", "spring:\n  kafka:\n    consumer:\n      group: g\n",
-         "f.yml:4: spring.kafka.consumer.group is no setting; the nearest is "
+         "f.yml:4: spring.kafka.consumer.group is not a known setting; the closest match is "
          "spring.kafka.consumer.group-id\n"},
         {"f.yml", "spring:\n  kafak:\n    client-id: g\n",
-         "f.yml:3: spring.kafak.client-id is no setting; the nearest is spring.kafka.client-id\n"},
+         "f.yml:3: spring.kafak.client-id is not a known setting; the closest match is "
+         "spring.kafka.client-id\n"},
         {"f.yml", "spring.kafka.properties.max.poll.intervall.ms: 1\n",
-         "f.yml:1: spring.kafka.properties.max.poll.intervall.ms is no setting; the nearest is "
-         "spring.kafka.properties.max.poll.interval.ms\n"},
+         "f.yml:1: spring.kafka.properties.max.poll.intervall.ms is not a known setting; the closest match "
+         "is spring.kafka.properties.max.poll.interval.ms\n"},
         {"f.yml", "spring.datasource.url: x\nmanagement.port: 1\nserver.servlet.context-path: /\n", ""},
         {"f.yml", "spring.kafka.consumer.properties.spring.json.trusted.packages: '*'\n", ""},
         {"f.yml", "spring.kafka.consumer.value-deserializer: com.example.OrderDeserializer\n",
-         "f.yml:1: spring.kafka.consumer.value-deserializer: the class com.example.OrderDeserializer is not "
-         "known "
-         "here: its bytes are taken as they are\n"},
+         "f.yml:1: spring.kafka.consumer.value-deserializer: the class com.example.OrderDeserializer is "
+         "unknown; using the raw bytes\n"},
         {"f.properties", "what.is.this=1\ngroup.id=g\n",
-         "f.properties:1: what.is.this is no setting; the nearest is "},
+         "f.properties:1: what.is.this is not a known setting; the closest match is "},
     };
     for (size_t i = 0; i < NELEMS(cases); i++) {
         struct read r;

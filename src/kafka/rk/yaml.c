@@ -70,7 +70,7 @@ static int add(struct walk *w, const yaml_node_t *at, struct slice value)
     if (w->out->n >= SETTINGS_MAX) return refuse(w, at, "too many settings");
     if (!w->name.n || memchr(w->name.s, 0, w->name.n)) return refuse(w, at, "a name was expected");
     if (value.n && memchr(value.p, 0, value.n))
-        return refuse(w, at, "a text without zero bytes was expected");
+        return refuse(w, at, "a string without zero bytes was expected");
     setting_add(w->out, strbuf_slice(&w->name), value, (int)at->start_mark.line + 1, w->document);
     return 0;
 }
@@ -107,7 +107,7 @@ static int walk_list(struct walk *w, const yaml_node_t *n, int depth)
     for (const yaml_node_item_t *e = n->data.sequence.items.start; rc == 0 && e < n->data.sequence.items.top;
          e++, i++) {
         const yaml_node_t *item = w->y->document_get_node(w->doc, *e);
-        if (++w->steps > STEPS_MAX) rc = refuse(w, n, "too much in one file");
+        if (++w->steps > STEPS_MAX) rc = refuse(w, n, "the file has too many entries");
         else if (item->type == YAML_SCALAR_NODE) {
             if (texts++) strbuf_add_char(&all, ',');
             if (!other_value(w, item, &all))
@@ -162,7 +162,7 @@ static int walk_pair(struct walk *w, const yaml_node_pair_t *p, int depth)
 {
     const yaml_node_t *key = w->y->document_get_node(w->doc, p->key);
     size_t before = w->name.n;
-    if (key->type != YAML_SCALAR_NODE) return refuse(w, key, "a text was expected as a name");
+    if (key->type != YAML_SCALAR_NODE) return refuse(w, key, "a string was expected as a name");
     add_name(w, key);
     if (w->name.n > NAME_MAX_BYTES) return refuse(w, key, "a name is too long");
     int rc = walk_node(w, w->y->document_get_node(w->doc, p->value), depth + 1);
@@ -180,7 +180,7 @@ static int check_names(struct walk *w, const yaml_node_pair_t *first, const yaml
             const yaml_node_t *b = w->y->document_get_node(w->doc, q->key);
             if (b->type == YAML_SCALAR_NODE && b->data.scalar.length == a->data.scalar.length &&
                 memcmp(a->data.scalar.value, b->data.scalar.value, a->data.scalar.length) == 0) {
-                strbuf_printf(w->why, "%s:%zu: %.200s stands here and at line %zu", w->file,
+                strbuf_printf(w->why, "%s:%zu: %.200s is also defined at line %zu", w->file,
                               a->start_mark.line + 1, (const char *)a->data.scalar.value,
                               b->start_mark.line + 1);
                 return ERR_FORMAT;
@@ -193,7 +193,7 @@ static int check_names(struct walk *w, const yaml_node_pair_t *first, const yaml
 static int walk_map(struct walk *w, const yaml_node_t *n, int depth)
 {
     const yaml_node_pair_t *first = n->data.mapping.pairs.start, *end = n->data.mapping.pairs.top;
-    if (end - first > PAIRS_MAX) return refuse(w, n, "too much in one map");
+    if (end - first > PAIRS_MAX) return refuse(w, n, "a map has too many entries");
     int rc = check_names(w, first, end);
     for (const yaml_node_pair_t *p = first; rc == 0 && p < end; p++)
         if (is_merge(w->y->document_get_node(w->doc, p->key)))
@@ -205,8 +205,8 @@ static int walk_map(struct walk *w, const yaml_node_t *n, int depth)
 
 static int walk_node(struct walk *w, const yaml_node_t *n, int depth)
 {
-    if (depth > DEPTH_MAX) return refuse(w, n, "maps lie too deep in each other");
-    if (++w->steps > STEPS_MAX) return refuse(w, n, "too much in one file");
+    if (depth > DEPTH_MAX) return refuse(w, n, "maps are nested too deeply");
+    if (++w->steps > STEPS_MAX) return refuse(w, n, "the file has too many entries");
     if (n->type == YAML_SCALAR_NODE) return walk_scalar(w, n);
     return n->type == YAML_SEQUENCE_NODE ? walk_list(w, n, depth) : walk_map(w, n, depth);
 }
@@ -236,9 +236,9 @@ int yaml_settings(struct setting_list *l, const char *file, struct slice text, s
             size_t line = parser.error == YAML_READER_ERROR /* of bytes, which has no mark */
                               ? (size_t)text_place(text, parser.problem_offset).line
                               : parser.problem_mark.line + 1;
-            strbuf_printf(why, "%s:%zu: this is not YAML: %s%s%s", file, line,
+            strbuf_printf(why, "%s:%zu: invalid YAML: %s%s%s", file, line,
                           parser.context ? parser.context : "", parser.context ? ", " : "",
-                          parser.problem ? parser.problem : "no memory is left");
+                          parser.problem ? parser.problem : "out of memory");
             rc = ERR_FORMAT;
             break;
         }

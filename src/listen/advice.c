@@ -17,8 +17,8 @@ static void write_poll(const struct advice *a, const struct advice_facts *f, str
     if (all <= f->poll_interval_ms) return;
     strbuf_printf(
         out,
-        "max.poll.records (%lld) of %lld ms each take %lld ms, more than max.poll.interval.ms (%lld), "
-        "and a consumer that works off each poll before the next is put out of its group for that: ",
+        "max.poll.records (%lld) of %lld ms each take %lld ms, more than max.poll.interval.ms (%lld), so a "
+        "consumer that finishes each poll before the next will be removed from its group: ",
         (long long)a->poll_records, (long long)a->work_ms, (long long)all, (long long)f->poll_interval_ms);
     if (a->work_ms <= f->poll_interval_ms)
         strbuf_printf(out, "set max.poll.records to %lld, or max.poll.interval.ms to more than %lld\n",
@@ -41,8 +41,8 @@ static void write_idle(const struct advice *a, const struct advice_facts *f, str
     if (a->topics_n == 0 || consumers <= places) return;
     strbuf_printf(out, "group %s will have %lld consumer%s", a->group, (long long)consumers,
                   plural(consumers));
-    if (f->there_n) strbuf_printf(out, " (%d of them there already)", f->there_n);
-    strbuf_printf(out, " and %s%s %lld partition%s, so %lld of them will get nothing: ",
+    if (f->there_n) strbuf_printf(out, " (%d already running)", f->there_n);
+    strbuf_printf(out, " and %s%s %lld partition%s, so %lld of them will be idle: ",
                   a->topics_n == 1 ? "topic "
                   : f->by_topic    ? "the largest of its topics"
                                    : "its topics together",
@@ -59,9 +59,8 @@ static void write_single(const struct advice *a, const struct advice_facts *f, s
         if (f->partitions[i] == 1)
             strbuf_printf(
                 out,
-                "topic %s has one partition, so only one consumer of a group can work on it at a time: "
-                "give it more (moldau topics --alter --topic %s --partitions N) if others are to share "
-                "the work\n",
+                "topic %s has one partition, so only one consumer of a group can work on it at a time: give "
+                "it more (moldau topics --alter --topic %s --partitions N) to share the work\n",
                 a->topics[i], a->topics[i]);
 }
 
@@ -69,8 +68,8 @@ static void write_group(const struct advice *a, const struct advice_facts *f, st
 {
     if (f->old_group)
         strbuf_printf(out,
-                      "group %s has no commits, and group %s has: without quotes %s is a number to Spring, "
-                      "and the group's name %s; write \"%s\" in quotes to go on where that group was\n",
+                      "group %s has no commits, but group %s does: Spring reads an unquoted %s as a number, "
+                      "which gives the group name %s; write \"%s\" in quotes to resume that group\n",
                       a->group, a->group_written, a->group_written, a->group, a->group_written);
 }
 

@@ -43,12 +43,11 @@ TEST(work_that_takes_longer_than_a_poll_may)
     struct strbuf b;
     work(&b, 500, 601);
     CHECK_STR(b.s, "max.poll.records (500) of 601 ms each take 300500 ms, more than max.poll.interval.ms "
-                   "(300000), and a "
-                   "consumer that works off each poll before the next is put out of its group for that: set "
-                   "max.poll.records to 499, or max.poll.interval.ms to more than 300500\n");
+                   "(300000), so a consumer that finishes each poll before the next will be removed from its "
+                   "group: set max.poll.records to 499, or max.poll.interval.ms to more than 300500\n");
     strbuf_fini(&b);
     work(&b, INT64_MAX, 400000);
-    CHECK(strstr(b.s, "that: set max.poll.interval.ms to more than 9223372036854775807\n"));
+    CHECK(strstr(b.s, "group: set max.poll.interval.ms to more than 9223372036854775807\n"));
     strbuf_fini(&b);
 }
 
@@ -56,17 +55,14 @@ TEST(more_consumers_than_partitions)
 {
     struct strbuf b;
     said(&b, 1, 3, 0, 4, 0, true);
-    CHECK_STR(b.s, "group g will have 4 consumers and topic t 3 partitions, so 1 of them will get nothing: "
-                   "start fewer, or "
-                   "give it more partitions (moldau topics --alter --topic t --partitions 4)\n");
+    CHECK_STR(b.s, "group g will have 4 consumers and topic t 3 partitions, so 1 of them will be idle: start "
+                   "fewer, or give it more partitions (moldau topics --alter --topic t --partitions 4)\n");
     strbuf_fini(&b);
     said(&b, 1, 2, 0, 1, 4, true);
     CHECK_STR(
         b.s,
-        "group g will have 5 consumers (4 of them there already) and topic t 2 partitions, so 3 of them will "
-        "get "
-        "nothing: start fewer, or give it more partitions (moldau topics --alter --topic t --partitions "
-        "5)\n");
+        "group g will have 5 consumers (4 already running) and topic t 2 partitions, so 3 of them will be "
+        "idle: start fewer, or give it more partitions (moldau topics --alter --topic t --partitions 5)\n");
     strbuf_fini(&b);
     said(&b, 2, 3, 4, 5, 0, true);
     CHECK(strstr(b.s, "5 consumers and the largest of its topics 4 partitions, so 1 of them"));
@@ -81,7 +77,6 @@ TEST(a_topic_with_one_partition)
     struct strbuf b;
     said(&b, 2, 2, 1, 1, 0, true);
     CHECK_STR(b.s, "topic u has one partition, so only one consumer of a group can work on it at a time: "
-                   "give it more (moldau "
-                   "topics --alter --topic u --partitions N) if others are to share the work\n");
+                   "give it more (moldau topics --alter --topic u --partitions N) to share the work\n");
     strbuf_fini(&b);
 }

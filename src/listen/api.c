@@ -138,7 +138,8 @@ static const char *wrong(const struct moldau_container_options *o)
     bool patterns = false;
     for (size_t i = 0; i < o->topics_n; i++) patterns |= o->topics[i] && o->topics[i][0] == '^';
     if (o->size != sizeof *o)
-        return "the options were not made by moldau_container_options_init of this version of the library";
+        return "the options were not initialized by moldau_container_options_init of this version of the "
+               "library";
     if (!o->bootstrap_servers || !*o->bootstrap_servers) return "bootstrap_servers is missing";
     if (!o->group || !*o->group) return "group is missing";
     if (!o->topics_n == !o->partitions_n) return "either topics or partitions must be given";
@@ -150,9 +151,9 @@ static const char *wrong(const struct moldau_container_options *o)
     if (!o->on_record == !o->on_batch) return "either on_record or on_batch must be given";
     if (o->concurrency < 1 || o->concurrency > 1000) return "concurrency must be 1 to 1000";
     if (o->partitions_n && (size_t)o->concurrency > o->partitions_n)
-        return "concurrency is more than there are partitions given";
+        return "concurrency exceeds the number of partitions given";
     if ((int)o->ack_mode < 0 || o->ack_mode > MOLDAU_ACK_MANUAL_IMMEDIATE)
-        return "ack_mode is none of MOLDAU_ACK_*";
+        return "ack_mode is not one of MOLDAU_ACK_*";
     if (o->on_batch && o->ack_mode == MOLDAU_ACK_RECORD && !o->workers)
         return "a batch listener cannot have ack_mode RECORD: its batch is one unit";
     if (o->ack_count < 1) return "ack_count must be at least 1";
@@ -167,27 +168,27 @@ static const char *wrong(const struct moldau_container_options *o)
     if (o->attempts < 1) return "attempts must be at least 1";
     if (o->backoff_ms < 0 || o->backoff_max_ms < 0 || !(o->backoff_factor >= 1) ||
         !(o->backoff_jitter >= 0) || o->backoff_jitter > 1)
-        return "a back-off must not be negative, its factor at least 1, its jitter 0 to 1";
+        return "backoff must not be negative, its factor must be at least 1, and its jitter must be 0 to 1";
     if (!o->dead_letter_suffix || !*o->dead_letter_suffix || !o->retry_suffix || !*o->retry_suffix)
         return "dead_letter_suffix and retry_suffix must not be empty";
     if (o->retry_topics < 0 || o->retry_topics > 100) return "retry_topics must be 0 to 100";
     if (o->retry_topics && (patterns || o->partitions_n || o->on_batch || o->workers))
-        return "retry_topics go with named topics and a record listener on its consumer's thread";
+        return "retry_topics requires named topics and a record listener on its consumer's thread";
     if (o->workers < 0 || o->workers > 1000) return "workers must be 0 to 1000";
     if (o->workers && (o->on_batch || o->partitions_n || o->transactional_id))
-        return "workers take single records of a group's topics, and no transactions";
+        return "workers require a record listener and a topic subscription, and do not support transactions";
     if (o->workers && (o->commit_interval_ms < 0 || o->max_in_flight < 1 || o->max_in_flight > 100000))
-        return "commit_interval_ms must not be negative, max_in_flight 1 to 100000";
+        return "commit_interval_ms must not be negative, and max_in_flight must be 1 to 100000";
     if (o->workers && ((int)o->order < 0 || o->order > MOLDAU_ORDER_UNORDERED))
-        return "order is none of MOLDAU_ORDER_*";
+        return "order is not one of MOLDAU_ORDER_*";
     if (!o->once_file != !o->once_by || (o->once_file && !o->workers))
-        return "once_file and once_by go together, and with workers";
+        return "once_file and once_by must be used together, and require workers";
     if (o->transactional_id && o->ack_mode >= MOLDAU_ACK_MANUAL)
         return "with a transactional_id offsets are committed with the transaction: ack_mode cannot be "
                "MANUAL";
     if (has(o, "enable.auto.commit", &v) && strcmp(v, "false") != 0)
-        return "enable.auto.commit is the container's to decide: leave it out, and choose an ack_mode";
-    if (has(o, "group.id", &v)) return "the group goes into `group`, not among the properties";
+        return "enable.auto.commit is managed by the container: remove it and choose an ack_mode";
+    if (has(o, "group.id", &v)) return "set the group in `group`, not in the properties";
     return NULL;
 }
 
@@ -197,7 +198,7 @@ static int create(rd_kafka_t *rk, const char *name, int partitions, struct strbu
     char error[256];
     rd_kafka_NewTopic_t *t = rd_kafka_NewTopic_new(name, partitions, -1, error, sizeof error);
     if (!t) {
-        strbuf_printf(why, "topic %s cannot be made: %s", name, error);
+        strbuf_printf(why, "topic %s cannot be created: %s", name, error);
         return ERR_INVALID_CONFIG;
     }
     rd_kafka_queue_t *q = rd_kafka_queue_new(rk);
@@ -211,7 +212,7 @@ static int create(rd_kafka_t *rk, const char *name, int partitions, struct strbu
         err = rd_kafka_topic_result_error(v[0]);
     }
     if (err == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) err = 0;
-    if (err) strbuf_printf(why, "topic %s cannot be made: %s", name, rd_kafka_err2str(err));
+    if (err) strbuf_printf(why, "topic %s cannot be created: %s", name, rd_kafka_err2str(err));
     if (e) rd_kafka_event_destroy(e);
     rd_kafka_queue_destroy(q);
     rd_kafka_NewTopic_destroy(t);
@@ -235,7 +236,7 @@ static int make_retry_topics(struct moldau_container *c, struct strbuf *why)
         struct strbuf dead = {0};
         rd_kafka_resp_err_t err = template_ask_partitions(t, o->topics[i], TOPICS_WAIT_MS, &n);
         if (err) {
-            strbuf_printf(why, "retry topics need to know the partitions of %s: %s", o->topics[i],
+            strbuf_printf(why, "cannot get the partitions of %s for its retry topics: %s", o->topics[i],
                           rd_kafka_err2str(err));
             rc = ERR_IO;
         }

@@ -303,7 +303,7 @@ static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
     else if (runtime_away(err)) { /* librdkafka tells each attempt */
         if (os_now_mono_ms() < m->away_ms) return;
         m->away_ms = os_now_mono_ms() + RUNTIME_AWAY_MS;
-        member_log(m, "WARN", "%s; trying again", reason);
+        member_log(m, "WARN", "%s; retrying", reason);
     } else if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) member_log(m, "WARN", "%s", reason);
 }
 
@@ -329,9 +329,9 @@ static void begin_transactions(struct member *m)
         rd_kafka_resp_err_t err = rd_kafka_metadata(m->rk, 0, NULL, &md, MEMBER_CALL_MS);
         if (!err) rd_kafka_metadata_destroy(md);
         if (!err || template_fatal(m->dead_letters)) {
-            strbuf_add_cstr(&why, "; has this cluster a transaction coordinator?");
+            strbuf_add_cstr(&why, "; does this cluster have a transaction coordinator?");
             member_fatal(m, strbuf_cstr(&why));
-        } else member_log(m, "WARN", "%s; trying again", strbuf_cstr(&why));
+        } else member_log(m, "WARN", "%s; retrying", strbuf_cstr(&why));
         strbuf_reset(&why);
     }
     strbuf_fini(&why);

@@ -267,14 +267,15 @@ void member_give_up(struct member *m, const struct container_effect *x)
     const struct moldau_record *r = m->records;
     bool retry = m->c.retry_level + 1 < m->o->retry_topics;
     if (goes_on(m) && send_on(m, r, r->attempt, why_of(m), &why)) {
-        member_log(m, "ERROR", "%s-%d at offset %lld cannot be put aside: %s; trying again", r->topic,
-                   r->partition, (long long)r->offset, strbuf_cstr(&why));
+        member_log(m, "ERROR",
+                   "%s-%d at offset %lld cannot be sent to its retry or dead-letter topic: %s; retrying",
+                   r->topic, r->partition, (long long)r->offset, strbuf_cstr(&why));
         if (m->o->transactional_id && template_in_transaction(m->dead_letters))
             template_abort(m->dead_letters);
         if (m->o->transactional_id && template_fatal(m->dead_letters)) member_fatal(m, strbuf_cstr(&why));
         ev.ok = false;
     } else if (!retry) {
-        member_log(m, "ERROR", "%s-%d at offset %lld is given up after %d attempt%s: %s", r->topic,
+        member_log(m, "ERROR", "%s-%d at offset %lld failed permanently after %d attempt%s: %s", r->topic,
                    r->partition, (long long)r->offset, r->attempt, r->attempt == 1 ? "" : "s", why_of(m));
         member_tell(m, MOLDAU_GIVEN_UP, NULL, r, why_of(m));
     }

@@ -58,7 +58,7 @@ static void commit_in_transaction(struct member *m, rd_kafka_topic_partition_lis
     int rc = template_in_transaction(m->dead_letters) ? 0 : template_begin(m->dead_letters, &why);
     if (rc == 0) rc = template_commit(m->dead_letters, l, m->rk, &why);
     if (rc) {
-        member_log(m, "WARN", "%s; the records come again", strbuf_cstr(&why));
+        member_log(m, "WARN", "%s; the records will be redelivered", strbuf_cstr(&why));
         member_tell(m, MOLDAU_COMMIT_FAILED, l, NULL, strbuf_cstr(&why));
         if (template_fatal(m->dead_letters)) member_fatal(m, strbuf_cstr(&why));
         m->rewind = true;
@@ -242,7 +242,7 @@ static void revoked(struct member *m, rd_kafka_topic_partition_list_t *parts, bo
     if (!cooperative(m)) rd_kafka_assign(m->rk, NULL);
     else {
         rd_kafka_error_t *e = rd_kafka_incremental_unassign(m->rk, parts);
-        if (e) member_log(m, "ERROR", "giving partitions back failed: %s", rd_kafka_error_string(e));
+        if (e) member_log(m, "ERROR", "revoking partitions failed: %s", rd_kafka_error_string(e));
         rd_kafka_error_destroy(e);
     }
     free(places);
@@ -294,7 +294,7 @@ void member_assign_given(struct member *m)
         if ((int)(i % (size_t)m->o->concurrency) != m->c.index) continue;
         while ((err = position_of(m->rk, p->topic, p->partition, p->start, p->value, &offset)) != 0 &&
                !m->stop) {
-            member_log(m, "WARN", "%s-%d: where to begin is not known: %s; asking again", p->topic,
+            member_log(m, "WARN", "%s-%d: cannot determine the start offset: %s; retrying", p->topic,
                        p->partition, rd_kafka_err2str(err));
             os_sleep_ms(ASK_AGAIN_MS);
         }

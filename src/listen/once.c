@@ -44,7 +44,7 @@ static bool eq_id(const void *v, const void *k)
 
 static int failed(struct once *o, struct strbuf *why)
 {
-    strbuf_printf(why, "the file that remembers what was done: %s", sqlite3_errmsg(o->db));
+    strbuf_printf(why, "the once-file: %s", sqlite3_errmsg(o->db));
     return ERR_IO;
 }
 

@@ -28,10 +28,9 @@ bool pattern_is_too_wide(rd_kafka_t *rk, int timeout_ms, struct strbuf *why)
     }
     rd_kafka_topic_partition_list_destroy(names);
     if (n <= PATTERN_TOPICS_MAX) return false;
-    strbuf_printf(
-        why,
-        "the subscription fits %d topics, and nothing is read: a consumer may have %d; start several, "
-        "in groups of their own, with a pattern each",
-        n, PATTERN_TOPICS_MAX);
+    strbuf_printf(why,
+                  "the subscription matches %d topics, but the limit per consumer is %d, so nothing is read; "
+                  "split the pattern across consumers in separate groups",
+                  n, PATTERN_TOPICS_MAX);
     return true;
 }

@@ -162,8 +162,8 @@ static void given_up(void *arg, const struct task *t)
     message_record(t->message, rd_kafka_topic_name(t->message->rkt), &headers, &r);
     message_point(&headers, &r, 1);
     r.attempt = t->attempt;
-    pool_log(p, "ERROR", "%s-%d at offset %lld is given up after %d attempt%s: %s", r.topic, r.partition,
-             (long long)r.offset, t->attempt, t->attempt == 1 ? "" : "s", strbuf_cstr(&t->why));
+    pool_log(p, "ERROR", "%s-%d at offset %lld failed permanently after %d attempt%s: %s", r.topic,
+             r.partition, (long long)r.offset, t->attempt, t->attempt == 1 ? "" : "s", strbuf_cstr(&t->why));
     struct moldau_event_info info = {.event = MOLDAU_GIVEN_UP,
                                      .consumer = p->c.index,
                                      .record = &r,

@@ -293,7 +293,7 @@ static void send_dead_letter(struct runtime *r, struct task *t)
         err = produce(r, t, strbuf_cstr(&topic), RD_KAFKA_PARTITION_UA);
     }
     if (err) {
-        say(r, "ERROR", "the dead letter for %s cannot be sent: %s; trying again", strbuf_cstr(&topic),
+        say(r, "ERROR", "the dead letter for %s cannot be sent: %s; retrying", strbuf_cstr(&topic),
             rd_kafka_err2str(err));
         sent(r, t, false);
     }
@@ -312,7 +312,7 @@ static void delivered(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
         if (produce(r, m->_private, rd_kafka_topic_name(m->rkt), m->partition) == 0) return;
     }
     if (m->err)
-        say(r, "ERROR", "a dead letter for %s was not taken: %s; trying again", rd_kafka_topic_name(m->rkt),
+        say(r, "ERROR", "a dead letter for %s was not accepted: %s; retrying", rd_kafka_topic_name(m->rkt),
             rd_kafka_err2str(m->err));
     sent(r, m->_private, m->err == 0);
 }
@@ -400,7 +400,7 @@ static void assign(struct runtime *r, rd_kafka_topic_partition_list_t *parts)
     rd_kafka_topic_partition_list_t *known = rd_kafka_topic_partition_list_copy(parts);
     rd_kafka_resp_err_t err = known->cnt ? rd_kafka_committed(r->consumer, known, OFFSETS_TIMEOUT_MS) : 0;
     if (err)
-        say(r, "WARN", "committed offsets cannot be asked for (%s); finished records may come again",
+        say(r, "WARN", "cannot fetch committed offsets (%s); finished records may be redelivered",
             rd_kafka_err2str(err));
     for (int i = 0; i < known->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &known->elems[i];
@@ -443,7 +443,7 @@ static void give_back(struct runtime *r, rd_kafka_topic_partition_list_t *parts)
     if (!cooperative(r)) rd_kafka_assign(r->consumer, NULL);
     else {
         rd_kafka_error_t *e = rd_kafka_incremental_unassign(r->consumer, parts);
-        if (e) say(r, "ERROR", "giving partitions back failed: %s", rd_kafka_error_string(e));
+        if (e) say(r, "ERROR", "revoking partitions failed: %s", rd_kafka_error_string(e));
         rd_kafka_error_destroy(e);
     }
 }
@@ -503,7 +503,7 @@ static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
     else if (runtime_away(err)) { /* librdkafka tells each attempt */
         if (os_now_mono_ms() < r->away_ms) return;
         r->away_ms = os_now_mono_ms() + RUNTIME_AWAY_MS;
-        say(r, "WARN", "%s; trying again", reason);
+        say(r, "WARN", "%s; retrying", reason);
     } else if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) say(r, "WARN", "%s", reason);
 }
 

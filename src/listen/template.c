@@ -153,7 +153,7 @@ static int choose(struct moldau_template *t, const struct moldau_record *r, cons
     if (t->partitioner) {
         *out = t->partitioner(t->partitioner_arg, r, n);
         if (*out >= 0 && *out < n) return 0;
-        strbuf_printf(why, "the partitioner answered %d for a topic of %d partitions", *out, n);
+        strbuf_printf(why, "the partitioner returned %d for a topic of %d partitions", *out, n);
         return ERR_INVALID_CONFIG;
     }
     if (key.p) *out = partition_of_key(key, n);
@@ -174,7 +174,7 @@ static int send_record(struct moldau_template *t, const struct moldau_record *r,
     const char *topic = r->topic ? r->topic : t->default_topic;
     int32_t partition = r->partition;
     if (!topic) {
-        strbuf_add_cstr(why, "the record names no topic, and the template has no default one");
+        strbuf_add_cstr(why, "the record has no topic, and the template has no default topic");
         return ERR_INVALID_CONFIG;
     }
     if (partition < 0) {
@@ -275,7 +275,7 @@ static int tx_ready(struct moldau_template *t, struct strbuf *why)
             rd_kafka_init_transactions(t->rk, (int)min_i64(max_i64(until - os_now_mono_ms(), 1), CALL_MS));
         if (!e) break;
         if (!rd_kafka_error_is_retriable(e) || os_now_mono_ms() >= until)
-            return tx_error(t, e, "transactions cannot be begun", why);
+            return tx_error(t, e, "cannot initialize transactions", why);
         rd_kafka_error_destroy(e);
         os_sleep_ms(METADATA_PAUSE_MS);
     }
@@ -292,7 +292,7 @@ int template_begin(struct moldau_template *t, struct strbuf *why)
 {
     int rc = tx_ready(t, why);
     rd_kafka_error_t *e = rc ? NULL : rd_kafka_begin_transaction(t->rk);
-    if (e) rc = tx_error(t, e, "a transaction cannot be begun", why);
+    if (e) rc = tx_error(t, e, "cannot begin a transaction", why);
     t->in_transaction = rc == 0;
     return rc;
 }
@@ -528,7 +528,7 @@ int moldau_template_in_transaction(struct moldau_template *t, int (*f)(struct mo
     int rc = template_begin(t, &text);
     if (rc == 0 && f(t, arg) != 0) {
         template_abort(t);
-        strbuf_add_cstr(&text, "the transaction was aborted, as its function asked");
+        strbuf_add_cstr(&text, "the transaction was aborted by its callback");
         rc = -1;
     } else if (rc == 0) rc = template_commit(t, NULL, NULL, &text);
     return told(rc, &text, why, why_n);

@@ -317,7 +317,7 @@ static void templates(void)
     t = moldau_template_new(&o, why, sizeof why);
     check("a partitioner that is wrong",
           moldau_template_send_sync(t, &r, &partition, &offset, why, sizeof why) == -1 &&
-              strcmp(why, "the partitioner answered 99 for a topic of 2 partitions") == 0,
+              strcmp(why, "the partitioner returned 99 for a topic of 2 partitions") == 0,
           why);
     moldau_template_free(t);
     const struct moldau_property odd_name[] = {{"acks.all", "yes"}};

@@ -73,7 +73,7 @@ static struct post *post_to(struct cloudwatch *c, const char *alarm, const char 
         if (strcmp(c->notices[i].url, url) == 0 && strcmp(c->notices[i].alarm, alarm) == 0)
             return c->notices[i].post;
     if (!c->posts && post_setup(&why)) {
-        logline(LOG_ERROR, alarm, "nobody is told: %s", strbuf_cstr(&why));
+        logline(LOG_ERROR, alarm, "cannot send notifications: %s", strbuf_cstr(&why));
         strbuf_fini(&why);
         return NULL;
     }
@@ -175,7 +175,7 @@ static int read_choice(const json_t *o, const char *name, const char *const *nam
     const char *text = wire_text(o, name);
     int i = text ? choice(names, text) : needed ? -1 : 0;
     if (i >= 0) return i;
-    strbuf_printf(why, "%s is one of", name);
+    strbuf_printf(why, "%s must be one of", name);
     for (i = 0; names[i]; i++) strbuf_printf(why, "%s %s", i ? "," : "", names[i]);
     strbuf_add_char(why, '.');
     return 0;
@@ -184,7 +184,7 @@ static int read_count(const json_t *o, const char *name, int otherwise, int most
 {
     double x = otherwise;
     if (!wire_number(o, name, &x) || x < 1 || x > most || x != floor(x)) {
-        if (!why->n) strbuf_printf(why, "%s is a whole number from 1 to %d.", name, most);
+        if (!why->n) strbuf_printf(why, "%s must be a whole number from 1 to %d.", name, most);
         return 1;
     }
     return (int)x;
@@ -196,7 +196,7 @@ static void read_actions(const json_t *o, struct strbuf *why)
         bool well = !all || (json_is_array(all) && json_array_size(all) <= 5);
         for (size_t j = 0; well && j < json_array_size(all); j++)
             well = json_is_string(json_array_get(all, j));
-        if (!well) strbuf_printf(why, "%s are up to five texts.", actions[i]);
+        if (!well) strbuf_printf(why, "%s must be a list of up to five strings.", actions[i]);
     }
 }
 /* a->told is complete but for its state. False, and why: it makes no sense. */
@@ -211,10 +211,10 @@ static bool read_alarm(struct cloud_alarm *a, struct strbuf *why)
     c->threshold = NAN;
     for (size_t i = 0; i < NELEMS(others) && !why->n; i++)
         if (json_object_get(o, others[i]))
-            strbuf_printf(why, "moldau lag has alarms on one metric and one statistic, without %s.",
+            strbuf_printf(why, "moldau lag supports only alarms on one metric and one statistic, without %s.",
                           others[i]);
     if (!why->n && (!name || !*name || strlen(name) > 255))
-        strbuf_add_cstr(why, "AlarmName is a text of 1 to 255 letters.");
+        strbuf_add_cstr(why, "AlarmName must be a string of 1 to 255 characters.");
     if (why->n || !metric_read(a->cloudwatch, o, &a->metric, why)) return false;
     c->statistic = (enum alarm_statistic)read_choice(o, "Statistic", alarm_statistic_names, true, why);
     if (!why->n)
@@ -223,15 +223,15 @@ static bool read_alarm(struct cloud_alarm *a, struct strbuf *why)
     if (!why->n)
         c->missing = (enum alarm_missing)read_choice(o, "TreatMissingData", alarm_missing_names, false, why);
     if (!why->n && (!wire_number(o, "Threshold", &c->threshold) || isnan(c->threshold)))
-        strbuf_add_cstr(why, "Threshold is a number.");
+        strbuf_add_cstr(why, "Threshold must be a number.");
     c->period_ms = 1000 * (int64_t)read_count(o, "Period", 0, SPAN_S_MAX, why);
     if (!why->n && c->period_ms % 60000 && c->period_ms != 10000 && c->period_ms != 20000 &&
         c->period_ms != 30000)
-        strbuf_add_cstr(why, "Period is 10, 20, 30, or a multiple of 60.");
+        strbuf_add_cstr(why, "Period must be 10, 20, 30, or a multiple of 60.");
     c->periods = read_count(o, "EvaluationPeriods", 0, ALARM_PERIODS_MAX, why);
     if (!why->n && c->periods * c->period_ms > 1000 * (c->period_ms < 3600000 ? DAY_S : SPAN_S_MAX))
         strbuf_printf(
-            why, "Period times EvaluationPeriods is up to %d seconds, where Period is below 3600 up to %d.",
+            why, "Period times EvaluationPeriods must be at most %d seconds, or %d if Period is below 3600.",
             SPAN_S_MAX, DAY_S);
     c->datapoints = read_count(o, "DatapointsToAlarm", c->periods, c->periods, why);
     read_actions(o, why);
@@ -332,10 +332,12 @@ void put_metric_alarm(struct call *k)
     /* Tags come with a new alarm; later there are calls for them. */
     if (!why.n && !was) tags_add(a->told, json_object_get(k->wire.in, "Tags"), &why);
     if (!why.n && json_dumpb(a->told, NULL, 0, 0) > ALARM_BYTES_MAX)
-        strbuf_printf(&why, "An alarm has at most %d letters in all.", ALARM_BYTES_MAX);
+        strbuf_printf(&why, "An alarm is limited to %d characters in total.", ALARM_BYTES_MAX);
     if (why.n || (!was && c->alarms_n == ALARMS_MAX)) {
         if (why.n) cloudwatch_refuse(k, INVALID, "%s", strbuf_cstr(&why));
-        else cloudwatch_refuse(k, 400, "LimitExceeded", "There are %d alarms already.", ALARMS_MAX);
+        else
+            cloudwatch_refuse(k, 400, "LimitExceeded", "The limit of %d alarms has been reached.",
+                              ALARMS_MAX);
         alarm_free(a);
         strbuf_fini(&why);
         return;
@@ -535,7 +537,7 @@ void describe_alarm_history(struct call *k)
         strbuf_add_cstr(&why, "No history is kept: start moldau lag with --history FILE.");
     if (why.n || !read_place(in, &last)) {
         if (why.n) cloudwatch_refuse(k, INVALID, "%s", why.s);
-        else cloudwatch_refuse(k, 400, "InvalidNextToken", "NextToken is not one that an answer had.");
+        else cloudwatch_refuse(k, 400, "InvalidNextToken", "NextToken must come from an earlier response.");
         strbuf_fini(&why);
         return;
     }
@@ -608,12 +610,12 @@ void set_alarm_state(struct call *k)
         cloudwatch_refuse(k, 404, "ResourceNotFound", "There is no alarm %s.",
                           name ? name : "without a name");
     else if (to < 0 || !why || strlen(why) > REASON_BYTES_MAX)
-        cloudwatch_refuse(k, INVALID,
-                          "StateValue is OK, ALARM or INSUFFICIENT_DATA, and StateReason says why in %d "
-                          "letters at most.",
-                          REASON_BYTES_MAX);
+        cloudwatch_refuse(
+            k, INVALID,
+            "StateValue must be OK, ALARM or INSUFFICIENT_DATA, with a StateReason of at most %d characters.",
+            REASON_BYTES_MAX);
     else if (data && (!read || strlen(data) > REASON_DATA_BYTES_MAX))
-        cloudwatch_refuse(k, 400, "InvalidFormat", "StateReasonData is JSON of %d letters at most.",
+        cloudwatch_refuse(k, 400, "InvalidFormat", "StateReasonData must be JSON of at most %d characters.",
                           REASON_DATA_BYTES_MAX);
     else {
         int from = state_of(wire_text(a->told, "StateValue"));
@@ -636,7 +638,8 @@ static int load_one(struct cloudwatch *c, json_t *told, struct strbuf *why)
         return ERR_INVALID_CONFIG;
     }
     if (a->metric.cluster < 0)
-        logline(LOG_WARN, a->conf.name, "the alarm rests: there is no cluster %s", a->metric.cluster_name);
+        logline(LOG_WARN, a->conf.name, "the alarm is inactive: there is no cluster %s",
+                a->metric.cluster_name);
     alarm_put(c, a);
     return 0;
 }
@@ -656,7 +659,7 @@ int alarms_load(struct cloudwatch *c, struct strbuf *why)
             if (rc == 0) rc = load_one(c, one, &what);
         }
         if (rc)
-            strbuf_printf(why, "%s is no file of alarms; move it away to begin without. %s", c->file,
+            strbuf_printf(why, "%s is not an alarms file; move it aside to start without alarms. %s", c->file,
                           strbuf_cstr(&what));
     }
     json_decref(root);

@@ -63,8 +63,8 @@ static bool is_let_in(struct call *k, const struct lag_conf_http *at)
     const char *signature = web_header(q, "Authorization"), *error = "InternalServiceError";
     if (!signature || strncmp(signature, "AWS4-", 5) != 0) {
         cloudwatch_refuse(k, 403, "MissingAuthenticationToken",
-                          "The request is not signed; any access key will do%s.",
-                          *at->credentials ? " that the monitor's credentials file has" : "");
+                          "The request is not signed; sign it with any access key%s.",
+                          *at->credentials ? " from the monitor's credentials file" : "");
         return false;
     }
     read_region(k, signature);
@@ -79,8 +79,8 @@ static bool is_let_in(struct call *k, const struct lag_conf_http *at)
     if (!there) { /* why is for the owner, not for anybody who asks */
         char more[LOG_PACE_BYTES];
         if (log_may(&k->cloudwatch->keys_told, os_mono_ns(k->cloudwatch->shard->os), more))
-            logline(LOG_ERROR, "cloudwatch", "nobody is let in: %s%s", strbuf_cstr(&why), more);
-        cloudwatch_refuse(k, 500, error, "The monitor's file of keys cannot be read; its log says why.");
+            logline(LOG_ERROR, "cloudwatch", "rejecting all requests: %s%s", strbuf_cstr(&why), more);
+        cloudwatch_refuse(k, 500, error, "The monitor's credentials file cannot be read; see its log.");
     } else if (!well)
         cloudwatch_refuse(k, strncmp(error, "Internal", 8) == 0 ? 500 : 403, error, "%s", strbuf_cstr(&why));
     if (rules.crypto.OPENSSL_cleanse) sasl_rules_fini(&rules);
@@ -119,7 +119,7 @@ void cloudwatch_answer(void *arg, const struct lag_conf_http *at, struct web_req
         while (i < NELEMS(operations) && strcmp(operations[i].name, k->wire.operation) != 0) i++;
         if (!well) cloudwatch_refuse(k, 400, "SerializationException", "%s", strbuf_cstr(&why));
         else if (i == NELEMS(operations))
-            cloudwatch_refuse(k, 400, "InvalidAction", "moldau lag does not know the operation %s.",
+            cloudwatch_refuse(k, 400, "InvalidAction", "moldau lag does not support the operation %s.",
                               k->wire.operation);
         else operations[i].run(k);
     }

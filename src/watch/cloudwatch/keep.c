@@ -22,7 +22,7 @@ static void write_done(struct os_job *j, void *owner)
         if (!c->write_rc) cloudwatch_done(c->waiting[i], NULL);
         else
             cloudwatch_refuse(c->waiting[i], 500, "InternalServiceError",
-                              "It is done, but will be forgotten at the end: %s cannot be written: %s",
+                              "The change was applied but will be lost on exit: %s cannot be written: %s",
                               c->file, strbuf_cstr(&c->write_why));
     if (c->write_rc)
         logline(LOG_ERROR, "cloudwatch", "%s cannot be written: %s", c->file, strbuf_cstr(&c->write_why));

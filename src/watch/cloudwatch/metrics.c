@@ -214,12 +214,13 @@ static bool read_span(struct series *s, const json_t *in, const json_t *has_peri
     double period = 0;
     s->from_s = wire_time_s(in, "StartTime");
     s->to_s = wire_time_s(in, "EndTime");
-    if (s->from_s < 0 || s->to_s <= s->from_s) strbuf_add_cstr(why, "StartTime is a time before EndTime.");
+    if (s->from_s < 0 || s->to_s <= s->from_s) strbuf_add_cstr(why, "StartTime must be before EndTime.");
     else if (!wire_number(has_period, "Period", &period) || period < 60 || period > 86400 * 366 ||
              fmod(period, 60) != 0)
-        strbuf_add_cstr(why, "Period is a multiple of 60.");
+        strbuf_add_cstr(why, "Period must be a multiple of 60.");
     else if ((s->to_s - s->from_s) / (int64_t)period > most)
-        strbuf_printf(why, "That would be more than %lld datapoints: ask for a longer Period, or less time.",
+        strbuf_printf(why,
+                      "That would be more than %lld datapoints: use a longer Period or a shorter time range.",
                       (long long)most);
     s->period_s = (int64_t)period;
     return !why->n;
@@ -261,7 +262,8 @@ void get_metric_statistics(struct call *k)
         well = well && statistic_of(json_string_value(name)) >= 0;
     }
     if (!why.n && !well)
-        strbuf_add_cstr(&why, "Statistics are some of Average, Minimum, Maximum, Sum and SampleCount.");
+        strbuf_add_cstr(&why,
+                        "Statistics must be one or more of Average, Minimum, Maximum, Sum and SampleCount.");
     if (why.n) {
         cloudwatch_refuse(k, 400, "InvalidParameterValue", "%s", why.s);
         series_free(s);
@@ -275,9 +277,9 @@ static bool read_query(struct series *s, struct strbuf *why)
     const json_t *stat = json_object_get(s->query, "MetricStat");
     const char *id = wire_text(s->query, "Id");
     if (!id || !stat || json_object_get(s->query, "Expression"))
-        strbuf_add_cstr(why, "Each query has an Id and a MetricStat; there are no expressions here.");
+        strbuf_add_cstr(why, "Each query must have an Id and a MetricStat; expressions are not supported.");
     else if (statistic_of(wire_text(stat, "Stat")) < 0)
-        strbuf_printf(why, "%s: Stat is Average, Minimum, Maximum, Sum or SampleCount.", id);
+        strbuf_printf(why, "%s: Stat must be Average, Minimum, Maximum, Sum or SampleCount.", id);
     else if (metric_read(s->call->cloudwatch, json_object_get(stat, "Metric"), &s->metric, why))
         read_span(s, s->call->wire.in, stat, HISTORY_POINTS_MAX, why);
     return !why->n;
@@ -358,11 +360,11 @@ void get_metric_data(struct call *k)
     double most = 1;
     if (!wire_number(k->wire.in, "MaxDatapoints", &most)) most = 0;
     if (most < 1 || most > DATAPOINTS_MAX || most != floor(most)) {
-        cloudwatch_refuse(k, INVALID, "MaxDatapoints is a whole number from 1 to %d.", DATAPOINTS_MAX);
+        cloudwatch_refuse(k, INVALID, "MaxDatapoints must be a whole number from 1 to %d.", DATAPOINTS_MAX);
         return;
     }
     if (token && (!*token || token[strspn(token, "0123456789")] || strlen(token) > 9)) {
-        cloudwatch_refuse(k, 400, "InvalidNextToken", "NextToken is what an earlier answer had.");
+        cloudwatch_refuse(k, 400, "InvalidNextToken", "NextToken must come from an earlier response.");
         return;
     }
     struct series *s = xcalloc(1, sizeof *s);

@@ -17,7 +17,7 @@ bool tags_add(json_t *told, const json_t *more, struct strbuf *why)
     {
         const char *key = wire_text(one, "Key"), *value = wire_text(one, "Value");
         if (!key || !*key || !value) {
-            strbuf_add_cstr(why, "A tag has a Key and a Value.");
+            strbuf_add_cstr(why, "A tag must have a Key and a Value.");
             break;
         }
         json_t *tag = json_pack("{s:s, s:s}", "Key", key, "Value", value);
@@ -26,7 +26,7 @@ bool tags_add(json_t *told, const json_t *more, struct strbuf *why)
         else json_array_append_new(all, tag);
     }
     if (!why->n && json_array_size(all) > TAGS_MAX)
-        strbuf_printf(why, "An alarm has at most %d tags.", TAGS_MAX);
+        strbuf_printf(why, "An alarm can have at most %d tags.", TAGS_MAX);
     if (!why->n && json_array_size(all)) json_object_set(told, "Tags", all);
     json_decref(all);
     return !why->n;

@@ -99,12 +99,12 @@ static bool form_read(struct wire_call *c, struct slice body, struct strbuf *why
 /* ---- requests ---- */
 static bool object_read(struct wire_call *c, struct slice body, struct strbuf *why)
 {
-    json_error_t error = {.text = "it is no CBOR"};
+    json_error_t error = {.text = "it is not valid CBOR"};
     if (!body.n) c->in = json_object();
     else if (c->kind == WIRE_CBOR) c->in = cbor_read(body);
     else c->in = json_loadb((const char *)body.p, body.n, JSON_REJECT_DUPLICATES, &error);
     if (!c->in) strbuf_printf(why, "The body cannot be read: %s", error.text);
-    else if (!json_is_object(c->in)) strbuf_add_cstr(why, "The body is no object.");
+    else if (!json_is_object(c->in)) strbuf_add_cstr(why, "The body is not an object.");
     return json_is_object(c->in);
 }
 bool wire_read(struct wire_call *c, const char *path, const char *target, struct slice body,

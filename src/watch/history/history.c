@@ -160,9 +160,7 @@ int history_check(struct os *os, const char *path, struct strbuf *why)
     ssize_t n = os_pread(os, fd, found, sizeof found, 0);
     os_close(os, fd);
     if (n <= 0 || (n == sizeof found && memcmp(found, head, sizeof head) == 0)) return 0;
-    strbuf_printf(why,
-                  "%s is no history but something else, and stays as it is; name a new file for the history",
-                  path);
+    strbuf_printf(why, "%s is not a history file and was left unchanged; choose another file", path);
     return ERR_INVALID_CONFIG;
 }
 
@@ -223,13 +221,13 @@ static void job_done(struct os_job *j, void *owner)
     struct task *t = h->task;
     (void)owner;
     if (h->moved)
-        logline(LOG_ERROR, "history", "%s is damaged (%s); it is %s now, and a new one is begun",
+        logline(LOG_ERROR, "history", "%s is damaged (%s); renamed it to %s and started a new history",
                 h->conf.path, strbuf_cstr(&h->why), strbuf_cstr(&h->aside));
     else if (h->rc && !h->failing)
-        logline(LOG_ERROR, "history", "%s is not written: %s; monitoring goes on without it", h->conf.path,
+        logline(LOG_ERROR, "history", "cannot write %s: %s; monitoring continues without it", h->conf.path,
                 strbuf_cstr(&h->why));
     else if (!h->rc && t->writes && h->failing)
-        logline(LOG_INFO, "history", "%s is written again", h->conf.path);
+        logline(LOG_INFO, "history", "%s can be written again", h->conf.path);
     if (!h->moved && (h->rc || t->writes)) h->failing = h->rc != 0;
     list_remove(&t->link);
     h->tasks_n--;

@@ -162,13 +162,13 @@ TEST(what_cannot_be_written_is_told_once_and_so_is_its_return)
 {
     struct history *h = begin(); /* there is no such directory */
     for (int i = 0; i < 5; i++) write_minute(h, 60 * i, 1);
-    CHECK(strstr(strbuf_cstr(&log_text), "is not written"));
+    CHECK(strstr(strbuf_cstr(&log_text), "monitoring continues without it"));
     ask(h, "a", 0, 100, 0);
     CHECK_INT(status, 503);
     CHECK_INT(os_mkdir(os, dir), 0);
     write_minute(h, 600, 1);
     write_minute(h, 660, 1);
-    CHECK(strstr(strbuf_cstr(&log_text), "is written again"));
+    CHECK(strstr(strbuf_cstr(&log_text), "can be written again"));
     int lines = 0;
     for (size_t i = 0; i < log_text.n; i++) lines += log_text.s[i] == '\n';
     CHECK_INT(lines, 2);

@@ -51,14 +51,13 @@ static void read_logging(struct conf_reader *r)
     READ(r, &s, logging_settings, r->c);
     while (i < NELEMS(levels) && strcasecmp(r->c->log_level, levels[i]) != 0) i++;
     if (i == NELEMS(levels))
-        conf_note(r, &s, "level", "\"%s\" is none of debug, info, warn, error, fatal; info is taken",
+        conf_note(r, &s, "level", "\"%s\" is not one of debug, info, warn, error, fatal; using info",
                   r->c->log_level);
     while (k < NELEMS(turning) && !conf_given(r, &s, turning[k])) k++;
     if (k < NELEMS(turning))
-        conf_note(
-            r, &s, turning[k],
-            "log files are only appended to, so this has no effect; have logrotate turn them over, with "
-            "copytruncate");
+        conf_note(r, &s, turning[k],
+                  "log files are only appended to, so this has no effect; rotate them with logrotate and "
+                  "copytruncate");
 }
 
 static void read_general(struct conf_reader *r)
@@ -83,7 +82,7 @@ static void read_general(struct conf_reader *r)
     r->c->zookeeper_root = "";
     if (!zookeeper.table) return;
     READ(r, &zookeeper, zookeeper_settings, r->c);
-    conf_note(r, &zookeeper, NULL, "ZooKeeper is not needed here, nor asked; this has no effect");
+    conf_note(r, &zookeeper, NULL, "ZooKeeper is not used; this has no effect");
 }
 
 /* ---- how to speak to a cluster ---- */
@@ -141,10 +140,11 @@ static struct lag_tls *read_tls(struct conf_reader *r, const char *name, bool se
         file_needed(r, &s, "certfile", t->certfile);
         file_needed(r, &s, "keyfile", t->keyfile);
     } else if (*t->certfile || *t->keyfile) {
-        conf_note(r, &s, NULL, "a certificate is shown only with cafile, certfile and keyfile together");
+        conf_note(r, &s, NULL, "a client certificate requires cafile, certfile and keyfile");
     }
     if (!s.table)
-        conf_note(r, &s, NULL, "there is no such section; TLS is on, with the system's authorities");
+        conf_note(r, &s, NULL,
+                  "there is no such section; TLS is on, with the system's certificate authorities");
     return t;
 }
 
@@ -168,7 +168,7 @@ static struct lag_sasl *read_sasl(struct conf_reader *r, const char *name)
     a->name = name;
     /* Burrow sends the password in plain text then. */
     if (!is_one_of(&a->mechanism, "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"))
-        return conf_refuse(r, &s, "mechanism", "it is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+        return conf_refuse(r, &s, "mechanism", "it must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
     if (!*a->username) return conf_refuse(r, &s, "username", "it is missing");
     return a;
 }
@@ -212,9 +212,9 @@ static void read_profile(struct conf_reader *r, const struct conf_section *user,
     READ(r, &s, profile_settings, p);
     p->name = name;
     if (!kafka_version(p->kafka_version))
-        conf_refuse(r, &s, "kafka-version", "\"%s\" is not a version of Kafka, like 2.8.0", p->kafka_version);
+        conf_refuse(r, &s, "kafka-version", "\"%s\" is not a Kafka version, such as 2.8.0", p->kafka_version);
     if (*p->command_config && (*p->tls_name || *p->sasl_name || *p->iam_name)) {
-        conf_refuse(r, &s, "command-config", "it says all that tls, sasl and iam say; leave them out");
+        conf_refuse(r, &s, "command-config", "it replaces tls, sasl and iam; remove those settings");
         return;
     }
     if (*p->command_config) file_needed(r, &s, "command-config", p->command_config);
@@ -279,7 +279,7 @@ static void read_clusters(struct conf_reader *r)
     r->c->clusters = conf_sections(r, "cluster", sizeof *r->c->clusters, &r->c->clusters_n, &s);
     if (!r->failed && !r->c->clusters_n)
         conf_note(r, &(struct conf_section){"cluster", "", NULL}, NULL,
-                  "there is none, so that nothing is watched; write [cluster.NAME] with its servers");
+                  "no cluster is configured, so nothing is monitored; add [cluster.NAME] with its servers");
     for (int i = 0; !r->failed && i < r->c->clusters_n; i++, s++) {
         struct lag_conf_cluster *c = &r->c->clusters[i];
         READ(r, s, cluster_settings, c);
@@ -326,8 +326,8 @@ static void read_consumers(struct conf_reader *r)
         if (!zookeeper) continue;
         c->cluster = -1;
         if (*c->zookeeper_path && *c->zookeeper_path != '/')
-            conf_refuse(r, s, "zookeeper-path", "a path in ZooKeeper begins with /");
-        conf_note(r, s, NULL, "commits are not in ZooKeeper any more; this has no effect");
+            conf_refuse(r, s, "zookeeper-path", "a ZooKeeper path must start with /");
+        conf_note(r, s, NULL, "offsets are no longer stored in ZooKeeper; this has no effect");
     }
 }
 
@@ -358,7 +358,7 @@ static struct conf_section only_section(struct conf_reader *r, const char *of)
     int n;
     struct conf_section *s = NULL;
     conf_sections(r, of, 1, &n, &s);
-    if (n > 1) conf_refuse(r, &s[1], NULL, "there can be one [%s.NAME] only", of);
+    if (n > 1) conf_refuse(r, &s[1], NULL, "only one [%s.NAME] section is allowed", of);
     return n && s ? *s : (struct conf_section){of, "default", NULL};
 }
 
@@ -387,9 +387,9 @@ static void read_evaluator(struct conf_reader *r)
     c->name = s.name;
     class_expected(r, &s, &c->class_name, "caching");
     if (!is_one_of(&c->judge, "moldau", "burrow"))
-        conf_refuse(r, &s, "judge", "it is \"moldau\" or \"burrow\"");
+        conf_refuse(r, &s, "judge", "it must be \"moldau\" or \"burrow\"");
     if (c->minimum_complete > 1)
-        conf_note(r, &s, "minimum-complete", "no window is fuller than 1, so that every group is OK");
+        conf_note(r, &s, "minimum-complete", "completeness never exceeds 1, so every group will be OK");
     if (c->allowed_lag < 0) c->allowed_lag = 0;
 }
 
@@ -408,7 +408,7 @@ static void read_metrics(struct conf_reader *r)
     if (!conf_given(r, &s, "names")) *names = (struct lag_texts){usual, NELEMS(usual)};
     for (int i = 0; i < names->n; i++)
         if (!is_one_of(&names->v[i], "burrow", "moldau", "msk", "kafka_exporter", "kminion"))
-            conf_refuse(r, &s, "names", "\"%s\" is none of burrow, moldau, msk, kafka_exporter, kminion",
+            conf_refuse(r, &s, "names", "\"%s\" is not one of burrow, moldau, msk, kafka_exporter, kminion",
                         names->v[i]);
 }
 
@@ -462,7 +462,7 @@ static void read_https(struct conf_reader *r)
         if (*h->tls_name) h->tls = read_tls(r, h->tls_name, true);
         if (!*h->username != !*h->password)
             conf_refuse(r, s, *h->username ? "password" : "username",
-                        "username and password belong together");
+                        "username and password must be set together");
     }
 }
 
@@ -533,7 +533,7 @@ static struct lag_template *read_url(struct conf_reader *r, const struct conf_se
     struct strbuf why = {0};
     if (!*url) return conf_refuse(r, s, setting, "it is missing");
     if (!is_web_address(url))
-        return conf_refuse(r, s, setting, "this is no address like http://localhost:9000/hook"); /* tokens */
+        return conf_refuse(r, s, setting, "expected a URL such as http://localhost:9000/hook"); /* tokens */
     struct lag_template *t = lag_template_new(slice_cstr(url), &why);
     if (!t) conf_refuse(r, s, setting, "line %s", strbuf_cstr(&why));
     strbuf_fini(&why);
@@ -554,11 +554,11 @@ static void read_notifier_email(struct conf_reader *r, const struct conf_section
                                 struct lag_conf_notifier *n)
 {
     if (!conf_host_port(arena_printf(&r->c->arena, "%s:%lld", n->server, (long long)n->port), false))
-        conf_refuse(r, s, "server", "\"%s\" is not the name of a host", n->server);
+        conf_refuse(r, s, "server", "\"%s\" is not a host name", n->server);
     if (!*n->from) conf_refuse(r, s, "from", "it is missing");
     if (!*n->to) conf_refuse(r, s, "to", "it is missing");
     if (*n->auth_type && strcasecmp(n->auth_type, "plain") != 0 && strcasecmp(n->auth_type, "crammd5") != 0)
-        conf_refuse(r, s, "auth-type", "it is plain, crammd5, or not set");
+        conf_refuse(r, s, "auth-type", "it must be plain, crammd5, or not set");
 }
 
 static void read_notifiers(struct conf_reader *r)
@@ -577,7 +577,7 @@ static void read_notifiers(struct conf_reader *r)
         if (is_one_of(&n->class_name, "http")) read_notifier_http(r, s, n);
         else if (is_one_of(&n->class_name, "email")) read_notifier_email(r, s, n);
         else if (!is_one_of(&n->class_name, "null"))
-            conf_refuse(r, s, "class-name", "it is \"http\", \"email\" or \"null\"");
+            conf_refuse(r, s, "class-name", "it must be \"http\", \"email\" or \"null\"");
         if (*n->extra_ca && !n->noverify) file_needed(r, s, "extra-ca", n->extra_ca);
     }
 }

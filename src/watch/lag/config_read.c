@@ -101,9 +101,9 @@ static void set_whole(struct conf_reader *r, const struct conf_section *s, const
     *out = strtoll(text, &end, 10);
     if (*end || errno) conf_refuse(r, s, set->name, "\"%s\" is not a whole number", text);
     else if ((set->least || set->most) && *out < set->least)
-        conf_refuse(r, s, set->name, "%s is too small; the least is %lld", text, (long long)set->least);
+        conf_refuse(r, s, set->name, "%s is too small; the minimum is %lld", text, (long long)set->least);
     else if (set->most && *out > set->most)
-        conf_refuse(r, s, set->name, "%s is too much; the most is %lld", text, (long long)set->most);
+        conf_refuse(r, s, set->name, "%s is too large; the maximum is %lld", text, (long long)set->most);
 }
 
 static void set_scalar(struct conf_reader *r, const struct conf_section *s, const struct conf_setting *set,
@@ -149,13 +149,13 @@ static void set_many(struct conf_reader *r, const struct conf_section *s, const 
         if (text) texts_split(r, out, text);
         else
             conf_refuse(r, s, set->name,
-                        pairs ? "write { name = \"value\", ... }" : "a list of texts is expected");
+                        pairs ? "write { name = \"value\", ... }" : "a list of strings is expected");
         return;
     }
     for (const struct toml *in = t->u.in.first; in; in = in->next) {
         const char *text = scalar(r, in);
         if (!text) {
-            conf_refuse(r, s, set->name, "texts are expected, not lists or tables");
+            conf_refuse(r, s, set->name, "strings are expected, not lists or tables");
             return;
         }
         if (pairs) texts_add(r, out, in->key);
@@ -190,7 +190,8 @@ void conf_read(struct conf_reader *r, const struct conf_section *s, const struct
         while (i < n && strcmp(settings[i].name, t->key) != 0) i++;
         if (i < n) continue;
         if (strcmp(t->key, "group-whitelist") == 0 || strcmp(t->key, "group-blacklist") == 0)
-            conf_refuse(r, s, t->key, "this is called group-%slist now", t->key[6] == 'w' ? "allow" : "deny");
+            conf_refuse(r, s, t->key, "this setting was renamed to group-%slist",
+                        t->key[6] == 'w' ? "allow" : "deny");
         else conf_note(r, s, t->key, "there is no such setting; it has no effect");
     }
     for (size_t i = 0; i < n; i++) set_one(r, s, &settings[i], (char *)into + settings[i].at);

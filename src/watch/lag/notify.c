@@ -150,7 +150,7 @@ static int make_mail(struct lag_message *m, const struct strbuf *made, int64_t n
         at += *at == '\n';
     }
     if (!subject.p) {
-        strbuf_add_cstr(why, "1: a mail's template begins with a line \"Subject: ...\"");
+        strbuf_add_cstr(why, "1: an email template must begin with a line \"Subject: ...\"");
         return -1;
     }
     char date[64];
@@ -226,8 +226,8 @@ static void tell(struct lag_notify *n, const struct watch *w, const struct incid
     if (!make_message(m, &notice, now_ms, &why)) {
         list_push_back(messages, &m->node);
     } else {
-        logline(LOG_ERROR, "lag", "notifier %s has not been told about group %s: %s, line %s", to->name,
-                w->group->s, close ? to->template_close_path : to->template_open_path, strbuf_cstr(&why));
+        logline(LOG_ERROR, "lag", "notifier %s could not report group %s: %s, line %s", to->name, w->group->s,
+                close ? to->template_close_path : to->template_open_path, strbuf_cstr(&why));
         lag_message_free(m);
     }
     strbuf_fini(&why);

@@ -25,7 +25,7 @@ static const char *beyond_re2(const char *s)
         if (*s == '\\') {
             if (!*++s) break; /* the compiler tells */
             if (!in_class && ((*s >= '1' && *s <= '9') || strchr("gkKGRXZNHVhcEe", *s)))
-                return "\\ with that letter";
+                return "this escape sequence";
         } else if (in_class) {
             if (s[0] == '[' && s[1] == ':') s += 2;
             in_class = *s != ']';
@@ -46,7 +46,7 @@ struct lag_pattern *lag_pattern_new(const char *text, struct strbuf *why)
 {
     const char *no = beyond_re2(text);
     if (no) {
-        strbuf_printf(why, "\"%s\" is not a regular expression here: %s is not part of them", text, no);
+        strbuf_printf(why, "\"%s\" is not a valid RE2 regular expression: %s is not supported", text, no);
         return NULL;
     }
     int err;

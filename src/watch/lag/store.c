@@ -216,7 +216,7 @@ static void group_delete(struct lag_store *s, int cluster, struct lag_group *g)
 static void group_refused(struct lag_store *s, const char *what, int64_t max)
 {
     if (!s->full_told)
-        logline(LOG_WARN, "lag", "there are more than %lld %s; what comes beyond is not watched",
+        logline(LOG_WARN, "lag", "there are more than %lld %s; additional ones are not monitored",
                 (long long)max, what);
     s->full_told = true;
 }

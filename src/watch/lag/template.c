@@ -123,13 +123,13 @@ static struct expr *quoted(struct reader *r)
     size_t n = 0;
     for (;; r->at++) {
         int c = peek(r, 0);
-        if (c < 0 || (c == '\n' && quote != '`')) return FAIL(r, "a text in quotes has no end");
+        if (c < 0 || (c == '\n' && quote != '`')) return FAIL(r, "unterminated string");
         if (c == quote) break;
         if (c == '\\' && quote != '`') {
             static const char from[] = "ntr\\\"'", to[] = "\n\t\r\\\"'";
             r->at++;
             const char *known = peek(r, 0) > 0 ? strchr(from, peek(r, 0)) : NULL;
-            if (!known) return FAIL(r, "of escapes only \\n \\t \\r \\\\ \\\" \\' are known");
+            if (!known) return FAIL(r, "only the escapes \\n \\t \\r \\\\ \\\" \\' are supported");
             c = (unsigned char)to[known - from];
         }
         out[n++] = (char)c;
@@ -152,7 +152,7 @@ static struct expr *number(struct reader *r)
     e->value = (struct tv){.type = TV_WHOLE, .u.whole = strtoll(text, &end, 0)};
     if (n && !*end && !errno) return e;
     e->value = (struct tv){.type = TV_REAL, .u.real = strtod(text, &end)};
-    return n && !*end ? e : FAIL(r, "this is no number");
+    return n && !*end ? e : FAIL(r, "this is not a number");
 }
 
 static struct expr *pipeline(struct reader *r);
@@ -222,7 +222,7 @@ static void argument(struct reader *r, struct expr *to, struct expr *arg)
     if (!arg) return;
     bool method = to->type == E_FIELD && slice_eq_cstr(to->name, "Format");
     if ((to->type != E_CALL && !method) || to->args_n == ARGS_MAX) {
-        FAIL(r, "this takes no arguments, or not so many");
+        FAIL(r, "wrong number of arguments");
         return;
     }
     struct expr **at = &to->args;
@@ -237,8 +237,8 @@ static struct expr *command(struct reader *r)
     bool bracket = peek(r, 0) == '(';
     struct expr *e = operand(r);
     while (!r->failed && !action_end(r, false) && !strchr("|),:=", peek(r, 0) > 0 ? peek(r, 0) : '|')) {
-        if (!blank(r->at[-1])) return FAIL(r, "a blank is missing between two values");
-        if (bracket && e->type == E_CALL) return FAIL(r, "what stands in () takes no arguments");
+        if (!blank(r->at[-1])) return FAIL(r, "a space is missing between two values");
+        if (bracket && e->type == E_CALL) return FAIL(r, "an expression in parentheses takes no arguments");
         argument(r, e, operand(r));
     }
     return r->failed ? NULL : e;
@@ -246,7 +246,7 @@ static struct expr *command(struct reader *r)
 
 static struct expr *pipeline(struct reader *r)
 {
-    if (++r->depth > DEPTH_MAX) return FAIL(r, "this is too deep in itself");
+    if (++r->depth > DEPTH_MAX) return FAIL(r, "the expression is nested too deeply");
     struct expr *e = command(r);
     for (int links = 0; !r->failed && (blanks(r), peek(r, 0) == '|'); links++) {
         r->at++;
@@ -289,7 +289,7 @@ static void assignment(struct reader *r, struct node *n)
         return;
     }
     if (names_n == 2 && n->type != N_RANGE) {
-        FAIL(r, "only range gives two values");
+        FAIL(r, "only range yields two values");
         return;
     }
     const char *value_at = r->at + (declares ? 2 : 1);
@@ -315,7 +315,7 @@ static void block(struct reader *r, struct node *n)
     assignment(r, n);
     if (!r->failed && !action_end(r, true)) FAIL(r, "}} is missing");
     if (r->failed || ++r->depth > DEPTH_MAX) {
-        FAIL(r, "blocks are too deep in each other");
+        FAIL(r, "blocks are nested too deeply");
         return;
     }
     enum list_end end = node_list(r, &n->body);
@@ -328,7 +328,7 @@ static void block(struct reader *r, struct node *n)
             block(r, n->other);
             end = END_END;
         } else if (more.n || !action_end(r, true)) {
-            FAIL(r, "}} is missing behind else");
+            FAIL(r, "}} is missing after else");
         } else {
             end = node_list(r, &n->other);
         }
@@ -362,9 +362,9 @@ static bool comment(struct reader *r)
 {
     if (peek(r, 0) != '/' || peek(r, 1) != '*') return false;
     const char *end = memmem(r->at + 2, (size_t)(r->end - r->at - 2), "*/", 2);
-    if (!end) return !FAIL(r, "a comment has no end");
+    if (!end) return !FAIL(r, "unterminated comment");
     r->at = end + 2;
-    if (!action_end(r, true)) FAIL(r, "}} is missing behind a comment");
+    if (!action_end(r, true)) FAIL(r, "}} is missing after a comment");
     return true;
 }
 
@@ -382,7 +382,7 @@ static enum list_end node_list(struct reader *r, struct node **to)
         const char *from = r->at;
         struct slice first = word(r);
         if (slice_eq_cstr(first, "end")) {
-            if (!action_end(r, true)) FAIL(r, "}} is missing behind end");
+            if (!action_end(r, true)) FAIL(r, "}} is missing after end");
             return END_END;
         }
         blanks(r);
@@ -419,7 +419,7 @@ static bool step(struct walker *w, int line)
 {
     if (w->line) return false;
     if (w->steps-- > 0 && w->out->n <= w->out_max) return true;
-    strbuf_add_cstr(w->run.why, "this template does too much, or says too much");
+    strbuf_add_cstr(w->run.why, "the template exceeds the execution or output limit");
     w->line = line;
     return false;
 }
@@ -576,7 +576,7 @@ struct lag_template *lag_template_new(struct slice source, struct strbuf *why)
     struct reader r = {.arena = &t->arena, .at = p, .counted = p, .end = p + source.n, .line = 1, .why = why};
     r.variables[r.variables_n++] = slice_of("", 0); /* $ */
     enum list_end end = node_list(&r, &t->first);
-    if (!r.failed && end != END_OF_TEXT) FAIL(&r, "this {{end}} or {{else}} closes nothing");
+    if (!r.failed && end != END_OF_TEXT) FAIL(&r, "unmatched {{end}} or {{else}}");
     if (!r.failed && !try_out(t, why)) return t;
     lag_template_free(t);
     return NULL;

@@ -91,7 +91,7 @@ static size_t print_spec(struct slice f, size_t i, char spec[16])
 
 static bool fn_printf(struct tv_run *r, struct slice name, const struct tv *v, int n, struct tv *out)
 {
-    if (!n || v->type != TV_TEXT) return tv_refuse(r, name, "a format comes first");
+    if (!n || v->type != TV_TEXT) return tv_refuse(r, name, "the first argument must be a format string");
     struct strbuf b = {0};
     struct slice f = v->u.text;
     int arg = 1;
@@ -127,7 +127,7 @@ static bool fn_print(struct tv_run *r, struct slice name, const struct tv *v, in
 static bool fn_len(struct tv_run *r, struct slice name, const struct tv *v, int n, struct tv *out)
 {
     *out = tv_whole(n == 1 ? tv_length(v) : -1);
-    return out->u.whole >= 0 || tv_refuse(r, name, "one text, list or map is expected");
+    return out->u.whole >= 0 || tv_refuse(r, name, "one string, list or map is expected");
 }
 
 static bool fn_index(struct tv_run *r, struct slice name, const struct tv *v, int n, struct tv *out)
@@ -143,7 +143,7 @@ static bool fn_index(struct tv_run *r, struct slice name, const struct tv *v, in
         __int128 skip;
         int next = 0;
         if (!whole_in(&v[i], &skip) || tv_length(&at) < 0 || at.type == TV_TEXT || at.type == TV_MAP)
-            return tv_refuse(r, name, "a list and a number, or a map and a text, are expected");
+            return tv_refuse(r, name, "a list and a number, or a map and a string, are expected");
         if (skip < 0 || skip >= tv_length(&at)) {
             *out = (struct tv){0};
             return true;
@@ -179,7 +179,7 @@ static bool fn_compare(struct tv_run *r, struct slice name, const struct tv *v, 
     if (n < 2 || (n > 2 && !eq)) return tv_refuse(r, name, "two values are expected");
     for (int i = 1; i < n && !yes; i++) {
         int c = compare(&v[0], &v[i]);
-        if (c == 2) return tv_refuse(r, name, "a number and a text cannot be compared");
+        if (c == 2) return tv_refuse(r, name, "a number and a string cannot be compared");
         if (eq) yes = c == 0;
         else if (name.p[0] == 'n') yes = c != 0;
         else yes = name.p[0] == 'l' ? c < 0 : c > 0;

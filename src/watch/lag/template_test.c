@@ -188,19 +188,19 @@ TEST(ours_are_more_lenient)
     SAYS("{{divide 1 0}} {{index .Result.Partitions 9}}", "<no value> <no value>");
     SAYS("{{add .Result.Maxlag.CurrentLag 1}}",
          "1001"); /* also with nothing behind, when there is no Maxlag */
-    SAYS("{{.Result.Maxlag.Start.None.More}}", "!1: None: there is nothing of this name here");
+    SAYS("{{.Result.Maxlag.Start.None.More}}", "!1: None: there is no such field");
 }
 
 TEST(broken_templates_are_refused_with_their_line)
 {
-    SAYS("a\n{{.Groop}}", "!2: Groop: there is nothing of this name here");
+    SAYS("a\n{{.Groop}}", "!2: Groop: there is no such field");
     SAYS("{{if .Group}}a", "!1: {{end}} is missing");
-    SAYS("a{{end}}", "!1: this {{end}} or {{else}} closes nothing");
+    SAYS("a{{end}}", "!1: unmatched {{end}} or {{else}}");
     SAYS("\n\n{{nothing 1}}", "!3: nothing: there is no such function");
     SAYS("{{.Group", "!1: }} is missing");
-    SAYS("{{\"abc}}", "!1: a text in quotes has no end");
+    SAYS("{{\"abc}}", "!1: unterminated string");
     SAYS("{{$x}}", "!1: x: there is no such variable");
-    SAYS("{{eq .Group 1}}", "!1: eq: a number and a text cannot be compared");
+    SAYS("{{eq .Group 1}}", "!1: eq: a number and a string cannot be compared");
     SAYS("{{range $i := .Extras}}{{end}}{{$i}}", "!1: i: there is no such variable");
 }
 
@@ -210,14 +210,14 @@ TEST(a_template_cannot_do_or_say_without_end)
     for (int i = 0; i < 40; i++) strbuf_add_cstr(&s, "{{range $.Result.Partitions}}");
     strbuf_add_cstr(&s, "x");
     for (int i = 0; i < 40; i++) strbuf_add_cstr(&s, "{{end}}");
-    SAYS(s.s, "!1: this template does too much, or says too much");
+    SAYS(s.s, "!1: the template exceeds the execution or output limit");
     strbuf_reset(&s);
     for (int i = 0; i < 5000; i++) strbuf_add_cstr(&s, "{{(");
     SAYS(s.s, "!1: a value is expected here");
     strbuf_reset(&s);
     strbuf_add_cstr(&s, "{{");
     for (int i = 0; i < 5000; i++) strbuf_add_cstr(&s, "(");
-    SAYS(s.s, "!1: this is too deep in itself");
+    SAYS(s.s, "!1: the expression is nested too deeply");
     strbuf_fini(&s);
 }
 

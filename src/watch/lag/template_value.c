@@ -176,7 +176,7 @@ bool tv_field(struct tv_run *r, const struct tv *of, struct slice name, struct t
     default:
         break;
     }
-    return known || tv_refuse(r, name, "there is nothing of this name here");
+    return known || tv_refuse(r, name, "there is no such field");
 }
 
 bool tv_element(const struct tv *of, int *i, struct tv *key, struct tv *value)

@@ -55,7 +55,8 @@ static void rest_of_line(struct reader *r)
     if (peek(r) == '#')
         while (r->at < r->end && *r->at != '\n') r->at++;
     take(r, '\r');
-    if (r->at < r->end && !take(r, '\n')) fail(r, "something stands behind the value; one setting a line");
+    if (r->at < r->end && !take(r, '\n'))
+        fail(r, "unexpected text after the value; write one setting per line");
 }
 
 static void blank_lines(struct reader *r)
@@ -94,7 +95,7 @@ static void escape(struct reader *r, struct strbuf *b)
         r->at++;
     }
     if (!digits || !u || u > 0x10FFFF || (u >= 0xD800 && u < 0xE000))
-        fail(r, "\\ begins an escape that TOML does not have; write \\\\ for a backslash, or use '...'");
+        fail(r, "invalid escape sequence; write \\\\ for a backslash, or use '...'");
     else utf8_add(b, u);
 }
 
@@ -120,10 +121,10 @@ static bool string_into(struct reader *r, struct strbuf *b)
     }
     for (;;) {
         int c = peek(r);
-        if (c < 0 || (c == '\n' && !lines)) return fail(r, "a text in quotes has no end") != NULL;
+        if (c < 0 || (c == '\n' && !lines)) return fail(r, "unterminated string") != NULL;
         if (c == quote && (!lines || starts(r, three))) break;
         if ((c < ' ' && c != '\t' && c != '\n' && c != '\r') || c == 0x7F)
-            return fail(r, "a text holds a control character") != NULL;
+            return fail(r, "a string contains a control character") != NULL;
         take(r, (char)c);
         if (c != '\\' || !escapes) strbuf_add_char(b, (char)c);
         else if (!lines || !line_goes_on(r)) escape(r, b);
@@ -201,7 +202,7 @@ static struct toml *descend(struct reader *r, struct toml *table, const char *na
         t->key = name;
         append(table, t);
     }
-    if (t->type != TOML_TABLE) return fail(r, "this name has a value already, so that nothing can be in it");
+    if (t->type != TOML_TABLE) return fail(r, "this name already has a value, so it cannot be a table");
     return t;
 }
 
@@ -218,7 +219,7 @@ static void pair(struct reader *r, struct toml *table)
     }
     if (!k || r->failed) return;
     if (!take(r, '=')) {
-        fail(r, "= is missing behind the name");
+        fail(r, "= is missing after the name");
         return;
     }
     if (find(r, table, k)) fail(r, "this is set twice");
@@ -324,16 +325,15 @@ static struct toml *number(struct reader *r)
         if (whole(s, &t->u.whole)) return t;
         t->type = TOML_REAL;
         if (real(s, &t->u.real)) return t;
-        if (n >= 8 && (raw[4] == '-' || raw[2] == ':'))
-            return fail(r, "this is a date or a time; no setting is one");
+        if (n >= 8 && (raw[4] == '-' || raw[2] == ':')) return fail(r, "dates and times are not supported");
     }
-    return fail(r, "this is no value; a text stands in quotes");
+    return fail(r, "invalid value; strings must be quoted");
 }
 
 static struct toml *value(struct reader *r)
 {
     blanks(r);
-    if (++r->depth > DEPTH_MAX) return fail(r, "lists and tables are too deep in each other");
+    if (++r->depth > DEPTH_MAX) return fail(r, "lists and tables are nested too deeply");
     struct toml *t;
     int c = peek(r);
     if (c == '"' || c == '\'') {
@@ -359,17 +359,17 @@ static struct toml *value(struct reader *r)
 static struct toml *header(struct reader *r, struct toml *top)
 {
     r->at++;
-    if (peek(r) == '[') return fail(r, "[[...]] is a list of tables; no setting is one: write [...]");
+    if (peek(r) == '[') return fail(r, "arrays of tables ([[...]]) are not supported; use [...]");
     struct toml *t = top;
     int depth = 0;
     do {
         const char *k = key(r);
         t = k && t ? descend(r, t, k) : NULL;
-        if (++depth > DEPTH_MAX) return fail(r, "too many names in a row");
+        if (++depth > DEPTH_MAX) return fail(r, "a dotted name has too many parts");
     } while (!r->failed && take(r, '.'));
     if (r->failed) return NULL;
     if (!take(r, ']')) return fail(r, "] is missing at the end of a section's name");
-    if (t->u.in.closed) return fail(r, "this section stands here twice");
+    if (t->u.in.closed) return fail(r, "this section appears twice");
     t->u.in.closed = true;
     t->line = r->line;
     rest_of_line(r);
@@ -383,7 +383,8 @@ struct toml *toml_parse(struct arena *a, struct slice text, struct strbuf *why)
     struct reader r = {.arena = a, .at = p, .end = p + text.n, .line = 1, .why = why};
     r.steps = (int64_t)KEYS_MAX * 100;
     struct toml *top = node(&r, TOML_TABLE), *table = top;
-    if (text.n && memchr(p, 0, text.n)) return fail(&r, "the file holds a zero byte; it is no text");
+    if (text.n && memchr(p, 0, text.n))
+        return fail(&r, "the file contains a zero byte, so it is not a string file");
     if (!text_is_utf8(text, &r.line)) return fail(&r, "this is not UTF-8; save the file in that encoding");
     for (blank_lines(&r); r.at < r.end; blank_lines(&r)) {
         if (peek(&r) == '[') {

@@ -71,8 +71,7 @@ static void garbage(struct commits *c)
 {
     int64_t now = os_mono_ns(c->w->shard->os);
     if (!c->told_ns || now - c->told_ns > 60 * (int64_t)1000000000) {
-        logline(LOG_WARN, c->w->conf.name, "records of %s that do not follow their format are passed over",
-                c->w->conf.offsets_topic);
+        logline(LOG_WARN, c->w->conf.name, "skipping malformed records in %s", c->w->conf.offsets_topic);
         c->told_ns = now;
     }
 }
@@ -318,7 +317,7 @@ static void reader_done(struct client_call *call, int rc)
     }
     if (code == KERR_TOPIC_AUTHORIZATION_FAILED && !c->denied) {
         c->denied = true;
-        logline(LOG_WARN, w->conf.name, "%s may not be read: groups are asked for their offsets instead",
+        logline(LOG_WARN, w->conf.name, "not authorized to read %s; fetching each group's offsets instead",
                 w->conf.offsets_topic);
         w->conf.by_api = true;
         return;

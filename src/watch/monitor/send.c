@@ -187,7 +187,7 @@ static void outlet_send(struct os_job *j)
     o->again_helps = true;
     o->answer_n = 0;
     if (!o->easy) {
-        strbuf_add_cstr(&o->why, "there is no memory");
+        strbuf_add_cstr(&o->why, "out of memory");
         return;
     }
     c->easy_reset(o->easy); /* its connection stays */
@@ -204,7 +204,8 @@ static void outlet_send(struct os_job *j)
     c->easy_getinfo(o->easy, CURLINFO_RESPONSE_CODE, &status);
     if (rc == CURLE_WRITE_ERROR && http) rc = CURLE_OK; /* a long answer: its beginning says enough */
     if (rc) strbuf_add_cstr(&o->why, *error ? error : c->easy_strerror(rc));
-    else if (http && (status < 200 || status > 299)) strbuf_printf(&o->why, "it answers %ld", status);
+    else if (http && (status < 200 || status > 299))
+        strbuf_printf(&o->why, "the server returned %ld", status);
     bool refused = status >= 400 && status < 500 && status != 408 && status != 425 && status != 429;
     bool hopeless = rc == CURLE_URL_MALFORMAT || rc == CURLE_UNSUPPORTED_PROTOCOL ||
                     rc == CURLE_LOGIN_DENIED || rc == CURLE_PEER_FAILED_VERIFICATION ||
@@ -260,10 +261,10 @@ static void outlet_lost(struct outlet *o, const char *id, const char *why)
     int64_t now = os_mono_ns(o->sender->shard->os);
     o->lost_n++;
     if (o->told_ns && now - o->told_ns < TELL_NS) return;
-    if (o->lost_n == 1) logline(LOG_ERROR, o->to->name, "has not been told of incident %s: %s", id, why);
+    if (o->lost_n == 1) logline(LOG_ERROR, o->to->name, "could not report incident %s: %s", id, why);
     else
-        logline(LOG_ERROR, o->to->name, "has not been told %d times, last of incident %s: %s", o->lost_n, id,
-                why);
+        logline(LOG_ERROR, o->to->name, "could not report incidents %d times, most recently %s: %s",
+                o->lost_n, id, why);
     o->lost_n = 0;
     o->told_ns = now;
 }
@@ -281,7 +282,7 @@ static void outlet_sent(struct os_job *j, void *owner)
     }
     bool old = os_mono_ns(s->shard->os) - o->since_ns > OLD_NS;
     if (!o->why.n) {
-        logline(LOG_DEBUG, o->to->name, "has been told of incident %s", o->sent->id);
+        logline(LOG_DEBUG, o->to->name, "reported incident %s", o->sent->id);
         outlet_drop_first(o);
     } else if (!o->again_helps || o->tries >= TRIES || old) {
         outlet_lost(o, o->sent->id, strbuf_cstr(&o->why));
@@ -300,7 +301,7 @@ void sender_take(struct sender *s, struct lag_message *m)
     struct outlet *o = s->outlets;
     while (o->to != m->to) o++;
     if (o->waiting_n >= QUEUE_MAX) {
-        outlet_lost(o, m->id, "too many notices wait already");
+        outlet_lost(o, m->id, "too many notifications are queued");
         lag_message_free(m);
         return;
     }
@@ -316,7 +317,7 @@ struct sender *sender_new(struct shard *shard, const struct lag_config *config, 
     if (!speaking) return NULL;
     struct sender *s = xcalloc(1, sizeof *s + (size_t)n * sizeof *s->outlets);
     if (curl_load(&s->curl, why) || s->curl.global_init(CURL_GLOBAL_DEFAULT)) {
-        if (!why->n) strbuf_add_cstr(why, "libcurl does not start");
+        if (!why->n) strbuf_add_cstr(why, "cannot initialize libcurl");
         free(s);
         return NULL;
     }

@@ -85,7 +85,7 @@ static void history_asked(struct serve *s, struct web_request *r)
     if (!s->history) history_refuse(r, 404, "no history is kept: [history] file is not set");
     else if (!points && !decisions) history_refuse(r, 404, "there is no such history");
     else if (!sound)
-        history_refuse(r, 400, "from, to and step are whole numbers of seconds, such as from=-3600");
+        history_refuse(r, 400, "from, to and step must be whole numbers of seconds, such as from=-3600");
     else if (points) points_asked(s, r, &q, p);
     else history_ask_decisions(s->history, &q, history_told, r);
 }
@@ -265,8 +265,8 @@ static int listen_one(struct serve *s, const struct lag_conf_http *h, struct str
     int rc = ERR_INVALID_CONFIG;
     s->doors[s->webs_n] = (struct door){.serve = s, .conf = h};
     if (!colon || !colon[1] || *end || port < 0 || port > 65535)
-        strbuf_printf(why, "httpserver %s: address is host:port, such as 127.0.0.1:8000, not %s", h->name,
-                      h->address);
+        strbuf_printf(why, "httpserver %s: address must be host:port, such as 127.0.0.1:8000, not %s",
+                      h->name, h->address);
     else {
         struct door *d = &s->doors[s->webs_n];
         colon[host == text ? 0 : -1] = 0;

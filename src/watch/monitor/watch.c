@@ -29,7 +29,7 @@ void watch_tell(struct watch *w, const char *why)
 {
     int64_t now = os_mono_ns(w->shard->os);
     bool same = strcmp(strbuf_cstr(&w->trouble), why) == 0;
-    if (!*why && w->trouble.n) logline(LOG_INFO, w->conf.name, "the cluster answers again");
+    if (!*why && w->trouble.n) logline(LOG_INFO, w->conf.name, "the cluster is reachable again");
     if (*why && (!w->trouble.n || now - w->told_ns >= TELL_NS)) {
         logline(LOG_WARN, w->conf.name, "%s", why);
         w->told_ns = now;

@@ -88,10 +88,10 @@ static void post_done(struct os_job *j, void *owner)
     url_add_shown(&url, p->url);
     p->rest_ms = min_i64(p->rest_ms ? p->rest_ms * 2 : AGAIN_MS, AGAIN_MS_MAX);
     if (p->status)
-        logline(LOG_WARN, "scale", "%s answers %ld; asked again in %lld s", strbuf_cstr(&url), p->status,
+        logline(LOG_WARN, "scale", "%s returned %ld; retrying in %lld s", strbuf_cstr(&url), p->status,
                 (long long)p->rest_ms / 1000);
     else
-        logline(LOG_WARN, "scale", "%s: %s; asked again in %lld s", strbuf_cstr(&url),
+        logline(LOG_WARN, "scale", "%s: %s; retrying in %lld s", strbuf_cstr(&url),
                 p->why[0] ? p->why : "no answer", (long long)p->rest_ms / 1000);
     strbuf_fini(&url);
     timer_set_ms(p->shard, &p->again, p->rest_ms);

@@ -64,7 +64,7 @@ static void put_choice(struct reading *r, const struct toml *t, const struct set
         }
         strbuf_printf(&all, "%s%s", i ? ", " : "", s->choices[i]);
     }
-    refuse(r, t, "%s is one of %s", t->key, strbuf_cstr(&all));
+    refuse(r, t, "%s must be one of %s", t->key, strbuf_cstr(&all));
     strbuf_fini(&all);
 }
 /* 90s, 5m, 6h, 14d, or a number of seconds. */
@@ -80,28 +80,29 @@ static int64_t milliseconds(struct reading *r, const struct toml *t)
     long n = strtol(s, &end, 10);
     for (size_t i = 0; i < NELEMS(units); i++)
         if (end != s && *end == units[i].unit && !end[1] && n >= 0 && n < 100000) return n * units[i].ms;
-    refuse(r, t, "%s is a time: 30s, 5m, 2h, 1d, or a number of seconds", t->key);
+    refuse(r, t, "%s must be a duration: 30s, 5m, 2h, 1d, or a number of seconds", t->key);
     return 1000;
 }
 static int64_t whole(struct reading *r, const struct toml *t, const struct setting *s)
 {
     struct toml v = plain(t);
     if (v.type == TOML_WHOLE && v.u.whole >= s->least && v.u.whole <= s->most) return v.u.whole;
-    refuse(r, t, "%s is a whole number from %lld to %lld", t->key, (long long)s->least, (long long)s->most);
+    refuse(r, t, "%s must be a whole number from %lld to %lld", t->key, (long long)s->least,
+           (long long)s->most);
     return s->least;
 }
 static double real(struct reading *r, const struct toml *t)
 {
     struct toml v = plain(t);
     double x = v.type == TOML_REAL ? v.u.real : v.type == TOML_WHOLE ? (double)v.u.whole : NAN;
-    if (!isfinite(x)) refuse(r, t, "%s is a number", t->key);
+    if (!isfinite(x)) refuse(r, t, "%s must be a number", t->key);
     return x;
 }
 static int64_t span(struct reading *r, const struct toml *t, const struct setting *s)
 {
     struct toml v = plain(t);
     int64_t ms = milliseconds(r, v.type == TOML_WHOLE ? &v : t);
-    if (ms < s->least * 1000) refuse(r, t, "%s is at least %lld s", t->key, (long long)s->least);
+    if (ms < s->least * 1000) refuse(r, t, "%s must be at least %lld s", t->key, (long long)s->least);
     return ms;
 }
 static void put(struct reading *r, const struct toml *t, const struct setting *s, void *into)
@@ -110,12 +111,12 @@ static void put(struct reading *r, const struct toml *t, const struct setting *s
     struct toml v;
     switch (s->kind) {
     case TEXT:
-        if (t->type != TOML_TEXT) refuse(r, t, "%s is a text in quotes", t->key);
+        if (t->type != TOML_TEXT) refuse(r, t, "%s must be a quoted string", t->key);
         else *(const char **)to = (const char *)t->u.text.p;
         break;
     case FLAG:
         v = plain(t);
-        if (v.type != TOML_FLAG) refuse(r, t, "%s is true or false", t->key);
+        if (v.type != TOML_FLAG) refuse(r, t, "%s must be true or false", t->key);
         else *(bool *)to = v.u.flag;
         break;
     case COUNT:
@@ -163,7 +164,7 @@ static void unknown(struct reading *r, const struct toml *t, const struct settin
     struct strbuf all;
     strbuf_init(&all);
     for (size_t i = 0; i < n; i++) strbuf_printf(&all, "%s%s", i ? ", " : "", s[i].key);
-    refuse(r, t, "there is no %s here; there are %s%s", t->key, strbuf_cstr(&all), more);
+    refuse(r, t, "unknown setting %s; valid settings are %s%s", t->key, strbuf_cstr(&all), more);
     strbuf_fini(&all);
 }
 
@@ -200,7 +201,7 @@ static void read_alarm(struct reading *r, const struct toml *t, struct rule_conf
     if (!a->datapoints) a->datapoints = a->periods;
     if (!out->group || !out->topic) refuse(r, t, "alarm %s needs a group and a topic", t->key);
     if (a->datapoints > a->periods)
-        refuse(r, t, "alarm %s: datapoints-to-alarm is not more than evaluation-periods", t->key);
+        refuse(r, t, "alarm %s: datapoints-to-alarm must not exceed evaluation-periods", t->key);
 }
 
 /* ---- scalers ---- */
@@ -252,7 +253,8 @@ static char **texts(struct reading *r, const struct toml *t, int *n)
     for (const struct toml *y = x; y; y = t->type == TOML_ARRAY ? y->next : NULL) max++;
     char **v = arena_zalloc(&r->c->arena, (size_t)max + 1, sizeof *v);
     for (*n = 0; x; x = t->type == TOML_ARRAY ? x->next : NULL) {
-        if (x->type != TOML_TEXT) refuse(r, x, "%s is a text in quotes, or several: [\"a\", \"b\"]", t->key);
+        if (x->type != TOML_TEXT)
+            refuse(r, x, "%s must be a quoted string or a list of them: [\"a\", \"b\"]", t->key);
         else v[(*n)++] = (char *)(uintptr_t)x->u.text.p;
     }
     return v;
@@ -261,7 +263,7 @@ static const struct lag_pattern *pattern(struct reading *r, const struct toml *t
 {
     struct strbuf wrong = {0};
     struct lag_pattern *p = t->type == TOML_TEXT ? lag_pattern_new((const char *)t->u.text.p, &wrong) : NULL;
-    if (!p) refuse(r, t, "%s", wrong.n ? strbuf_cstr(&wrong) : "topic-pattern is a text in quotes");
+    if (!p) refuse(r, t, "%s", wrong.n ? strbuf_cstr(&wrong) : "topic-pattern must be a quoted string");
     strbuf_fini(&wrong);
     return p;
 }
@@ -269,7 +271,7 @@ static const struct rule_conf *alarm_named(struct reading *r, const struct toml 
 {
     for (int i = 0; i < r->c->rules_n && t->type == TOML_TEXT; i++)
         if (strcmp(r->c->rules[i].name, (const char *)t->u.text.p) == 0) return &r->c->rules[i];
-    refuse(r, t, "%s is the name of an alarm: there has to be a section [alarm.NAME]", t->key);
+    refuse(r, t, "%s must name an alarm defined in an [alarm.NAME] section", t->key);
     return NULL;
 }
 /* One way to bring the number about, and one only: two would disagree sooner or later. */
@@ -322,8 +324,8 @@ static void read_scaler(struct reading *r, const struct toml *t, struct scale_on
     if (!out->target.dry) check_target(r, t, &out->target);
     if (out->scaler.policy == SCALER_STEPS && (!out->scaler.up || !out->scaler.down))
         refuse(r, t, "scale.%s: steps need an out-alarm and an in-alarm", t->key);
-    if (out->scaler.most < out->scaler.least) refuse(r, t, "scale.%s: max is at least min", t->key);
-    if (out->scaler.target_lag <= 0) refuse(r, t, "scale.%s: target-lag is above 0", t->key);
+    if (out->scaler.most < out->scaler.least) refuse(r, t, "scale.%s: max must be at least min", t->key);
+    if (out->scaler.target_lag <= 0) refuse(r, t, "scale.%s: target-lag must be above 0", t->key);
 }
 
 /* Its addresses, with commas between them. */
@@ -354,8 +356,8 @@ int scale_conf_read(struct scale_conf *c, const char *path, struct slice text, s
             c->history = (const char *)x->u.text.p;
         else if (x != alarms && x != scalers)
             refuse(&r, x,
-                   "there is no %s here; there are bootstrap-servers = \"host:port\", history = \"FILE\", "
-                   "[alarm.NAME], [scale.NAME]",
+                   "unknown setting %s; valid settings are bootstrap-servers = \"host:port\", history = "
+                   "\"FILE\", [alarm.NAME], [scale.NAME]",
                    x->key);
     }
     int n = 0, m = 0;

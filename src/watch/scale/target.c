@@ -25,7 +25,7 @@
 #define PATIENCE_MS_LAST 5000    /* the same when scale itself is to end, and somebody waits for that */
 #define CHANGE_REST_MS_MAX 60000 /* a number that is late costs more than a try */
 #define SUBJECT "scale"
-#define WAITS "; scale waits for it, and a second signal ends scale and leaves it running"
+#define WAITS "; waiting for it (send a second signal to exit and leave it running)"
 
 extern char **environ;
 
@@ -102,7 +102,7 @@ static void child_again(struct timer *t, struct shard *s)
     struct child *c = CONTAINER_OF(t, struct child, again);
     if (c->draining) {
         logline(LOG_WARN, SUBJECT,
-                "consumer %d was asked to finish %lld s ago and still works (process %d)%s", c->number,
+                "consumer %d was asked to finish %lld s ago and is still running (process %d)%s", c->number,
                 (long long)(os_mono_ns(s->os) - c->asked_ns) / 1000000000, c->process.pid,
                 c->target->stopping ? WAITS : "");
         timer_set_ms(s, t, PATIENCE_MS);
@@ -113,7 +113,7 @@ static void child_rest(struct child *c, const char *why)
     struct shard *s = c->target->shard;
     bool steady = c->started_ns && os_mono_ns(s->os) - c->started_ns > STEADY_MS * (int64_t)1000000;
     c->rest_ms = steady || !c->rest_ms ? REST_MS : min_i64(c->rest_ms * 2, REST_MS_MAX);
-    logline(LOG_WARN, SUBJECT, "consumer %d %s; it is started again in %lld s", c->number, why,
+    logline(LOG_WARN, SUBJECT, "consumer %d %s; restarting it in %lld s", c->number, why,
             (long long)c->rest_ms / 1000);
     timer_set_ms(s, &c->again, c->rest_ms);
 }
@@ -125,13 +125,13 @@ static void child_ended(struct os_sock *s, unsigned events, void *owner)
     int code = process_end(c->target->shard->os, &c->process, s);
     c->running = false;
     if (c->draining) {
-        logline(LOG_INFO, SUBJECT, "consumer %d has finished and gone", c->number);
+        logline(LOG_INFO, SUBJECT, "consumer %d has finished and exited", c->number);
         c->draining = false;
         timer_cancel(c->target->shard, &c->again);
         if (c->number <= c->target->wanted) child_start(c); /* wanted again meanwhile */
         return;
     }
-    snprintf(why, sizeof why, "ended by itself with exit code %d", code);
+    snprintf(why, sizeof why, "exited unexpectedly with code %d", code);
     child_rest(c, why);
 }
 /* A command that begins with moldau means this program where the search path has none: a clone's examples
@@ -217,7 +217,7 @@ static void order_done(struct os_job *j, void *owner)
 {
     struct order *o = CONTAINER_OF(j, struct order, job);
     (void)owner;
-    if (o->code) logline(LOG_ERROR, SUBJECT, "%s ended with exit code %d", o->text, o->code);
+    if (o->code) logline(LOG_ERROR, SUBJECT, "%s exited with code %d", o->text, o->code);
     free(o->text);
     free(o->now);
     free(o->before);
@@ -277,14 +277,14 @@ static void change_start(struct target *t);
 static void change_failed(struct target *t, const char *how)
 {
     struct change *c = &t->change;
-    char then[60] = "it is not run again";
+    char then[60] = "not retrying";
     c->rest_ms = c->rest_ms ? min_i64(c->rest_ms * 2, CHANGE_REST_MS_MAX) : REST_MS;
     if (!t->stopping) {
-        snprintf(then, sizeof then, "it is run again in %lld s", (long long)c->rest_ms / 1000);
+        snprintf(then, sizeof then, "retrying in %lld s", (long long)c->rest_ms / 1000);
         timer_set_ms(t->shard, &c->again, c->rest_ms);
     }
-    logline(LOG_ERROR, SUBJECT, "%s %s: %d consumers are wanted, %d count as running; %s", c->text, how,
-            t->wanted, c->done, then);
+    logline(LOG_ERROR, SUBJECT, "%s %s: %d consumers wanted, %d assumed running; %s", c->text, how, t->wanted,
+            c->done, then);
 }
 static void change_ended(struct os_sock *s, unsigned events, void *owner)
 {
@@ -296,7 +296,7 @@ static void change_ended(struct os_sock *s, unsigned events, void *owner)
     timer_cancel(t->shard, &c->again);
     c->running = false;
     if (code) {
-        snprintf(how, sizeof how, "ended with exit code %d", code);
+        snprintf(how, sizeof how, "exited with code %d", code);
         change_failed(t, how);
         return;
     }
@@ -335,7 +335,7 @@ static void change_again(struct timer *timer, struct shard *s)
     }
     logline(LOG_WARN, SUBJECT, "%s has run for %lld s (process %d)%s", c->text,
             (long long)(os_mono_ns(s->os) - c->started_ns) / 1000000000, c->process.pid,
-            t->stopping ? WAITS : "; no other number is handed on before it ends");
+            t->stopping ? WAITS : "; further changes wait until it exits");
     timer_set_ms(s, timer, PATIENCE_MS);
 }
 
@@ -379,9 +379,8 @@ static void stop_begin(struct target *t)
     }
     timer_cancel(t->shard, &t->change.again);
     if (t->change.rest_ms)
-        logline(LOG_WARN, SUBJECT,
-                "ends before %s has succeeded: %d consumers are wanted, %d count as running", t->change.text,
-                t->wanted, t->change.done);
+        logline(LOG_WARN, SUBJECT, "exiting before %s has succeeded: %d consumers wanted, %d assumed running",
+                t->change.text, t->wanted, t->change.done);
 }
 bool target_stop(struct target *t)
 {

@@ -17,22 +17,22 @@
 #define JOBS_MAX 1024
 
 static struct cli_option options[] = {
-    {.name = "all", .help = "every experiment with consumers that comes with the program"},
+    {.name = "all", .help = "run all built-in consumer experiments"},
     {.name = "seed", .takes_value = true, .help = "the same seed gives the same run (default: 1)"},
-    {.name = "json", .help = "print what came of it as JSON, an object a run"},
+    {.name = "json", .help = "print the results as JSON, one object per run"},
     {.name = "html", .takes_value = true, .help = "write a page with charts to this file"},
-    {.name = "jobs", .takes_value = true, .help = "runs at once (default: as many as there are cores)"},
+    {.name = "jobs", .takes_value = true, .help = "parallel runs (default: the number of cores)"},
     {.name = "log", .help = "print the brokers' log, too"},
     /* `moldau experiment` itself reads these, beside --real. */
     {.name = "speed",
      .takes_value = true,
-     .help = "with --real: work, waits and max.poll.interval.ms take so many times less (default: 1)"},
+     .help = "with --real: divide work, waits and max.poll.interval.ms by this factor (default: 1)"},
     {.name = "consumer",
      .takes_value = true,
-     .help = "with --real: a shell's command to run as each consumer instead of ours"},
+     .help = "with --real: a shell command to run as each consumer instead of the built-in one"},
     {.name = "server",
      .takes_value = true,
-     .help = "with acks --real: a shell's command to run as each node instead of moldau server"},
+     .help = "with acks --real: a shell command to run as each node instead of moldau server"},
     {0},
 };
 
@@ -82,7 +82,7 @@ static void add_named(struct batch *b, const char *name)
     char *text = xmalloc(FILE_BYTES_MAX);
     size_t n = in ? fread(text, 1, FILE_BYTES_MAX, in) : 0;
     if (!in || ferror(in)) {
-        fprintf(stderr, "%s: %s; `moldau experiment list` has the names of experiments\n", name,
+        fprintf(stderr, "%s: %s; `moldau experiment list` shows the names of experiments\n", name,
                 strerror(errno));
         exit(1);
     }
@@ -224,8 +224,8 @@ static int show(const char *name)
     for (int i = 0; scenario_file(i, &f); i++)
         if (name && strcmp(f.name, name) == 0) return fwrite(f.text.p, 1, f.text.n, stdout) != f.text.n;
     if (name && strcmp(name, ACKS_NAME) == 0)
-        give_up("acks is no file; `moldau experiment run acks` tells what happens in it");
-    give_up("`moldau experiment list` has the names that can be shown");
+        give_up("acks has no file; `moldau experiment run acks` describes its steps");
+    give_up("`moldau experiment list` lists the names that can be shown");
 }
 
 int main(int argc, char **argv)
@@ -234,7 +234,7 @@ int main(int argc, char **argv)
         "usage: moldau experiment run NAME|FILE... | run --all | list | show NAME\n"
         "       moldau experiment run NAME|FILE --real HOST:PORT | run acks --real\n"
         "Runs consumers, a broker and their scaling, or a cluster that fails (acks), in simulated time, and "
-        "tells what became of every record.";
+        "reports what happened to every record.";
     if (argc < 2) give_up(usage); /* the first argument is the command's name, as for the tools */
     struct batch b = {0};
     char **rest;
@@ -247,12 +247,12 @@ int main(int argc, char **argv)
     world.verbose = cli_given(options, "log");
     logline_setup(world.verbose ? LOG_INFO : LOG_ERROR, os_write_stderr, os_boot_wall_ms);
     if (cli_given(options, "speed") || cli_given(options, "consumer") || cli_given(options, "server"))
-        give_up("--speed, --consumer and --server go with --real: in simulated time there are no processes.");
+        give_up("--speed, --consumer and --server require --real: in simulated time there are no processes.");
     uint64_t first = number("seed", 1, 0, UINT64_MAX);
     int at_once = (int)number("jobs", 0, 1, JOBS_MAX);
     for (int i = 1; i < rest_n; i++)
         if (strcmp(rest[i], ACKS_NAME) == 0) {
-            if (rest_n > 2) give_up("acks has a page of its own: run it alone");
+            if (rest_n > 2) give_up("acks has a separate report: run it alone");
             return run_acks(first, at_once);
         }
     struct scenario_file f;

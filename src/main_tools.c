@@ -20,6 +20,6 @@ int main(int argc, char **argv)
 {
     for (size_t i = 0; i < NELEMS(tools) && argc > 1; i++)
         if (strcmp(argv[1], tools[i].name) == 0) return tools[i].run(argc - 2, argv + 2);
-    fprintf(stderr, "%s has the tools of moldau; see moldau --help\n", TOOLS_PROGRAM);
+    fprintf(stderr, "%s contains moldau's tools; see moldau --help\n", TOOLS_PROGRAM);
     return 1;
 }

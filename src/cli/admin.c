@@ -211,7 +211,7 @@ void tool_usage_error(const char *fmt, ...)
     va_start(ap, fmt);
     vfprintf(stderr, fmt, ap);
     va_end(ap);
-    fprintf(stderr, "\n--help tells the options.\n");
+    fprintf(stderr, "\nUse --help to list the options.\n");
     exit(1);
 }
 

@@ -31,7 +31,7 @@ static void print_help(const char *usage, const struct cli_option *o)
         snprintf(left, sizeof left, "--%s%s", o->name, o->takes_value ? " VALUE" : "");
         printf("  %-34s %s\n", left, o->help ? o->help : "");
     }
-    printf("  %-34s %s\n  %-34s %s\n", "--help", "this text", "--version", "the version");
+    printf("  %-34s %s\n  %-34s %s\n", "--help", "show this help", "--version", "show the version");
 }
 
 void cli_die(const char *fmt, ...)
@@ -110,7 +110,7 @@ const char *cli_bootstrap(const struct cli_option *options)
     if (!b) b = cli_value(options, "broker-list");
     if (!b && z) {
         fprintf(stderr,
-                "WARNING: there is no ZooKeeper any more; %s is taken as the bootstrap address. Use "
+                "WARNING: ZooKeeper is no longer supported; using %s as the bootstrap address. Use "
                 "--bootstrap-server.\n",
                 z);
         b = z;

@@ -8,26 +8,25 @@
 
 /* In a program's table of options; attempts: how many there are without the option, as text. */
 #define RETRY_OPTIONS(attempts)                                                                              \
-    {.name = "attempts",                                                                                     \
-     .takes_value = true,                                                                                    \
-     .help = "of each record, before it is given up (default: " attempts ")"},                               \
+    {.name = "attempts", .takes_value = true, .help = "total attempts per record (default: " attempts ")"},  \
         {.name = "retry",                                                                                    \
          .takes_value = true,                                                                                \
          .help = "attempts after the first: one less than --attempts"},                                      \
         {.name = "backoff-ms",                                                                               \
          .takes_value = true,                                                                                \
-         .help = "pause before the second attempt (default: 1000)"},                                         \
+         .help = "delay before the second attempt (default: 1000)"},                                         \
         {.name = "backoff-factor",                                                                           \
          .takes_value = true,                                                                                \
-         .help = "how much longer each pause is than the one before (default: 2)"},                          \
-        {.name = "backoff-max-ms", .takes_value = true, .help = "the longest pause (default: 60000)"},       \
+         .help = "the multiplier for each further delay (default: 2)"},                                      \
+        {.name = "backoff-max-ms", .takes_value = true, .help = "the longest delay (default: 60000)"},       \
         {.name = "backoff-jitter",                                                                           \
          .takes_value = true,                                                                                \
-         .help = "0 to 1: the part of a pause that is left to chance (default: 0.2)"},                       \
+         .help = "the fraction of each delay that is random, 0 to 1 (default: 0.2)"},                        \
         {.name = "no-dlt",                                                                                   \
-         .help = "skip records that are given up instead of sending them to a dead-letter topic"},           \
+         .help = "skip permanently failed records instead of sending them to a dead-letter topic"},          \
     {                                                                                                        \
-        .name = "dlt-suffix", .takes_value = true, .help = "of the dead-letter topic's name (default: -dlt)" \
+        .name = "dlt-suffix", .takes_value = true,                                                           \
+        .help = "the suffix of the dead-letter topic (default: -dlt)"                                        \
     }
 
 /* Sets attempts_max, the backoff_* fields, jitter and dead_letters. What options leave out is said by

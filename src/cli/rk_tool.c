@@ -144,7 +144,7 @@ void rk_settings_unused(const struct spring_settings *s, const struct spring_pro
     struct strbuf b;
     strbuf_init(&b);
     spring_unused(s, p, &b);
-    if (b.n) rk_say("INFO", "settings without an effect here: %s", b.s);
+    if (b.n) rk_say("INFO", "ignored settings: %s", b.s);
     strbuf_fini(&b);
 }
 

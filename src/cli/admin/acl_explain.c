@@ -25,7 +25,7 @@ static int read_settings(struct admin *a, struct settings *out)
     int rc = caller_metadata(&a->c, NULL, 0, &meta, &a->why);
     if (rc) return rc;
     if (meta.brokers_n == 0)
-        return admin_fail(a, "java.lang.IllegalStateException", "the cluster tells of no broker");
+        return admin_fail(a, "java.lang.IllegalStateException", "the cluster reported no brokers");
     int32_t node = meta.brokers[0].node_id;
     struct slice keys[NELEMS(names)];
     for (size_t i = 0; i < NELEMS(names); i++) keys[i] = slice_cstr(names[i]);
@@ -40,7 +40,7 @@ static int read_settings(struct admin *a, struct settings *out)
     rc = caller_call(&a->c, node, KP_API_DESCRIBE_CONFIGS, -1, &req, &resp, &a->why);
     if (rc) return rc;
     if (resp.results_n != 1)
-        return admin_fail(a, "java.lang.IllegalStateException", "the broker did not tell its settings");
+        return admin_fail(a, "java.lang.IllegalStateException", "the broker did not return its settings");
     if (resp.results[0].error_code)
         return admin_fail_code(a, resp.results[0].error_code, resp.results[0].error_message);
     for (int32_t i = 0; i < resp.results[0].configs_n; i++)
@@ -60,8 +60,8 @@ static void read_resource(const char *text, struct acl_ask *q)
         if (strlen(acl_kinds[i].option) == n && memcmp(acl_kinds[i].option, text, n) == 0)
             q->resource = acl_kinds[i].type;
     if (!q->resource || (q->resource != ACL_CLUSTER && (!colon || !colon[1])))
-        tool_usage_error("%s is no resource: write topic:NAME, group:NAME, transactional-id:NAME or cluster",
-                         text);
+        tool_usage_error(
+            "%s is not a resource: write topic:NAME, group:NAME, transactional-id:NAME or cluster", text);
     q->name = slice_cstr(q->resource == ACL_CLUSTER ? ACL_CLUSTER_NAME : colon + 1);
 }
 
@@ -72,11 +72,11 @@ static int by_policies(struct admin *a, const struct settings *s, const struct a
     const char *arn = (const char *)q->principal.p + 4, *action = policy_action(q->resource, q->operation);
     if (!s->keys)
         return admin_fail(a, "java.lang.IllegalStateException",
-                          "the brokers know no identities of AWS: moldau.iam.credentials.file is not set");
+                          "IAM is not enabled on the brokers: moldau.iam.credentials.file is not set");
     int rc = openssl_load(&r.crypto, &a->why);
     if (rc == 0) rc = aws_keys_open(NULL, s->keys, &r, &a->why);
     const struct aws_key *k = rc ? NULL : sasl_identity(&r, arn);
-    if (rc == 0 && !k) strbuf_printf(why, "%s has no access key of it", s->keys);
+    if (rc == 0 && !k) strbuf_printf(why, "%s has no access key for this principal", s->keys);
     else if (rc == 0 && !k->policies_n) {
         *allowed = !s->authorizer;
         strbuf_printf(why, "its access key names no policy, and authorizer.class.name is %s",
@@ -93,10 +93,10 @@ static int by_policies(struct admin *a, const struct settings *s, const struct a
                                      .now_ms = os_wall_ms(NULL)};
         int file, statement = 0;
         *allowed = policies_decide(k->policies, k->policies_n, &p, false, &file, &statement) == POLICY_ALLOWS;
-        if (file < 0) strbuf_printf(why, "no policy of it allows kafka-cluster:%s", action);
+        if (file < 0) strbuf_printf(why, "none of its policies allows kafka-cluster:%s", action);
         else
-            strbuf_printf(why, "statement %d of %s is about kafka-cluster:%s", statement,
-                          k->policy_files[file], action);
+            strbuf_printf(why, "statement %d of %s covers kafka-cluster:%s", statement, k->policy_files[file],
+                          action);
     }
     if (r.crypto.OPENSSL_cleanse) sasl_rules_fini(&r);
     return rc;
@@ -109,7 +109,7 @@ static int by_lists(struct admin *a, const struct settings *s, const struct acl_
     uint32_t id = 0;
     if (!s->authorizer) {
         *allowed = true;
-        strbuf_add_cstr(why, "authorizer.class.name is not set, so everybody may do everything");
+        strbuf_add_cstr(why, "authorizer.class.name is not set, so all access is allowed");
         return 0;
     }
     int rc = acls_describe(a, (int)q->resource, (const char *)q->name.p, ACL_MATCH, NULL, &resp);
@@ -141,22 +141,23 @@ int acl_main(int argc, char **argv)
     struct cli_option o[] = {
         {"bootstrap-server", true, "host:port of a broker (default: localhost:9092)", NULL, 0},
         {"command-config", true, "a properties file for the client", NULL, 0},
-        {"host", true, "the address it would come from (default: 127.0.0.1)", NULL, 0},
+        {"host", true, "the client's IP address (default: 127.0.0.1)", NULL, 0},
         {NULL, false, NULL, NULL, 0},
     };
     char **rest;
     int rest_n;
-    cli_parse(argc, argv,
-              "moldau acl explain PRINCIPAL OPERATION RESOURCE: may it, and which rule says so?\n"
-              "  moldau acl explain User:alice Read topic:orders\n"
-              "The exit code is 0 if it may, 3 if not. Lists are shown and changed by moldau acls.",
-              o, &rest, &rest_n);
+    cli_parse(
+        argc, argv,
+        "moldau acl explain PRINCIPAL OPERATION RESOURCE: show whether access is allowed, and by which rule\n"
+        "  moldau acl explain User:alice Read topic:orders\n"
+        "The exit code is 0 if access is allowed, 3 if not. Use moldau acls to list and change ACLs.",
+        o, &rest, &rest_n);
     if (rest_n != 4 || strcmp(rest[0], "explain") != 0)
         tool_usage_error(
-            "Write: moldau acl explain PRINCIPAL OPERATION RESOURCE, such as User:alice Read topic:orders");
+            "Usage: moldau acl explain PRINCIPAL OPERATION RESOURCE, such as User:alice Read topic:orders");
     int operation = acl_number_of(rest[2], acl_operation_name, ACL_OPERATIONS_END);
     if (operation <= ACL_ALL)
-        tool_usage_error("%s is no operation that is asked for; moldau acls --help names them", rest[2]);
+        tool_usage_error("%s is not an operation that can be checked; see moldau acls --help", rest[2]);
     if (!strchr(rest[1], ':')) tool_usage_error("%s has no type; write User:%s", rest[1], rest[1]);
     const char *host = cli_value(o, "host"), *bootstrap = cli_value(o, "bootstrap-server");
     struct acl_ask q = {.operation = (enum acl_operation)operation,

@@ -408,9 +408,8 @@ static void check_options(struct command *c)
             "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.");
     if (cli_given(o, "remove") && cli_given(o, "operation") && !cli_given(o, "allow-principal") &&
         !cli_given(o, "deny-principal"))
-        tool_usage_error(
-            "--remove would take every ACL of the resource, not only those of --operation: say whose by "
-            "--allow-principal or --deny-principal, or leave --operation out");
+        tool_usage_error("--remove would delete every ACL of the resource, not only those for --operation: "
+                         "add --allow-principal or --deny-principal, or omit --operation");
     if (!c->resources_n && !cli_given(o, "list"))
         tool_usage_error(
             "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or "
@@ -425,7 +424,7 @@ static unsigned read_operations(const struct command *c)
     unsigned v = o->n ? 0 : BIT(ALL);
     for (int i = 0; i < o->n; i++) {
         int op = acl_number_of(o->values[i], acl_operation_name, ACL_OPERATIONS_END);
-        if (op < ACL_ALL) tool_usage_error("%s is no operation; moldau acls --help names them", o->values[i]);
+        if (op < ACL_ALL) tool_usage_error("%s is not an operation; see moldau acls --help", o->values[i]);
         v |= 1u << op;
     }
     return v;
@@ -438,26 +437,26 @@ int acls_main(int argc, char **argv)
         {"command-config", true, "a properties file for the client", NULL, 0},
         {"add", false, "add ACLs", NULL, 0},
         {"remove", false, "remove ACLs", NULL, 0},
-        {"list", false, "list ACLs, all of them or those of a resource", NULL, 0},
+        {"list", false, "list all ACLs, or those of a resource", NULL, 0},
         {"topic", true, "a topic; * for all", NULL, 0},
         {"group", true, "a consumer group; * for all", NULL, 0},
         {"cluster", false, "the cluster", NULL, 0},
         {"transactional-id", true, "a transactional id; * for all", NULL, 0},
         {"delegation-token", true, "a delegation token; * for all", NULL, 0},
-        {"user-principal", true, "a user whose tokens are meant", NULL, 0},
+        {"user-principal", true, "a user, as the resource for token operations", NULL, 0},
         {"resource-pattern-type", true,
-         "literal (default), prefixed; to list and to remove any and match, too", NULL, 0},
+         "literal (default) or prefixed; --list and --remove also accept any and match", NULL, 0},
         {"operation", true,
          "Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, "
          "IdempotentWrite, CreateTokens, DescribeTokens, TwoPhaseCommit; All is the default",
          NULL, 0},
-        {"allow-principal", true, "who may, such as User:alice; User:* for everybody", NULL, 0},
-        {"allow-host", true, "from this address; * is the default", NULL, 0},
-        {"deny-principal", true, "who may not, whatever else is allowed", NULL, 0},
-        {"deny-host", true, "from this address; * is the default", NULL, 0},
-        {"producer", false, "what a producer needs: Write, Describe, Create on the topic", NULL, 0},
+        {"allow-principal", true, "the principal to allow, such as User:alice; User:* for all", NULL, 0},
+        {"allow-host", true, "the client's IP address (default: *)", NULL, 0},
+        {"deny-principal", true, "the principal to deny; overrides any allow", NULL, 0},
+        {"deny-host", true, "the client's IP address (default: *)", NULL, 0},
+        {"producer", false, "producer permissions: Write, Describe, Create on the topic", NULL, 0},
         {"idempotent", false, "with --producer: IdempotentWrite on the cluster", NULL, 0},
-        {"consumer", false, "what a consumer needs: Read, Describe on the topic, Read on the group", NULL, 0},
+        {"consumer", false, "consumer permissions: Read, Describe on the topic, Read on the group", NULL, 0},
         {"principal", true, "list the ACLs of this principal", NULL, 0},
         {"force", false, "do not ask before ACLs are removed", NULL, 0},
         {NULL, false, NULL, NULL, 0},

@@ -11,10 +11,10 @@
 
 static struct cli_option options[] = {
     {.name = "bootstrap-server", .takes_value = true, .help = "the cluster: host:port,host:port"},
-    {.name = "command-config", .takes_value = true, .help = "properties file of the client"},
+    {.name = "command-config", .takes_value = true, .help = "client properties file"},
     {.name = "group",
      .takes_value = true,
-     .help = "only this group (default: every one that reads the topic)"},
+     .help = "only this group (default: every group that reads the topic)"},
     {.name = "seconds", .takes_value = true, .help = "how long to measure (default: 10)"},
     {0},
 };
@@ -29,52 +29,51 @@ static void advise(const struct group_pace *p)
 {
     double arrives = (double)p->arrived / p->seconds, done = (double)p->done / p->seconds;
     int32_t parts = p->n, members = p->group.members_n, busy = p->busy;
-    tool_line("group %.*s: %d consumers, %d of them with partitions; %.1f records a second done, lag %lld",
-              TEXT(p->group.id), members, busy, done, (long long)p->lag);
+    tool_line(
+        "group %.*s: %d consumers, %d of them with partitions; %.1f records per second processed, lag %lld",
+        TEXT(p->group.id), members, busy, done, (long long)p->lag);
     if (members > busy)
-        printf("  %d consumers have nothing to do: there are %d partitions, and each has one consumer of a "
-               "group.\n",
+        printf("  %d consumers have nothing to do: there are %d partitions, and each is read by only one "
+               "consumer in a group.\n",
                members - busy, parts);
     if (!members) {
-        printf("  Nobody consumes. Start one consumer and ask again: what one gets done is what counts.\n");
+        printf("  The group has no consumers. Start one and run this again to measure its throughput.\n");
         return;
     }
     if (p->lag <= p->done) {
-        printf("  It keeps up. More consumers would change nothing.\n");
+        printf("  The group keeps up. More consumers would not help.\n");
         return;
     }
     if (!p->done) {
-        tool_line(
-            "  Nothing was committed while this measured. Measure longer (--seconds), or ask moldau lag "
-            "explain %.*s.",
-            TEXT(p->group.id));
+        tool_line("  Nothing was committed during the measurement. Measure longer (--seconds), or run moldau "
+                  "lag explain %.*s.",
+                  TEXT(p->group.id));
         return;
     }
     double each = done / busy;
     int64_t need = (int64_t)ceil(arrives / each * 1.2); /* a fifth more, to get rid of what has piled up */
     if (need <= busy) {
-        printf("  Its lag shrinks: %.1f a second more are done than arrive; it is gone in %.0f s.\n",
+        printf("  The lag is shrinking by %.1f records per second and will be gone in %.0f s.\n",
                done - arrives, (double)p->lag / (done - arrives));
         return;
     }
-    printf("  Each gets %.1f records a second done. To keep up and catch up it takes %lld consumers", each,
-           (long long)need);
+    printf(
+        "  Each consumer processes %.1f records per second. To keep up and catch up it takes %lld consumers",
+        each, (long long)need);
     if (need > parts)
-        printf(", and %lld partitions for them: it has %d. Without more partitions the %d%s consumer stands "
-               "idle; with keys, "
-               "added partitions send a key's new records elsewhere than its old ones. moldau listen --order "
-               "key lets "
-               "one consumer work on many records of a partition at once.\n",
+        printf(", and %lld partitions for them; the topic has %d. Without more partitions the %d%s consumer "
+               "will be idle. Adding partitions changes which partition a key goes to. Alternatively, moldau "
+               "listen --order key lets one consumer process many records of a partition at once.\n",
                (long long)need, parts, parts + 1, ordinal(parts + 1));
-    else printf("; there are partitions enough.\n");
+    else printf("; the topic has enough partitions.\n");
 }
 
 /* A group may end while this measures, and one may be kept from us: that is said, and the others go on. */
 static bool left_out(struct admin *a, struct slice group, int rc)
 {
     if (rc != ERR_GROUP_ID_NOT_FOUND && rc != ERR_GROUP_AUTHORIZATION_FAILED) return false;
-    tool_line("group %.*s is left out: %s", TEXT(group),
-              rc == ERR_GROUP_ID_NOT_FOUND ? "it was deleted while this measured" : strbuf_cstr(&a->why));
+    tool_line("skipping group %.*s: %s", TEXT(group),
+              rc == ERR_GROUP_ID_NOT_FOUND ? "it was deleted during the measurement" : strbuf_cstr(&a->why));
     return true;
 }
 /* All in the same seconds. others: a group that cannot be measured is left out. */
@@ -95,11 +94,12 @@ static int measure(struct admin *a, const struct slice *groups, int n, struct sl
         rc = group_pace_end(a, groups[i], topic, &v[i]);
         if (rc && others && left_out(a, groups[i], rc)) rc = 0;
         if (rc || !v[i].n) continue;
-        if (!told++) printf("%.1f records a second arrive\n", (double)v[i].arrived / v[i].seconds);
+        if (!told++) printf("%.1f records arrive per second\n", (double)v[i].arrived / v[i].seconds);
         advise(&v[i]);
     }
     if (rc == 0 && !told)
-        printf("No group has read it, so there is nothing to compare with: start a consumer first.\n");
+        printf(
+            "No group has read this topic, so there is nothing to compare with: start a consumer first.\n");
     free(v);
     return rc;
 }
@@ -111,9 +111,10 @@ int advise_main(int argc, char **argv)
     int rest_n, n = 0;
     cli_parse(argc, argv,
               "usage: moldau advise TOPIC --bootstrap-server HOST:PORT\n"
-              "Measures both sides of a topic and says how many partitions and consumers it takes.",
+              "Measures a topic's produce and consume rates, and reports how many partitions and consumers "
+              "it needs.",
               options, &rest, &rest_n);
-    if (rest_n != 1) tool_usage_error("Name one topic.");
+    if (rest_n != 1) tool_usage_error("Specify one topic.");
     setvbuf(stdout, NULL, _IOLBF, 0); /* a file or a pipe is read while this measures, too */
     struct slice topic = slice_cstr(rest[0]), *groups = NULL, one = slice_cstr(cli_value(options, "group"));
     int64_t ms = tool_number(options, "seconds", 10, 1, 3600) * 1000;

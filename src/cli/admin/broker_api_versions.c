@@ -83,12 +83,12 @@ int broker_api_versions_main(int argc, char **argv)
 {
     struct cli_option o[] = {
         {"bootstrap-server", true, "the cluster: host:port,host:port", NULL, 0},
-        {"command-config", true, "properties file of the client", NULL, 0},
+        {"command-config", true, "client properties file", NULL, 0},
         {NULL, false, NULL, NULL, 0},
     };
     struct admin a;
     struct kp_metadata_response meta;
-    cli_parse(argc, argv, "moldau broker-api-versions: tell which versions of each API the brokers offer", o,
+    cli_parse(argc, argv, "moldau broker-api-versions: show the API versions that the brokers support", o,
               NULL, NULL);
     const char *bootstrap = cli_bootstrap(o);
     int rc = admin_open(&a, o, bootstrap, NULL);

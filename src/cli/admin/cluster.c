@@ -85,10 +85,10 @@ static int list_endpoints(struct admin *a, const struct arg_command *c)
      .takes_value = true,                                                                                    \
      .required = true,                                                                                       \
      .exclusive = true,                                                                                      \
-     .help = "host:port of a broker, several with commas between"},                                          \
+     .help = "comma-separated broker addresses, as host:port"},                                              \
     {                                                                                                        \
         .name = "bootstrap-controller", .letter = 'C', .takes_value = true, .required = true,                \
-        .exclusive = true, .help = "the same of a controller"                                                \
+        .exclusive = true, .help = "comma-separated controller addresses, as host:port"                      \
     }
 #define CONFIG                                                                                               \
     {.name = "command-config",                                                                               \
@@ -96,7 +96,7 @@ static int list_endpoints(struct admin *a, const struct arg_command *c)
      .takes_value = true,                                                                                    \
      .help = "properties file for the client"},                                                              \
     {                                                                                                        \
-        .name = "config", .takes_value = true, .help = "deprecated: the same"                                \
+        .name = "config", .takes_value = true, .help = "deprecated: use --command-config"                    \
     }
 #define USAGE_TO                                                                                             \
     "                     (--bootstrap-server BOOTSTRAP_SERVER |\n"                                          \
@@ -106,22 +106,25 @@ static int list_endpoints(struct admin *a, const struct arg_command *c)
 int cluster_main(int argc, char **argv)
 {
     struct arg id_args[] = {TO, CONFIG, {0}};
-    struct arg unregister_args[] = {
-        TO,
-        CONFIG,
-        {.name = "id", .letter = 'i', .takes_value = true, .required = true, .help = "the broker to forget"},
-        {0}};
+    struct arg unregister_args[] = {TO,
+                                    CONFIG,
+                                    {.name = "id",
+                                     .letter = 'i',
+                                     .takes_value = true,
+                                     .required = true,
+                                     .help = "the broker to unregister"},
+                                    {0}};
     struct arg list_args[] = {
-        TO, CONFIG, {.name = "include-fenced-brokers", .help = "those that are fenced too"}, {0}};
+        TO, CONFIG, {.name = "include-fenced-brokers", .help = "include fenced brokers"}, {0}};
     const struct arg_command commands[] = {
-        {"cluster-id", "usage: kafka-cluster cluster-id" USAGE_CONFIG "\n" USAGE_TO,
-         "tell the id of a cluster", id_args},
+        {"cluster-id", "usage: kafka-cluster cluster-id" USAGE_CONFIG "\n" USAGE_TO, "show the cluster id",
+         id_args},
         {"unregister", "usage: kafka-cluster unregister" USAGE_CONFIG " --id ID\n" USAGE_TO,
-         "forget a broker that is gone", unregister_args},
+         "unregister a broker", unregister_args},
         {"list-endpoints",
          "usage: kafka-cluster list-endpoints" USAGE_CONFIG
          "\n                     [--include-fenced-brokers]\n" USAGE_TO,
-         "tell where the nodes are", list_args},
+         "list the endpoints of the nodes", list_args},
         {0}};
     static int (*const run[])(struct admin *, const struct arg_command *) = {cluster_id, unregister,
                                                                              list_endpoints};

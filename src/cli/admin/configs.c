@@ -94,7 +94,7 @@ static int describe_one(struct configs *c, const char *name)
     if (rc) return rc;
     if (resp.results_n != 1)
         return admin_fail(&c->a, "java.lang.IllegalStateException",
-                          "the broker did not describe what it was asked for");
+                          "the broker did not describe the requested resource");
     if (resp.results[0].error_code)
         return admin_fail_code(&c->a, resp.results[0].error_code, resp.results[0].error_message);
     if (resp.results[0].configs_n > 0)
@@ -530,32 +530,32 @@ int configs_main(int argc, char **argv)
 {
     struct cli_option o[] = {
         {"bootstrap-server", true, "the cluster: host:port,host:port", NULL, 0},
-        {"bootstrap-controller", true, "the same, of controllers", NULL, 0},
-        {"zookeeper", true, "taken as the bootstrap address", NULL, 0},
-        {"command-config", true, "properties file of the client", NULL, 0},
-        {"describe", false, "tell the settings", NULL, 0},
+        {"bootstrap-controller", true, "comma-separated controller addresses, as host:port", NULL, 0},
+        {"zookeeper", true, "used as the bootstrap address", NULL, 0},
+        {"command-config", true, "client properties file", NULL, 0},
+        {"describe", false, "show the settings", NULL, 0},
         {"alter", false, "change settings", NULL, 0},
-        {"all", false, "describe also what was not set for the entity itself", NULL, 0},
+        {"all", false, "include inherited and default settings", NULL, 0},
         {"entity-type", true,
          "topics, brokers, groups, users, clients, ips, client-metrics or broker-loggers", NULL, 0},
-        {"entity-name", true, "its name or id", NULL, 0},
-        {"entity-default", false, "the default of all brokers, users, clients or ips", NULL, 0},
+        {"entity-name", true, "the entity's name or id", NULL, 0},
+        {"entity-default", false, "the default for all brokers, users, clients or ips", NULL, 0},
         {"topic", true, "a topic", NULL, 0},
         {"broker", true, "a broker's id", NULL, 0},
-        {"broker-defaults", false, "the default of all brokers", NULL, 0},
+        {"broker-defaults", false, "the default for all brokers", NULL, 0},
         {"broker-logger", true, "a broker's id, for its loggers", NULL, 0},
         {"group", true, "a group", NULL, 0},
         {"client-metrics", true, "a client metrics subscription", NULL, 0},
         {"client", true, "a client id, for its quotas", NULL, 0},
-        {"client-defaults", false, "the default of all clients", NULL, 0},
+        {"client-defaults", false, "the default for all clients", NULL, 0},
         {"user", true, "a user, for quotas and SCRAM credentials", NULL, 0},
-        {"user-defaults", false, "the default of all users", NULL, 0},
+        {"user-defaults", false, "the default for all users", NULL, 0},
         {"ip", true, "an address, for its connections", NULL, 0},
-        {"ip-defaults", false, "the default of all addresses", NULL, 0},
+        {"ip-defaults", false, "the default for all addresses", NULL, 0},
         {"add-config", true, "k=v,k=[a,b]", NULL, 0},
-        {"add-config-file", true, "properties file with what to set", NULL, 0},
-        {"delete-config", true, "k,k: what to take back", NULL, 0},
-        {"force", false, "accepted, without effect", NULL, 0},
+        {"add-config-file", true, "a properties file of settings to add", NULL, 0},
+        {"delete-config", true, "k,k: the settings to remove", NULL, 0},
+        {"force", false, "accepted but ignored", NULL, 0},
         {NULL, false, NULL, NULL, 0},
     };
     struct configs c = {.o = o};

@@ -320,7 +320,7 @@ static void formatter(struct console_consumer *c, const struct cli_option *o, st
     c->coordinator_end = properties_get(p, "line.separator");
     if (!c->coordinator_end) c->coordinator_end = isatty(1) ? "\n" : ""; /* the reference has none */
     if (class && !c->quiet && !c->coordinator && !strstr(class, "DefaultMessageFormatter"))
-        tool_usage_error("The formatter %s is a Java class that moldau does not have", class);
+        tool_usage_error("The formatter %s is a Java class that moldau does not support", class);
     if (record_format_init(&c->format, p, &why)) tool_usage_error("%s", why.s);
     strbuf_fini(&why);
 }
@@ -337,16 +337,18 @@ int console_consumer_main(int argc, char **argv)
         {.name = "from-beginning", .help = "start with the earliest record if the group has no offset yet"},
         {.name = "partition",
          .takes_value = true,
-         .help = "the partition to consume from, its end unless --offset is given"},
+         .help = "the partition to consume from; starts at its end unless --offset is given"},
         {.name = "offset",
          .takes_value = true,
          .help = "where to start: a number, earliest or latest (default: latest)"},
-        {.name = "max-messages", .takes_value = true, .help = "how many records to consume before the end"},
-        {.name = "timeout-ms", .takes_value = true, .help = "end if no record comes for so long"},
+        {.name = "max-messages", .takes_value = true, .help = "exit after this many records"},
+        {.name = "timeout-ms",
+         .takes_value = true,
+         .help = "exit if no record arrives for this many milliseconds"},
         {.name = "isolation-level",
          .takes_value = true,
          .help = "read_committed or read_uncommitted (the default)"},
-        {.name = "skip-message-on-error", .help = "skip a record that cannot be shown instead of ending"},
+        {.name = "skip-message-on-error", .help = "skip a record that cannot be shown instead of exiting"},
         {.name = "formatter",
          .takes_value = true,
          .help = "DefaultMessageFormatter, NoOpMessageFormatter, or one for the coordinators' topics: "
@@ -362,14 +364,14 @@ int console_consumer_main(int argc, char **argv)
         {.name = "key-deserializer",
          .takes_value = true,
          .help = "String, Integer, Long, Short, Float, Double, UUID, Boolean or ByteArray"},
-        {.name = "value-deserializer", .takes_value = true, .help = "the same for values"},
-        {.name = "command-property", .takes_value = true, .help = "a property of the consumer, name=value"},
+        {.name = "value-deserializer", .takes_value = true, .help = "like --key-deserializer, for values"},
+        {.name = "command-property", .takes_value = true, .help = "a consumer property, name=value"},
         {.name = "consumer-property", .takes_value = true, .help = "the older name of --command-property"},
         {.name = "command-config", .takes_value = true, .help = "a file of consumer properties"},
         {.name = "consumer.config", .takes_value = true, .help = "the older name of --command-config"},
         {.name = "zookeeper",
          .takes_value = true,
-         .help = "of releases before 2.0; taken as the bootstrap address"},
+         .help = "an option of Kafka before 2.0; used as the bootstrap address"},
         {0},
     };
     cli_parse(argc, argv, "This tool helps to read data from Kafka topics and outputs it to standard output.",

@@ -141,7 +141,7 @@ static int read_hmac(struct admin *a, const char *text, struct strbuf *out)
 {
     return base64_read(slice_cstr(text), out)
                ? 0
-               : admin_fail(a, "java.lang.IllegalArgumentException", "--hmac is no base64");
+               : admin_fail(a, "java.lang.IllegalArgumentException", "--hmac is not valid base64");
 }
 static int change(struct admin *a, bool expire, const char *text, int64_t period_ms)
 {
@@ -244,18 +244,18 @@ int delegation_tokens_main(int argc, char **argv)
 {
     struct cli_option o[] = {
         {"bootstrap-server", true, "host:port of a broker", NULL, 0},
-        {"command-config", true, "a properties file for the client, with its login: only who has one may ask",
+        {"command-config", true, "a client properties file with credentials; authentication is required",
          NULL, 0},
-        {"create", false, "make a token", NULL, 0},
-        {"renew", false, "let a token live longer", NULL, 0},
-        {"expire", false, "end a token, now or later", NULL, 0},
-        {"describe", false, "list one's tokens, and those that one may see", NULL, 0},
-        {"owner-principal", true, "whose token, such as User:alice; the default is who asks", NULL, 0},
-        {"renewer-principal", true, "who may renew and expire it as well", NULL, 0},
+        {"create", false, "create a token", NULL, 0},
+        {"renew", false, "renew a token", NULL, 0},
+        {"expire", false, "expire a token, now or later", NULL, 0},
+        {"describe", false, "list your tokens and any others that you may see", NULL, 0},
+        {"owner-principal", true, "the token's owner, such as User:alice (default: the caller)", NULL, 0},
+        {"renewer-principal", true, "another principal that may renew and expire the token", NULL, 0},
         {"max-life-time-period", true,
-         "milliseconds that it may live in all; -1: delegation.token.max.lifetime.ms", NULL, 0},
+         "maximum lifetime in milliseconds; -1: delegation.token.max.lifetime.ms", NULL, 0},
         {"renew-time-period", true, "milliseconds from now; -1: delegation.token.expiry.time.ms", NULL, 0},
-        {"expiry-time-period", true, "milliseconds from now; -1: at once", NULL, 0},
+        {"expiry-time-period", true, "milliseconds from now; -1: immediately", NULL, 0},
         {"hmac", true, "the token's HMAC, as it was printed", NULL, 0},
         {NULL, false, NULL, NULL, 0},
     };

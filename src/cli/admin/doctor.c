@@ -19,8 +19,8 @@ static void *room(struct admin *a, size_t n, size_t size)
 
 static _Noreturn void die(const struct admin *a)
 {
-    cli_die("The cluster does not answer (%s): see whether its brokers run, and whether --bootstrap-server "
-            "and --command-config are right.",
+    cli_die("The cluster does not respond (%s): check that its brokers are running, and that "
+            "--bootstrap-server and --command-config are correct.",
             strbuf_cstr(&a->why));
 }
 
@@ -143,7 +143,7 @@ static void examine(struct admin *a, struct exam *x)
 int doctor_main(int argc, char **argv)
 {
     struct cli_option o[] = {
-        {"bootstrap-server", true, "host:port of a broker, several with commas between", NULL, 0},
+        {"bootstrap-server", true, "comma-separated broker addresses, as host:port", NULL, 0},
         {"command-config", true, "a properties file for the client", NULL, 0},
         {0},
     };
@@ -151,7 +151,7 @@ int doctor_main(int argc, char **argv)
     struct exam x = {0};
     struct findings f = {0};
     int64_t partitions = 0;
-    cli_parse(argc, argv, "moldau doctor: say what is wrong with a cluster, and what helps", o, NULL, NULL);
+    cli_parse(argc, argv, "moldau doctor: diagnose a cluster and suggest fixes", o, NULL, NULL);
     x.bootstrap = cli_bootstrap(o);
     if (admin_open(&a, o, x.bootstrap, NULL)) die(&a);
     examine(&a, &x);

@@ -121,14 +121,14 @@ static void tell_offline(const struct exam *x, struct group *g, struct findings 
     bool live = g->brokers.n > 0;
     strbuf_init(&help);
     for (int32_t i = 0; i < g->brokers.n; i++) live &= is_live(x, g->brokers.v[i]);
-    strbuf_add_cstr(&help, live ? "bring back the log directory that the log of " : "start ");
+    strbuf_add_cstr(&help, live ? "restore the log directory that the log of " : "start ");
     if (g->brokers.n) add_brokers(&help, &g->brokers);
     else strbuf_add_cstr(&help, "their brokers");
-    strbuf_add_cstr(&help, live ? " misses" : " again");
+    strbuf_add_cstr(&help, live ? " reports as missing" : " again");
     say(f,
-        "%d %s no leader and can neither be read nor written (%s): %s, or, if that is impossible, go on "
-        "with the records that other replicas have, or with none, by `moldau leader-election "
-        "--bootstrap-server %s --election-type unclean --all-topic-partitions`.",
+        "%d %s no leader and can neither be read nor written (%s): %s, or, if that is impossible, accept the "
+        "possible loss of records and run `moldau leader-election --bootstrap-server %s --election-type "
+        "unclean --all-topic-partitions`.",
         g->n, plural(g->n, "partition has", "partitions have"), group_names(g), strbuf_cstr(&help),
         x->bootstrap);
     strbuf_fini(&help);
@@ -149,14 +149,14 @@ static void tell_out_of_sync(const struct exam *x, enum trouble trouble, struct 
         add_brokers(&help, &g->brokers);
         strbuf_printf(
             &help,
-            " %s not keep up, so look at %s disk, network and log, and try a higher num.replica.fetchers",
+            " %s not keep up, so check %s disk, network and log, and try a higher num.replica.fetchers",
             plural(g->brokers.n, "does", "do"), plural(g->brokers.n, "its", "their"));
     }
     if (trouble == UNDER_MIN)
         say(f,
-            "%d %s no records of producers with acks=all, since fewer replicas are in sync than "
-            "min.insync.replicas asks for (%s): %s.",
-            g->n, plural(g->n, "partition takes", "partitions take"), group_names(g), strbuf_cstr(&help));
+            "%d %s writes with acks=all, because fewer than min.insync.replicas replicas are in sync (%s): "
+            "%s.",
+            g->n, plural(g->n, "partition rejects", "partitions reject"), group_names(g), strbuf_cstr(&help));
     else
         say(f, "%d %s replicas that are not in sync (%s): %s.", g->n,
             plural(g->n, "partition has", "partitions have"), group_names(g), strbuf_cstr(&help));
@@ -179,23 +179,20 @@ static void judge_partitions(const struct exam *x, struct findings *f)
     if (g[OFFLINE].n) tell_offline(x, &g[OFFLINE], f);
     if (g[TOO_FEW].n)
         say(f,
-            "%d %s fewer replicas than min.insync.replicas asks for and %s no records of producers with "
-            "acks=all (%s): add replicas with `moldau reassign-partitions`, or lower the setting with "
-            "`moldau configs --bootstrap-server %s --alter --topic TOPIC --add-config "
-            "min.insync.replicas=1`.",
+            "%d %s fewer replicas than min.insync.replicas and %s writes with acks=all (%s): add replicas "
+            "with `moldau reassign-partitions`, or lower the setting with `moldau configs --bootstrap-server "
+            "%s --alter --topic TOPIC --add-config min.insync.replicas=1`.",
             g[TOO_FEW].n, plural(g[TOO_FEW].n, "partition has", "partitions have"),
-            plural(g[TOO_FEW].n, "takes", "take"), group_names(&g[TOO_FEW]), x->bootstrap);
+            plural(g[TOO_FEW].n, "rejects", "reject"), group_names(&g[TOO_FEW]), x->bootstrap);
     if (g[UNDER_MIN].n) tell_out_of_sync(x, UNDER_MIN, &g[UNDER_MIN], f);
     if (g[LAGGING].n) tell_out_of_sync(x, LAGGING, &g[LAGGING], f);
     if (g[NO_SPARE].n)
         say(f,
-            "%d %s as many replicas as min.insync.replicas asks for, so that %s no records of producers with "
-            "acks=all while one broker is away (%s): add replicas with `moldau reassign-partitions`, or "
-            "lower "
-            "the setting with `moldau configs --bootstrap-server %s --alter --topic TOPIC --add-config "
-            "min.insync.replicas=1`.",
+            "%d %s only as many replicas as min.insync.replicas, so %s writes with acks=all while one broker "
+            "is down (%s): add replicas with `moldau reassign-partitions`, or lower the setting with `moldau "
+            "configs --bootstrap-server %s --alter --topic TOPIC --add-config min.insync.replicas=1`.",
             g[NO_SPARE].n, plural(g[NO_SPARE].n, "partition has", "partitions have"),
-            plural(g[NO_SPARE].n, "it takes", "they take"), group_names(&g[NO_SPARE]), x->bootstrap);
+            plural(g[NO_SPARE].n, "it rejects", "they reject"), group_names(&g[NO_SPARE]), x->bootstrap);
     for (int i = 0; i < TROUBLES_N; i++) group_fini(&g[i]);
 }
 
@@ -206,16 +203,16 @@ static void judge_brokers(const struct exam *x, struct findings *f)
         int32_t id = x->cluster->brokers[i].broker_id;
         if (x->cluster->brokers[i].is_fenced)
             say(f,
-                "Broker %d is fenced, as the controller does not hear of it: start it again, or, if it is "
-                "gone for good, move its partitions with `moldau reassign-partitions` and then forget it "
-                "with `moldau cluster unregister --bootstrap-server %s --id %d`.",
+                "Broker %d is fenced because the controller gets no heartbeats from it: start it again, or, "
+                "if it is gone for good, move its partitions with `moldau reassign-partitions` and then "
+                "unregister it with `moldau cluster unregister --bootstrap-server %s --id %d`.",
                 id, x->bootstrap, id);
     }
     for (int32_t i = 0; i < x->brokers_n; i++)
         if (x->brokers[i].silent)
             say(f,
-                "Broker %d does not answer (%s): see whether its address can be reached from here and what "
-                "its log says.",
+                "Broker %d does not respond (%s): check that its address is reachable from here, and read "
+                "its log.",
                 x->brokers[i].id, x->brokers[i].silent);
 }
 
@@ -225,15 +222,14 @@ static void judge_voter(const struct exam *x, const voter *leader, const voter *
     if (v == leader || (v->last_caught_up_timestamp >= 0 && behind_ms <= LAG_MS)) return;
     if (v->last_caught_up_timestamp < 0)
         say(f,
-            "Controller %d has not followed since controller %d leads: see whether it runs and what its log "
-            "says; `moldau metadata-quorum --bootstrap-server %s describe --replication` shows when it is "
-            "back.",
+            "Controller %d has not fetched since controller %d became leader: check that it is running, and "
+            "read its log; `moldau metadata-quorum --bootstrap-server %s describe --replication` shows when "
+            "it is back.",
             v->replica_id, leader->replica_id, x->bootstrap);
     else
         say(f,
-            "Controller %d is %lld s behind with the metadata log: see whether it runs and what its log "
-            "says; `moldau metadata-quorum --bootstrap-server %s describe --replication` shows when it is "
-            "back.",
+            "Controller %d is %lld s behind on the metadata log: check that it is running, and read its log; "
+            "`moldau metadata-quorum --bootstrap-server %s describe --replication` shows when it is back.",
             v->replica_id, (long long)(behind_ms / 1000), x->bootstrap);
 }
 
@@ -244,8 +240,8 @@ static void judge_clock(const struct exam *x, const voter *leader, struct findin
     int64_t ahead_ms = at > x->answered_ms ? at - x->answered_ms : at < x->asked_ms ? at - x->asked_ms : 0;
     if (at <= 0 || (ahead_ms <= SKEW_MS && ahead_ms >= -SKEW_MS)) return;
     say(f,
-        "The clock of controller %d is %lld s %s that of this machine: have chrony or another NTP client set "
-        "both, or times of records, retention and logins go wrong.",
+        "The clock of controller %d is %lld s %s that of this machine: synchronize both with chrony or "
+        "another NTP client, since timestamps, retention and logins depend on them.",
         leader->replica_id, (long long)(llabs(ahead_ms) / 1000), ahead_ms > 0 ? "ahead of" : "behind");
 }
 
@@ -273,15 +269,15 @@ static void judge_disks(const struct exam *x, struct findings *f)
             const struct kp_describe_log_dirs_response_result *r = &x->brokers[i].dirs->results[d];
             if (r->error_code == KERR_KAFKA_STORAGE_ERROR)
                 say(f,
-                    "The log directory %.*s of broker %d is offline: mend or replace its disk and restart "
+                    "The log directory %.*s of broker %d is offline: repair or replace its disk and restart "
                     "the broker.",
                     TEXT(r->log_dir), x->brokers[i].id);
             if (r->error_code || r->total_bytes <= 0 || r->usable_bytes < 0) continue;
             int64_t used = 100 - r->usable_bytes * 100 / r->total_bytes;
             if (used >= FULL_PERCENT)
                 say(f,
-                    "The disk of %.*s at broker %d is %lld %% full: make room, keep less with retention.ms "
-                    "and retention.bytes (`moldau configs`), or move partitions with `moldau "
+                    "The disk of %.*s at broker %d is %lld %% full: free some space, lower retention.ms and "
+                    "retention.bytes (`moldau configs`), or move partitions with `moldau "
                     "reassign-partitions`.",
                     TEXT(r->log_dir), x->brokers[i].id, (long long)used);
         }
@@ -311,8 +307,8 @@ static void judge_versions(const struct exam *x, struct findings *f)
     add_brokers(&who, &old);
     if (old.n)
         say(f,
-            "An older version runs on %s than on the others: finish the upgrade there, and then raise the "
-            "features with `moldau features --bootstrap-server %s upgrade --release-version VERSION`.",
+            "The version on %s is older than on the other nodes: finish the upgrade there, and then raise "
+            "the features with `moldau features --bootstrap-server %s upgrade --release-version VERSION`.",
             strbuf_cstr(&who), x->bootstrap);
     strbuf_fini(&who);
     free(old.v);
@@ -329,8 +325,8 @@ static void judge_internal(const struct exam *x, struct findings *f)
             if (m->partitions[i].replica_nodes_n < least) least = m->partitions[i].replica_nodes_n;
         if (m->is_internal && least < wanted)
             say(f,
-                "The internal topic %.*s has partitions with %d %s, and what it keeps goes with %s: give "
-                "them %d with `moldau reassign-partitions`.",
+                "The internal topic %.*s has partitions with %d %s, so its data would be lost with %s: "
+                "increase the replicas to %d with `moldau reassign-partitions`.",
                 TEXT(m->name), least, plural(least, "replica", "replicas"),
                 plural(least, "its broker", "their brokers"), wanted);
     }
@@ -367,14 +363,14 @@ static void judge_leaders(const struct exam *x, struct findings *f)
     bool uneven = is_uneven(leads, x->brokers_n, all, &most);
     if (uneven && elsewhere)
         say(f,
-            "Broker %d leads %d of %d partitions, and %d are not led by their first replica, though it is in "
-            "sync: give the leaderships back with `moldau leader-election --bootstrap-server %s "
+            "Broker %d leads %d of %d partitions, and %d are not led by their preferred replica, though it "
+            "is in sync: restore the preferred leaders with `moldau leader-election --bootstrap-server %s "
             "--election-type preferred --all-topic-partitions`.",
             x->brokers[most].id, leads[most], all, elsewhere, x->bootstrap);
     else if (uneven)
         say(f,
-            "Broker %d leads %d of %d partitions, and they are unevenly spread: have `moldau "
-            "reassign-partitions --bootstrap-server %s --generate` propose where they could be.",
+            "Broker %d leads %d of %d partitions, and they are unevenly spread: run `moldau "
+            "reassign-partitions --bootstrap-server %s --generate` for a better assignment.",
             x->brokers[most].id, leads[most], all, x->bootstrap);
     free(leads);
 }

@@ -103,7 +103,7 @@ TEST(partitions_without_a_leader_wait_for_those_that_have_the_records)
     struct patient p;
     patient_init(&p);
     p.parts[2].leader_id = -1, p.parts[2].isr_nodes_n = 1; /* broker 3 */
-    CHECK(says(&p, 1, "(t-2): bring back the log directory that the log of broker 3 misses, or"));
+    CHECK(says(&p, 1, "(t-2): restore the log directory that the log of broker 3 reports as missing, or"));
     p.x.brokers_n = 2;
     CHECK(says(&p, 1,
                "1 partition has no leader and can neither be read nor written (t-2): start broker 3 again"));
@@ -115,7 +115,7 @@ TEST(replicas_out_of_sync_name_the_broker_that_is_away)
     patient_init(&p);
     for (int i = 0; i < PARTS; i += 3) p.parts[i].isr_nodes_n = 1; /* without broker 2 */
     p.min_isr = 2;
-    CHECK(says(&p, 2, "3 partitions take no records of producers with acks=all"));
+    CHECK(says(&p, 2, "3 partitions reject writes with acks=all"));
     CHECK(says(&p, 2, "(t-0, t-3, t-6): broker 2 does not keep up"));
     p.min_isr = 1;
     CHECK(says(&p, 1, "3 partitions have replicas that are not in sync"));
@@ -147,7 +147,7 @@ TEST(as_many_replicas_as_the_setting_asks_for_leave_none_to_spare)
     struct patient p;
     patient_init(&p);
     p.min_isr = 2;
-    CHECK(says(&p, 1, "9 partitions have as many replicas as min.insync.replicas asks for"));
+    CHECK(says(&p, 1, "9 partitions have only as many replicas as min.insync.replicas"));
 }
 
 TEST(fewer_replicas_than_the_setting_asks_for_cannot_get_well)
@@ -155,7 +155,7 @@ TEST(fewer_replicas_than_the_setting_asks_for_cannot_get_well)
     struct patient p;
     patient_init(&p);
     p.min_isr = 3;
-    CHECK(says(&p, 1, "9 partitions have fewer replicas than min.insync.replicas asks for"));
+    CHECK(says(&p, 1, "9 partitions have fewer replicas than min.insync.replicas"));
     CHECK(says(&p, 1, "(t-0, t-1, t-2 and 6 more)"));
 }
 
@@ -166,7 +166,7 @@ TEST(a_quorum_needs_a_leader_and_voters_that_follow)
     p.voters[2].last_caught_up_timestamp = NOW - 15000;
     CHECK(says(&p, 1, "Controller 3 is 15 s behind"));
     p.voters[2].last_caught_up_timestamp = -1;
-    CHECK(says(&p, 1, "Controller 3 has not followed since controller 1 leads"));
+    CHECK(says(&p, 1, "Controller 3 has not fetched since controller 1 became leader"));
     p.x.quorum = NULL;
     CHECK(says(&p, 1, "The controllers have no leader"));
 }
@@ -196,7 +196,7 @@ TEST(an_upgrade_that_is_not_finished)
     struct patient p;
     patient_init(&p);
     p.brokers[1].versions = &p.versions[1];
-    CHECK(says(&p, 1, "An older version runs on brokers 1 and 3 than on the others"));
+    CHECK(says(&p, 1, "The version on brokers 1 and 3 is older than on the other nodes"));
 }
 
 TEST(internal_topics_with_fewer_copies_than_brokers_allow)

@@ -77,7 +77,7 @@ static void add(struct change *x, struct slice name, int16_t level)
     for (int32_t i = 0; i < x->n; i++)
         if (slice_eq(x->v[i].feature, name))
             cli_die("Feature %.*s was specified more than once.", TEXT(name));
-    if (x->n == (int32_t)NELEMS(x->v)) cli_die("These are more features than there are.");
+    if (x->n == (int32_t)NELEMS(x->v)) cli_die("Too many features were specified.");
     x->v[x->n++] =
         (struct kp_update_features_request_feature_update_key){.feature = name,
                                                                .max_version_level = level,
@@ -200,28 +200,28 @@ static int disable(struct admin *a, const struct arg_command *c)
 #define RELEASE                                                                                              \
     OPTION("release-version", true, false, "all features at the levels of this release, such as 4.3-IV0")
 #define METADATA OPTION("metadata", true, false, "deprecated: the metadata.version by its name")
-#define DRY OPTION("dry-run", false, false, "only say whether it could be done")
-#define UNSAFE OPTION("unsafe", false, false, "even if metadata may be lost by it")
+#define DRY OPTION("dry-run", false, false, "validate the change without applying it")
+#define UNSAFE OPTION("unsafe", false, false, "downgrade even if metadata may be lost")
 
 int features_main(int argc, char **argv)
 {
     struct arg globals[] = {
-        OPTION("bootstrap-server", true, false, "host:port of a broker, several with commas between"),
-        OPTION("bootstrap-controller", true, false, "the same of a controller"),
+        OPTION("bootstrap-server", true, false, "comma-separated broker addresses, as host:port"),
+        OPTION("bootstrap-controller", true, false, "comma-separated controller addresses, as host:port"),
         OPTION("command-config", true, false, "properties file for the client"), END};
-    struct arg describe_args[] = {OPTION("node-id", true, false, "ask this node"), END};
+    struct arg describe_args[] = {OPTION("node-id", true, false, "the node to query"), END};
     struct arg upgrade_args[] = {METADATA, RELEASE, FEATURE, DRY, END};
     struct arg downgrade_args[] = {METADATA, RELEASE, FEATURE, UNSAFE, DRY, END};
     struct arg disable_args[] = {OPTION("feature", true, false, "the feature; may be given several times"),
                                  UNSAFE, DRY, END};
-    struct arg mapping_args[] = {OPTION("release-version", true, false, "the release, by default the newest"),
+    struct arg mapping_args[] = {OPTION("release-version", true, false, "the release (default: the latest)"),
                                  END};
     struct arg dependencies_args[] = {
         OPTION("feature", true, true, "feature=level; may be given several times"), END};
     globals[0].exclusive = globals[1].exclusive = true;
     const struct arg_command commands[] = {
         {"describe", "usage: kafka-features describe [-h] [--node-id NODE_ID]",
-         "tell the levels of all features", describe_args},
+         "show the levels of all features", describe_args},
         {"upgrade",
          "usage: kafka-features upgrade [-h] [--metadata METADATA]\n                      [--release-version "
          "RELEASE_VERSION]\n                      [--feature FEATURE] [--dry-run]",
@@ -234,13 +234,13 @@ int features_main(int argc, char **argv)
         {"disable",
          "usage: kafka-features disable [-h] [--feature FEATURE] [--unsafe]\n                      "
          "[--dry-run]",
-         "the same as lowering them to 0", disable_args},
+         "disable features by setting their level to 0", disable_args},
         {"version-mapping",
          "usage: kafka-features version-mapping [-h]\n                      [--release-version "
          "RELEASE_VERSION]",
-         "tell what levels belong to a release", mapping_args},
+         "show the feature levels of a release", mapping_args},
         {"feature-dependencies", "usage: kafka-features feature-dependencies [-h] --feature FEATURE",
-         "tell what a level of a feature needs", dependencies_args},
+         "show the dependencies of a feature level", dependencies_args},
         {NULL, NULL, NULL, NULL}};
     static int (*const run[])(struct admin *, const struct arg_command *) = {describe, upgrade, downgrade,
                                                                              disable};
@@ -250,7 +250,7 @@ int features_main(int argc, char **argv)
                                      "    --bootstrap-controller BOOTSTRAP_CONTROLLER]\n                     "
                                      " {describe,upgrade,downgrade,disable,version-mapping,feature-"
                                      "dependencies}\n                      ...",
-                                     "Tells and changes the levels of a cluster's features.", globals};
+                                     "Shows and changes a cluster's feature levels.", globals};
     struct admin a;
     int n = args_globals(NULL, &tool, commands, argc, argv), rc;
     const struct arg_command *c = args_command(NULL, tool.usage, commands, argc - n, argv + n);

@@ -215,22 +215,22 @@ int get_offsets_main(int argc, char **argv)
 {
     struct cli_option o[] = {
         {"bootstrap-server", true, "the cluster: host:port,host:port", NULL, 0},
-        {"broker-list", true, "the same, older name", NULL, 0},
-        {"command-config", true, "properties file of the client", NULL, 0},
+        {"broker-list", true, "the older name of --bootstrap-server", NULL, 0},
+        {"command-config", true, "client properties file", NULL, 0},
         {"topic", true, "a regular expression; all topics if neither this nor --topic-partitions is given",
          NULL, 0},
-        {"partitions", true, "partitions with commas between; all if not given", NULL, 0},
-        {"topic-partitions", true, "topics:partition or topics:from-to, with commas between", NULL, 0},
+        {"partitions", true, "comma-separated partitions (default: all)", NULL, 0},
+        {"topic-partitions", true, "comma-separated list of topics:partition or topics:from-to", NULL, 0},
         {"time", true,
          "-1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, or "
          "milliseconds",
          NULL, 0},
-        {"exclude-internal-topics", false, "without internal topics", NULL, 0},
+        {"exclude-internal-topics", false, "exclude internal topics", NULL, 0},
         {NULL, false, NULL, NULL, 0},
     };
     struct get_offsets g = {.o = o, .parts_n = -1};
     int16_t version;
-    cli_parse(argc, argv, "moldau get-offsets: tell the offsets of partitions", o, NULL, NULL);
+    cli_parse(argc, argv, "moldau get-offsets: show the offsets of partitions", o, NULL, NULL);
     const char *bootstrap = cli_bootstrap(o), *text = cli_value(o, "topic-partitions"),
                *topic = cli_value(o, "topic"), *at = cli_value(o, "time");
     if (text && (topic || cli_given(o, "partitions")))

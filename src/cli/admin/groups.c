@@ -82,7 +82,7 @@ int groups_main(int argc, char **argv)
         {"bootstrap-server", true, "host:port of a broker", NULL, 0},
         {"command-config", true, "a properties file for the client", NULL, 0},
         {"list", false, "list the groups", NULL, 0},
-        {"consumer", false, "only consumer groups: of that type, and classic ones of consumers", NULL, 0},
+        {"consumer", false, "only consumer groups, including classic groups of consumers", NULL, 0},
         {"group-type", true, "only groups of this type: classic, consumer, share or streams", NULL, 0},
         {"protocol", true, "only groups of this protocol type", NULL, 0},
         {"share", false, "only share groups", NULL, 0},

@@ -207,21 +207,21 @@ static int32_t partition_of(const struct cli_option *o)
 int leader_election_main(int argc, char **argv)
 {
     struct cli_option o[] = {
-        {"bootstrap-server", true, "host:port of a broker, several with commas between", NULL, 0},
+        {"bootstrap-server", true, "comma-separated broker addresses, as host:port", NULL, 0},
         {"election-type", true,
-         "preferred: the first replica shall lead; unclean: any, even if records are lost", NULL, 0},
-        {"topic", true, "of the one partition", NULL, 0},
-        {"partition", true, "its number", NULL, 0},
+         "preferred: elect the first replica; unclean: elect any replica, even if records are lost", NULL, 0},
+        {"topic", true, "the topic of the partition", NULL, 0},
+        {"partition", true, "the partition number", NULL, 0},
         {"path-to-json-file", true, "{\"partitions\": [{\"topic\": \"foo\", \"partition\": 1}]}", NULL, 0},
-        {"all-topic-partitions", false, "all partitions where it helps", NULL, 0},
+        {"all-topic-partitions", false, "all partitions that need an election", NULL, 0},
         {"command-config", true, "a properties file for the client", NULL, 0},
-        {"admin.config", true, "deprecated: the same", NULL, 0},
+        {"admin.config", true, "deprecated: use --command-config", NULL, 0},
         {0},
     };
     struct admin a;
     struct parts parts = {0};
     json_t *root = NULL;
-    cli_parse(argc, argv, "moldau leader-election: elect the leaders of partitions anew", o, NULL, NULL);
+    cli_parse(argc, argv, "moldau leader-election: elect new partition leaders", o, NULL, NULL);
     check_options(o);
     int8_t type = type_of(o);
     if (cli_given(o, "topic")) add(&parts, slice_cstr(cli_value(o, "topic")), partition_of(o));

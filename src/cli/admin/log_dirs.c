@@ -177,15 +177,15 @@ int log_dirs_main(int argc, char **argv)
         {"bootstrap-server", true, "host:port of a broker", NULL, 0},
         {"command-config", true, "a properties file for the client", NULL, 0},
         {"describe", false, "describe the log directories", NULL, 0},
-        {"topic-list", true, "topics, with commas between; all if none are given", NULL, 0},
-        {"broker-list", true, "broker ids, with commas between; all if none are given", NULL, 0},
+        {"topic-list", true, "comma-separated topics (default: all)", NULL, 0},
+        {"broker-list", true, "comma-separated broker ids (default: all)", NULL, 0},
         {NULL, false, NULL, NULL, 0},
     };
     struct admin a;
     struct id_set asked = {0};
     char **rest;
     int rest_n;
-    cli_parse(argc, argv, "moldau log-dirs: tell what lies in the log directories of brokers", o, &rest,
+    cli_parse(argc, argv, "moldau log-dirs: show the contents of the brokers' log directories", o, &rest,
               &rest_n);
     const char *bootstrap = cli_value(o, "bootstrap-server"), *topics = cli_value(o, "topic-list");
     if (!bootstrap) tool_usage_error("Missing required argument \"[bootstrap-server]\"");

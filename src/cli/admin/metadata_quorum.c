@@ -277,7 +277,7 @@ static struct uuid parse_directory(const char *text)
                 "not equal to the expected 16 bytes of a base64-encoded UUID",
                 text, n * 3 / 4);
     if (uuid_parse(slice_cstr(text), &id))
-        cli_die("Failed to parse --controller-directory-id: `%s` is no base64-encoded UUID", text);
+        cli_die("Failed to parse --controller-directory-id: `%s` is not a base64-encoded UUID", text);
     return id;
 }
 
@@ -315,22 +315,22 @@ int metadata_quorum_main(int argc, char **argv)
          .takes_value = true,
          .required = true,
          .exclusive = true,
-         .help = "host:port of a broker, several with commas between"},
+         .help = "comma-separated broker addresses, as host:port"},
         {.name = "bootstrap-controller",
          .takes_value = true,
          .required = true,
          .exclusive = true,
-         .help = "the same of a controller"},
+         .help = "comma-separated controller addresses, as host:port"},
         {.name = "command-config",
          .takes_value = true,
-         .help = "properties file for the client; for add-controller that of the controller"},
+         .help = "client properties file; for add-controller, the controller's configuration"},
         {0}};
     struct arg describe_args[] = {
         {.name = "status", .help = "a short summary"},
-        {.name = "replication", .help = "how far every replica of the metadata log is"},
-        {.name = "human-readable", .help = "times as so many ms ago"},
+        {.name = "replication", .help = "the progress of each replica of the metadata log"},
+        {.name = "human-readable", .help = "show times relative to now"},
         {0}};
-    struct arg add_args[] = {{.name = "dry-run", .help = "only say what would be done"}, {0}};
+    struct arg add_args[] = {{.name = "dry-run", .help = "only show what would be done"}, {0}};
     struct arg remove_args[] = {{.name = "controller-id",
                                  .letter = 'i',
                                  .takes_value = true,
@@ -341,14 +341,14 @@ int metadata_quorum_main(int argc, char **argv)
                                  .takes_value = true,
                                  .required = true,
                                  .help = "the id of its log directory"},
-                                {.name = "dry-run", .help = "only say what would be done"},
+                                {.name = "dry-run", .help = "only show what would be done"},
                                 {0}};
     const struct arg_command commands[] = {
         {"describe",
          "usage: kafka-metadata-quorum " USAGE_TO
          "                             describe [-h] [--status] [--replication]\n                            "
          " [--human-readable]",
-         "tell the state of the metadata quorum", describe_args},
+         "show the state of the metadata quorum", describe_args},
         {"add-controller",
          "usage: kafka-metadata-quorum " USAGE_TO
          "                             add-controller [-h] [--dry-run]",
@@ -358,7 +358,7 @@ int metadata_quorum_main(int argc, char **argv)
          "                             --controller-id CONTROLLER_ID\n"
          "                             --controller-directory-id CONTROLLER_DIRECTORY_ID\n"
          "                             [--dry-run]",
-         "take a controller's vote away", remove_args},
+         "remove a controller from the voters", remove_args},
         {0}};
     static int (*const run[])(struct admin *, const struct arg_command *) = {describe, add_controller,
                                                                              remove_controller};
@@ -367,7 +367,7 @@ int metadata_quorum_main(int argc, char **argv)
         "usage: kafka-metadata-quorum [-h] [--command-config COMMAND_CONFIG]\n                            "
         " " USAGE_TO "                             {describe,add-controller,remove-controller}\n"
         "                             ...",
-        "Tells the state of the metadata quorum and changes its voters.", globals};
+        "Shows the state of the metadata quorum and changes its voters.", globals};
     struct admin a;
     int n = args_globals(PROGRAM, &tool, commands, argc, argv);
     const struct arg_command *c = args_command(PROGRAM, tool.usage, commands, argc - n, argv + n);

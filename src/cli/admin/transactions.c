@@ -52,7 +52,7 @@ static void list_all(struct admin *a, const struct kp_list_transactions_request 
         strbuf_reset(&a->why);
         int rc = caller_call(&a->c, node, KP_API_LIST_TRANSACTIONS, -1, q, &r, &a->why);
         if (rc == 0 && a->c.version < version_min)
-            cli_die("Failed to list transactions: broker %d cannot filter by that", node);
+            cli_die("Failed to list transactions: broker %d does not support this filter", node);
         if (rc == 0 && r.error_code) rc = admin_fail_code(a, r.error_code, (struct slice){0});
         if (rc) cli_die("Failed to list transactions: %s", strbuf_cstr(&a->why));
         out->v = xrealloc(out->v, (size_t)(out->n + r.transaction_states_n + 1) * sizeof *out->v);
@@ -79,7 +79,7 @@ static int describe_id(struct admin *a, struct slice id, described *out, int32_t
     int rc = caller_txn_coordinator(&a->c, id, node, &a->why);
     if (rc == 0) rc = caller_call(&a->c, *node, KP_API_DESCRIBE_TRANSACTIONS, -1, &q, &r, &a->why);
     if (rc == 0 && r.transaction_states_n != 1)
-        rc = admin_fail(a, "", "the broker's answer tells of no transaction");
+        rc = admin_fail(a, "", "the broker's response contains no transaction");
     if (rc) return rc;
     *out = r.transaction_states[0];
     return out->error_code ? admin_fail_code(a, out->error_code, (struct slice){0}) : 0;
@@ -109,7 +109,7 @@ static int producers_of(struct admin *a, int32_t node, struct slice topic, int32
     int rc = caller_call(&a->c, node, KP_API_DESCRIBE_PRODUCERS, -1, &q, &r, &a->why);
     if (rc) return rc;
     if (r.topics_n != 1 || r.topics[0].partitions_n != 1)
-        return admin_fail(a, "", "the broker's answer tells of no partition");
+        return admin_fail(a, "", "the broker's response contains no partition");
     const struct kp_describe_producers_response_partition *p = &r.topics[0].partitions[0];
     if (p->error_code) return admin_fail_code(a, p->error_code, p->error_message);
     *out = p->active_producers;
@@ -253,7 +253,7 @@ static int abort_one(struct admin *a, const struct arg_command *c)
     int rc = caller_call(&a->c, leader, KP_API_WRITE_TXN_MARKERS, -1, &q, &r, &a->why);
     if (rc == 0 &&
         (r.markers_n != 1 || r.markers[0].topics_n != 1 || r.markers[0].topics[0].partitions_n != 1))
-        rc = admin_fail(a, "", "the broker's answer tells of no partition");
+        rc = admin_fail(a, "", "the broker's response contains no partition");
     else if (rc == 0 && r.markers[0].topics[0].partitions[0].error_code)
         rc = admin_fail_code(a, r.markers[0].topics[0].partitions[0].error_code, (struct slice){0});
     if (rc)
@@ -402,24 +402,24 @@ static int find_hanging(struct admin *a, const struct arg_command *c)
 int transactions_main(int argc, char **argv)
 {
     struct arg globals[] = {
-        OPTION("bootstrap-server", true, "host:port of a broker, several with commas between"),
+        OPTION("bootstrap-server", true, "comma-separated broker addresses, as host:port"),
         OPTION("command-config", false, "properties file for the client"), END};
     struct arg list_args[] = {
-        OPTION("duration-filter", false, "only those that run longer than so many ms"),
+        OPTION("duration-filter", false, "only transactions running longer than this many milliseconds"),
         OPTION("transactional-id-pattern", false, "regular expression that the ids must match"), END};
     struct arg describe_args[] = {OPTION("transactional-id", true, "transactional id"), END};
     struct arg producers_args[] = {OPTION("broker-id", false, "ask this replica instead of the leader"),
                                    TOPIC, END};
     struct arg abort_args[] = {
         TOPIC,
-        OPTION("start-offset", false, "where the transaction begins: all that brokers since 3.0 need"),
+        OPTION("start-offset", false, "the transaction's first offset; sufficient for brokers since 3.0"),
         OPTION("producer-id", false, "for older brokers"),
         OPTION("producer-epoch", false, "for older brokers"),
         OPTION("coordinator-epoch", false, "for older brokers"),
         END};
     struct arg hanging_args[] = {
         OPTION("broker-id", false, "broker to search"),
-        OPTION("max-transaction-timeout", false, "minutes that a transaction may take (15)"),
+        OPTION("max-transaction-timeout", false, "maximum transaction timeout in minutes (default: 15)"),
         OPTION("topic", false, "topic to search"), OPTION("partition", false, "partition of that topic"),
         END};
     struct arg force_args[] = {OPTION("transactionalId", true, "transactional id"), END};
@@ -456,7 +456,7 @@ int transactions_main(int argc, char **argv)
         NULL,
         "usage: kafka-transactions.sh [-h] [-v] [--command-config FILE]\n                             "
         "--bootstrap-server host:port COMMAND ...",
-        "Looks at the transactions and producers of a cluster, finds those that hang, and ends them.",
+        "Inspects a cluster's transactions and producers, and finds and aborts hanging transactions.",
         globals};
     struct admin a;
     int n = args_globals(PROGRAM, &tool, commands, argc, argv);

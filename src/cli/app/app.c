@@ -12,10 +12,10 @@ static const struct program {
     int (*run)(int argc, char **argv);
     const char *what;
 } programs[] = {
-    {"consume", consume_main, "print the records of a topic, with each way to commit"},
-    {"produce", produce_main, "send records, with each way to do it"},
+    {"consume", consume_main, "print the records of a topic, with a choice of commit modes"},
+    {"produce", produce_main, "send records synchronously, asynchronously or in a transaction"},
     {"producer", producer_main, "a web page that sends records with random values"},
-    {"consumer", consumer_main, "works on those records for as many seconds, and shows how far it is"},
+    {"consumer", consumer_main, "a web page that shows those records being processed"},
 };
 
 static void help(FILE *to)
@@ -23,7 +23,7 @@ static void help(FILE *to)
     fprintf(to, "usage: moldau app PROGRAM [OPTION]...\n\n");
     for (size_t i = 0; i < NELEMS(programs); i++)
         fprintf(to, "  %-24s %s\n", programs[i].name, programs[i].what);
-    fprintf(to, "\nmoldau app PROGRAM --help tells more.\n");
+    fprintf(to, "\nRun moldau app PROGRAM --help for details.\n");
 }
 
 int app_main(int argc, char **argv)

@@ -165,7 +165,7 @@ static void add_members(struct consume *c, const struct consumer_options *base, 
     const char *folder = cli_value(o, "save");
     if (folder) os_files_private();
     int rc = folder ? os_mkdir(NULL, folder) : 0;
-    if (rc && rc != ERR_EXISTS) tool_usage_error("cannot make %s: %s", folder, os_why());
+    if (rc && rc != ERR_EXISTS) tool_usage_error("cannot create %s: %s", folder, os_why());
     for (int i = 0; i < n; i++) {
         struct member *m = member_add(c, base, c->named);
         m->o.conf = conf_of(o, user, group, i + 1, base->style);
@@ -249,7 +249,7 @@ static void check_options(const struct cli_option *o)
     tool_number(o, "auto-commit-interval-ms", 60000, 1, 86400000);
     const char *form = cli_given(o, "print-metrics") ? cli_value(o, "print-metrics") : "java";
     if (strcmp(form, "java") != 0 && strcmp(form, "prometheus") != 0)
-        tool_usage_error("--print-metrics is java or prometheus, not '%s'", form);
+        tool_usage_error("--print-metrics must be java or prometheus, not '%s'", form);
 }
 
 /* ---- metrics ---- */
@@ -337,34 +337,36 @@ int consume_main(int argc, char **argv)
         {.name = "auto-commit-interval-ms",
          .takes_value = true,
          .help = "how often --commit auto commits (default: 60000)"},
-        {.name = "close", .help = "with --commit auto: commit and leave the group at the end"},
+        {.name = "close", .help = "with --commit auto: commit and leave the group on exit"},
         {.name = "threads",
          .takes_value = true,
-         .help = "consumers of the group, each on a thread of its own; values are told with its name"},
+         .help = "the number of consumer threads; each value is printed with its thread's name"},
         {.name = "plan",
          .takes_value = true,
-         .help = "a JSON file of groups, [{\"topic\", \"group.id\", \"consumer.no\"}, ...]: so many threads "
-                 "each"},
+         .help = "a JSON file of groups, [{\"topic\", \"group.id\", \"consumer.no\"}, ...]; consumer.no is "
+                 "the number of threads"},
         {.name = "path", .takes_value = true, .help = "the same as --plan"},
         {.name = "workers",
          .takes_value = true,
-         .help = "one consumer with a pool of so many threads; records of a key keep their order"},
+         .help = "one consumer with a pool of this many threads; records with the same key stay in order"},
         {.name = "save",
          .takes_value = true,
-         .help = "a folder: values are appended to consumer-thread-N.csv in it, then committed"},
+         .help = "append values to consumer-thread-N.csv in this directory before committing"},
         {.name = "print-metrics",
          .takes_value = true,
-         .help = "print what Java's consumer measures of its fetches, as NAME is VALUE; with the value "
-                 "prometheus, as Prometheus reads it"},
+         .help = "print the Java consumer's fetch metrics as NAME is VALUE, or in Prometheus format with the "
+                 "value prometheus"},
         {.name = "metrics-interval-ms",
          .takes_value = true,
-         .help = "how often they are printed, and at the end (default: 5000)"},
+         .help = "how often to print metrics; they are also printed on exit (default: 5000)"},
         {.name = "metrics-port",
          .takes_value = true,
-         .help = "serve them at http://127.0.0.1:PORT/metrics; 0 picks a port"},
-        {.name = "process-ms", .takes_value = true, .help = "how long each record's work takes (default: 0)"},
-        {.name = "max-messages", .takes_value = true, .help = "end after so many records"},
-        {.name = "command-property", .takes_value = true, .help = "a property of the consumer, name=value"},
+         .help = "serve metrics at http://127.0.0.1:PORT/metrics; 0 picks a port"},
+        {.name = "process-ms",
+         .takes_value = true,
+         .help = "simulated processing time per record (default: 0)"},
+        {.name = "max-messages", .takes_value = true, .help = "exit after this many records"},
+        {.name = "command-property", .takes_value = true, .help = "a consumer property, name=value"},
         {.name = "command-config", .takes_value = true, .help = "a file of consumer properties"},
         RK_CONFIG_OPTION,
         {0},
@@ -372,7 +374,7 @@ int consume_main(int argc, char **argv)
     char **args = cli_optional_value(argc, argv, "print-metrics", "java");
     cli_parse(argc, args,
               "usage: moldau app consume [OPTION]...\n"
-              "Prints the values of a topic's records and commits them, in the way that --commit names.",
+              "Prints the values of a topic's records and commits them as selected by --commit.",
               o, NULL, NULL);
     struct properties user = {0};
     struct spring_settings s;

@@ -163,7 +163,7 @@ static void commit(struct consumer *c, bool wait, const struct place *only)
     rd_kafka_topic_partition_list_t *l = due(c, only);
     /* librdkafka has left the group by then, and would commit as one that is in none: a group that is empty
      * takes that. */
-    if (l->cnt && rd_kafka_assignment_lost(c->rk)) refused(c, "the group has gone on without this consumer");
+    if (l->cnt && rd_kafka_assignment_lost(c->rk)) refused(c, "this consumer was removed from the group");
     else if (l->cnt) {
         rd_kafka_resp_err_t err = rd_kafka_commit(c->rk, l, !wait);
         for (int i = 0; wait && !err && i < l->cnt; i++) err = l->elems[i].err;
@@ -423,7 +423,7 @@ static void poll_once(struct consumer *c)
         wait = 0;
     }
     if (c->down && !c->down_told && !c->failed) { /* now, as a failure may have come behind it */
-        rk_say("WARN", "%s: no broker answers; trying again", name_of(c));
+        rk_say("WARN", "%s: no broker responds; retrying", name_of(c));
         c->down_told = true;
     }
     if (c->polled_n) c->down = false;

@@ -254,8 +254,7 @@ static void look_take(struct look *l)
     memcpy(v->state, l->state, sizeof v->state);
     pthread_mutex_unlock(&l->lock);
     if (l->silent)
-        snprintf(v->state, sizeof v->state,
-                 "The cluster does not answer: offsets are as they were when it last did.");
+        snprintf(v->state, sizeof v->state, "The cluster does not respond: showing the last known offsets.");
     v->now_ms = os_now_wall_ms();
 }
 
@@ -307,7 +306,7 @@ static void look_question(struct look *l, struct web_request *q, bool whole)
     if (inbox_push(&l->inbox, &x->in_inbox)) return;
     free(x);
     q->status = 503;
-    strbuf_add_cstr(&q->text, "The application is ending.");
+    strbuf_add_cstr(&q->text, "The application is shutting down.");
     web_reply(q);
 }
 

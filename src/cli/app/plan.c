@@ -75,11 +75,11 @@ static int wrong(const struct reading *r, const char *field, const char *fmt, ..
 static int read_text(const struct reading *r, const json_t *entry, const char *field, char **out)
 {
     const json_t *v = json_object_get(entry, field);
-    if (!v) return wrong(r, field, "a text was expected, but the field is missing");
-    if (!json_is_string(v)) return wrong(r, field, "a text was expected");
+    if (!v) return wrong(r, field, "a string was expected, but the field is missing");
+    if (!json_is_string(v)) return wrong(r, field, "a string was expected");
     size_t n = json_string_length(v);
     if (n == 0 || n > NAME_BYTES_MAX || strlen(json_string_value(v)) != n)
-        return wrong(r, field, "a text of 1 to %d bytes was expected", NAME_BYTES_MAX);
+        return wrong(r, field, "a string of 1 to %d bytes was expected", NAME_BYTES_MAX);
     *out = xstrdup(json_string_value(v));
     return 0;
 }
@@ -104,7 +104,7 @@ static int read_entry(struct plan *p, const struct reading *r, json_t *entry)
     json_object_foreach(entry, name, v)
     {
         if (strcmp(name, "topic") != 0 && strcmp(name, "group.id") != 0 && strcmp(name, "consumer.no") != 0)
-            return wrong(r, name, "topic, group.id and consumer.no were expected, not this field");
+            return wrong(r, name, "unknown field; expected topic, group.id or consumer.no");
     }
     p->groups = xrealloc(p->groups, (size_t)(p->groups_n + 1) * sizeof *p->groups);
     struct plan_group *g = &p->groups[p->groups_n++];
@@ -115,7 +115,7 @@ static int read_entry(struct plan *p, const struct reading *r, json_t *entry)
     if (rc) return rc;
     p->consumers_n += g->consumers_n;
     if (p->consumers_n > PLAN_THREADS_MAX)
-        return wrong(r, "consumer.no", "at most %d threads were expected, and this makes %d",
+        return wrong(r, "consumer.no", "at most %d threads are allowed, but this plan needs %d",
                      PLAN_THREADS_MAX, p->consumers_n);
     return 0;
 }

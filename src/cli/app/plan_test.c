@@ -41,23 +41,23 @@ TEST(what_is_wrong_is_told_with_its_line_and_field)
         {"[]", "f.json:1: at least one group was expected"},
         {"7", "f.json:1: an object {\"topic\", \"group.id\", \"consumer.no\"} was expected"},
         {"[{\"topic\":\"t\",\"group.id\":\"g\",\"consumer.no\":1},\n\n{\"topic\":\"t\",\"consumer.no\":1}]",
-         "f.json:3: group.id: a text was expected, but the field is missing"},
+         "f.json:3: group.id: a string was expected, but the field is missing"},
         {"[{\"topic\":\"t\",\"group.id\":\"g\",\"consumer.no\":1},\n{\"topic\":\"t\",\n\"group.id\":7,\n"
          "\"consumer.no\":1}]",
-         "f.json:3: group.id: a text was expected"},
+         "f.json:3: group.id: a string was expected"},
         {"{\"topic\":\"a\\\"\\n{[\",\n\"group.id\":\"g\",\n\n\"consumer.no\":\"2\"}",
          "f.json:4: consumer.no: a whole number from 1 to 1000 was expected"},
         {"{\"topic\":\"t\",\"group.id\":\"g\",\"consumer.no\":0}",
          "f.json:1: consumer.no: a whole number from 1 to 1000 was expected"},
         {"{\"topic\":\"t\",\"group.id\":\"\",\"consumer.no\":1}",
-         "f.json:1: group.id: a text of 1 to 249 bytes was expected"},
+         "f.json:1: group.id: a string of 1 to 249 bytes was expected"},
         {"{\"topic\":\"group.id\",\n\"consumer.no\":1,\n\"group.id\" :1}",
-         "f.json:3: group.id: a text was expected"},
+         "f.json:3: group.id: a string was expected"},
         {"{\"topic\":\"t\",\n\"group\":\"g\",\"consumer.no\":1}",
-         "f.json:2: group: topic, group.id and consumer.no were expected, not this field"},
+         "f.json:2: group: unknown field; expected topic, group.id or consumer.no"},
         {"[{\"topic\":\"t\",\"group.id\":\"g\",\"consumer.no\":1000},\n"
          "{\"topic\":\"t\",\"group.id\":\"h\",\"consumer.no\":1}]",
-         "f.json:2: consumer.no: at most 1000 threads were expected, and this makes 1001"},
+         "f.json:2: consumer.no: at most 1000 threads are allowed, but this plan needs 1001"},
     };
     for (size_t i = 0; i < NELEMS(cases); i++) {
         struct plan p;

@@ -149,7 +149,7 @@ static int serve(struct pool *p)
             runtime_stop(p->runtime);
         if (!runtime_stopped(p->runtime)) wait_for(p, runtime_fd(p->runtime), runtime_wait_ms(p->runtime));
     }
-    if (runtime_fatal(p->runtime)) rk_say("ERROR", "the consumer ends: %s", runtime_fatal(p->runtime));
+    if (runtime_fatal(p->runtime)) rk_say("ERROR", "the consumer is stopping: %s", runtime_fatal(p->runtime));
     return runtime_fatal(p->runtime) || p->o.lines->closed ? 1 : first ? 128 + first : 0;
 }
 
@@ -176,7 +176,7 @@ static bool start(struct pool *p)
     strbuf_init(&why);
     p->rebalance_ms = os_now_mono_ms();
     bool ok = runtime_new(&r, &p->runtime, &why) == 0;
-    if (!ok) rk_say("ERROR", "the consumer ends: %s", strbuf_cstr(&why));
+    if (!ok) rk_say("ERROR", "the consumer is stopping: %s", strbuf_cstr(&why));
     strbuf_fini(&why);
     for (int i = 0; ok && i < p->o.workers_n; i++) {
         p->workers[i].pool = p;

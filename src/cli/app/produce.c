@@ -61,7 +61,7 @@ static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
         (err == RD_KAFKA_RESP_ERR__SSL && !p->known)) {
         if (!p->fatal) p->fatal = xstrdup(err == RD_KAFKA_RESP_ERR__FATAL ? why : reason);
     } else if (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) {
-        if (!p->down) rk_say("WARN", "no broker answers; trying again");
+        if (!p->down) rk_say("WARN", "no broker responds; retrying");
         p->down = true;
     } else if (!p->down) rk_say("WARN", "%s", reason);
 }
@@ -147,7 +147,7 @@ static void send_text(struct produce *p, struct slice text)
         if (!colon) {
             struct strbuf why;
             strbuf_init(&why);
-            strbuf_printf(&why, "with --keys a value is written KEY:VALUE, not '%.*s'",
+            strbuf_printf(&why, "with --keys a value must be KEY:VALUE, not '%.*s'",
                           (int)min_size(text.n, 200), (const char *)text.p);
             complain(p, why.s);
             strbuf_fini(&why);
@@ -206,7 +206,7 @@ static bool transaction_begin(struct produce *p)
         struct strbuf why;
         strbuf_init(&why);
         strbuf_printf(&why,
-                      "The cluster has no transaction coordinator, or none that answers within %lld ms: "
+                      "The cluster has no transaction coordinator, or none that responds within %lld ms: "
                       "transactions cannot be used with it.",
                       (long long)p->txn_block_ms);
         complain(p, why.s);
@@ -214,8 +214,8 @@ static bool transaction_begin(struct produce *p)
         rd_kafka_error_destroy(e);
         return false;
     }
-    return taken(p, e, "the transactional producer cannot begin") &&
-           taken(p, rd_kafka_begin_transaction(p->rk), "no transaction can begin");
+    return taken(p, e, "cannot initialize the transactional producer") &&
+           taken(p, rd_kafka_begin_transaction(p->rk), "cannot begin a transaction");
 }
 
 static void transaction_end(struct produce *p)
@@ -342,24 +342,25 @@ int produce_main(int argc, char **argv)
          .help = "how many records to send if no value is given: 0, 1, 2, ... (default: 10)"},
         {.name = "keys", .help = "values are written KEY:VALUE; the key chooses the partition"},
         {.name = "partition", .takes_value = true, .help = "the partition to produce to"},
-        {.name = "callback", .help = "send all without waiting; a callback prints what became of each"},
+        {.name = "callback", .help = "send without waiting; a callback prints each result"},
         {.name = "transactional", .help = "all records in one transaction"},
         {.name = "transactional-id",
          .takes_value = true,
-         .help = "likewise, with this id instead of one of its own"},
+         .help = "like --transactional, with this transactional id"},
         {.name = "abort", .help = "with --transactional: abort it at the end"},
-        {.name = "acks", .takes_value = true, .help = "0, 1 or all (the default); 0 tells no offset"},
-        {.name = "command-property", .takes_value = true, .help = "a property of the producer, name=value"},
+        {.name = "acks", .takes_value = true, .help = "0, 1 or all (the default); 0 returns no offset"},
+        {.name = "command-property", .takes_value = true, .help = "a producer property, name=value"},
         {.name = "command-config", .takes_value = true, .help = "a file of producer properties"},
         RK_CONFIG_OPTION,
         {0},
     };
     char **values;
     int n;
-    cli_parse(argc, argv,
-              "usage: moldau app produce [OPTION]... [VALUE]...\n"
-              "Sends the values (-: the lines of standard input) and prints where each came to lie.",
-              o, &values, &n);
+    cli_parse(
+        argc, argv,
+        "usage: moldau app produce [OPTION]... [VALUE]...\n"
+        "Sends the values (-: the lines of standard input) and prints the partition and offset of each.",
+        o, &values, &n);
     const char *topic = cli_value(o, "topic");
     struct spring_settings s;
     rk_settings(&s, o);

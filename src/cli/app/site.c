@@ -46,8 +46,8 @@ struct web *site_start(const struct cli_option *options, const struct spring_set
     }
     if (!host || !*host)
         rk_say("INFO",
-               "listening on port %u of every address: all who reach this machine can use the page; with "
-               "--host 127.0.0.1 only its own programs can",
+               "listening on port %u of every address: anyone who can reach this machine can use the page; "
+               "--host 127.0.0.1 allows only local connections",
                got);
     else rk_say("INFO", "listening on port %u of %s", got, host);
     strbuf_fini(&names);

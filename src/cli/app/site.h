@@ -15,14 +15,16 @@
         {.name = "topic", .takes_value = true, .help = "the topic (default: Topic_from_java)"},              \
         {.name = "partitions",                                                                               \
          .takes_value = true,                                                                                \
-         .help = "of the topic, where it is missing and therefore made (default: 5)"},                       \
-        {.name = "replication-factor", .takes_value = true, .help = "likewise (default: the cluster's)"},    \
+         .help = "the number of partitions, if the topic has to be created (default: 5)"},                   \
+        {.name = "replication-factor",                                                                       \
+         .takes_value = true,                                                                                \
+         .help = "the number of replicas, if the topic has to be created (default: the cluster's)"},         \
         {.name = "host", .takes_value = true, .help = "the address to listen on (default: every address)"},  \
-        {.name = "port", .takes_value = true, .help = "its port (default: " port ")"},                       \
+        {.name = "port", .takes_value = true, .help = "the port to listen on (default: " port ")"},          \
         {.name = "allowed-hosts",                                                                            \
          .takes_value = true,                                                                                \
-         .help = "names by which browsers may ask for the page, NAME1,NAME2; * is any"},                     \
-        {.name = "command-property", .takes_value = true, .help = "a property of the client, name=value"},   \
+         .help = "additional host names to accept, NAME1,NAME2; * accepts any"},                             \
+        {.name = "command-property", .takes_value = true, .help = "a client property, name=value"},          \
         {.name = "command-config", .takes_value = true, .help = "a file of client properties"},              \
         RK_CONFIG_OPTION
 

@@ -49,7 +49,7 @@ static void topic_ask(struct topic *t)
 static void topic_failed(struct topic *t, const char *why)
 {
     if (strcmp(strbuf_cstr(&t->told), why) != 0)
-        rk_say("WARN", "topic %s cannot be made yet: %s; trying again", t->name, why);
+        rk_say("WARN", "topic %s cannot be created yet: %s; retrying", t->name, why);
     strbuf_reset(&t->told);
     strbuf_add_cstr(&t->told, why);
     t->asked = false;
@@ -69,7 +69,7 @@ static void topic_answered(struct topic *t, rd_kafka_event_t *ev)
     const char *why = rd_kafka_topic_result_error_string(of[0]);
     switch (err) {
     case RD_KAFKA_RESP_ERR_NO_ERROR:
-        rk_say("INFO", "made topic %s with %d partitions", t->name, (int)t->partitions);
+        rk_say("INFO", "created topic %s with %d partitions", t->name, (int)t->partitions);
         topic_done(t);
         break;
     case RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS:
@@ -79,7 +79,7 @@ static void topic_answered(struct topic *t, rd_kafka_event_t *ev)
     case RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED:
     case RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION:
     case RD_KAFKA_RESP_ERR_POLICY_VIOLATION:
-        rk_say("WARN", "topic %s cannot be made here: %s", t->name, why ? why : rd_kafka_err2str(err));
+        rk_say("WARN", "topic %s cannot be created here: %s", t->name, why ? why : rd_kafka_err2str(err));
         topic_done(t);
         break;
     default:

@@ -34,12 +34,12 @@ static void tutorial_signals(struct tutorial *t)
 {
     if (!rk_signal) return;
     if (t->ending) {
-        fprintf(stderr, "ended at once; records that were worked on come again\n");
+        fprintf(stderr, "stopped immediately; records in progress will be redelivered\n");
         exit(128 + rk_signal);
     }
     t->ending = true;
     rk_signal = 0;
-    look_state(t->o->look, "Ending: the record that is being processed comes to its end.");
+    look_state(t->o->look, "Shutting down: finishing the current record.");
 }
 
 static void tutorial_sleep(struct tutorial *t, int64_t until_ms)
@@ -55,8 +55,10 @@ static void tutorial_state(struct tutorial *t)
     if (t->ending) return;
     if (!t->batch_n) look_state(t->o->look, "%s", "");
     else
-        look_state(t->o->look, "Record %d of a poll of %d, %lld s after it; no other poll before the last.",
-                   t->batch_done + 1, t->batch_n, (long long)(os_now_mono_ms() - t->polled_ms) / 1000);
+        look_state(
+            t->o->look,
+            "Record %d of a poll of %d, %lld s after that poll; the next poll follows the last record.",
+            t->batch_done + 1, t->batch_n, (long long)(os_now_mono_ms() - t->polled_ms) / 1000);
 }
 
 /* ---- dead letters ---- */
@@ -83,7 +85,7 @@ static bool tutorial_send(struct tutorial *t, const rd_kafka_message_t *m, const
                               RD_KAFKA_V_HEADERS(h), RD_KAFKA_V_OPAQUE(&l), RD_KAFKA_V_END);
     if (l.err) rd_kafka_headers_destroy(h);
     for (l.ended = l.err != 0; !l.ended; tutorial_signals(t)) rd_kafka_poll(t->producer, LOOK_MS);
-    if (l.err) rk_say("ERROR", "the dead letter for %s was not taken: %s", topic, rd_kafka_err2str(l.err));
+    if (l.err) rk_say("ERROR", "the dead letter for %s was not accepted: %s", topic, rd_kafka_err2str(l.err));
     return l.err == 0;
 }
 
@@ -91,8 +93,8 @@ static bool tutorial_send(struct tutorial *t, const rd_kafka_message_t *m, const
 static bool tutorial_bury(struct tutorial *t, const rd_kafka_message_t *m)
 {
     struct strbuf topic;
-    rk_say("ERROR", "%s-%d at offset %lld is given up: %s", t->o->topic, m->partition, (long long)m->offset,
-           WORK_NO_VALUE);
+    rk_say("ERROR", "%s-%d at offset %lld failed permanently: %s", t->o->topic, m->partition,
+           (long long)m->offset, WORK_NO_VALUE);
     look_dead(t->o->look);
     if (!t->producer) return true;
     strbuf_init(&topic);
@@ -139,7 +141,7 @@ static void tutorial_take(struct tutorial *t, rd_kafka_message_t *m)
     if (m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) t->fatal = RUNTIME_NO_OFFSET;
     else if (m->err == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED)
         rk_say("WARN",
-               "max.poll.interval.ms was over before the next poll: the group gave the partitions away");
+               "max.poll.interval.ms passed before the next poll: the group reassigned the partitions");
     else rk_say("WARN", "%s", rd_kafka_message_errstr(m));
     rd_kafka_message_destroy(m);
 }
@@ -171,8 +173,8 @@ static void tutorial_commit(struct tutorial *t)
                                                               : rd_kafka_commit(t->rk, list, 0);
     if (err)
         rk_say("ERROR",
-               "CommitFailedException: the group gave the partitions to another member (%s); %d records were "
-               "worked on for nothing and come again",
+               "CommitFailedException: the group gave the partitions to another member (%s); %d processed "
+               "records will be redelivered",
                rd_kafka_err2name(err), t->batch_done);
     rd_kafka_topic_partition_list_destroy(list);
 }

@@ -128,7 +128,7 @@ static void works(const struct view *v, struct strbuf *out)
 {
     strbuf_add_cstr(out, "<h2 id=\"works\">Being processed</h2>\n");
     if (!v->works_n) {
-        strbuf_add_cstr(out, "<p class=\"faint\">No record just now.</p>\n");
+        strbuf_add_cstr(out, "<p class=\"faint\">No record in progress.</p>\n");
         return;
     }
     strbuf_add_cstr(out, "<ul class=\"works\">\n");

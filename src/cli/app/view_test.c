@@ -43,7 +43,7 @@ TEST(what_is_being_processed_is_shown_as_text)
     v.now_ms = 99000; /* late: not beyond its end */
     CHECK(holds(&v, ", 0 s left</span><progress max=\"10000\" value=\"10000\""));
     v.works_n = 0;
-    CHECK(holds(&v, "No record just now."));
+    CHECK(holds(&v, "No record in progress."));
 }
 
 TEST(members_are_told_apart)

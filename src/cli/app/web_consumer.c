@@ -93,7 +93,7 @@ static void given_up(void *arg, const struct task *t)
 {
     struct app *a = arg;
     look_dead(a->look);
-    rk_say("ERROR", "%s-%d at offset %lld is given up after %d attempt%s: %s", a->topic,
+    rk_say("ERROR", "%s-%d at offset %lld failed permanently after %d attempt%s: %s", a->topic,
            t->message->partition, (long long)t->message->offset, t->attempt, t->attempt == 1 ? "" : "s",
            strbuf_cstr(&t->why));
 }
@@ -123,12 +123,12 @@ static void app_signals(struct app *a)
 {
     if (!rk_signal) return;
     if (a->ending) {
-        fprintf(stderr, "ended at once; records that were worked on come again\n");
+        fprintf(stderr, "stopped immediately; records in progress will be redelivered\n");
         exit(128 + rk_signal);
     }
     a->ending = true;
     rk_signal = 0;
-    look_state(a->look, "Ending: what is being processed comes to its end.");
+    look_state(a->look, "Shutting down: finishing the records in progress.");
 }
 
 /* For a rebalance. */
@@ -256,7 +256,7 @@ static bool tutorial_of(const struct cli_option *o)
 {
     const char *v = cli_value(o, "settings");
     if (v && strcmp(v, "default") != 0 && strcmp(v, "tutorial") != 0)
-        tool_usage_error("--settings is default or tutorial, not '%s'", v);
+        tool_usage_error("--settings must be default or tutorial, not '%s'", v);
     return v && strcmp(v, "tutorial") == 0;
 }
 
@@ -309,10 +309,10 @@ int consumer_main(int argc, char **argv)
         {.name = "group", .takes_value = true, .help = "the consumer group (default: group_id)"},
         {.name = "workers",
          .takes_value = true,
-         .help = "records that run at the same time, never two of one key (default: 1)"},
+         .help = "records to process at once, never two with the same key (default: 1)"},
         {.name = "settings",
          .takes_value = true,
-         .help = "default, or tutorial: polls of 500 records, committed behind the last"},
+         .help = "default, or tutorial: polls of 500 records, committed after the last"},
         RETRY_OPTIONS("3"),
         {0}};
     cli_parse(argc, argv,
@@ -339,7 +339,7 @@ int consumer_main(int argc, char **argv)
     a.listen =
         (struct listen_config){.order = LISTEN_KEY, .workers_max = a.places_n, .window_max = POLL_RECORDS};
     retry_options(o, &s, 3, &a.listen);
-    if (tutorial && a.places_n > 1) tool_usage_error("--settings tutorial has one worker");
+    if (tutorial && a.places_n > 1) tool_usage_error("--settings tutorial supports only one worker");
     pages_init(&pages);
     a.places = xcalloc((size_t)a.places_n, sizeof *a.places);
     rk_catch_signals();

@@ -117,7 +117,7 @@ static void on_send(void *arg, struct web_request *q)
     j->deadline_ms = os_now_mono_ms() + SEND_MS;
     if (inbox_push(&a->inbox, &j->in_inbox)) return;
     free(j);
-    answer(q, 503, "Messages sent: 0. The application is ending.");
+    answer(q, 503, "Messages sent: 0. The application is shutting down.");
 }
 
 /* ---- partitions ---- */
@@ -193,7 +193,7 @@ static void job_answer(struct app *a, struct job *j)
     fflush(stdout);
     if (send_status(&j->send) != 200)
         rk_say("WARN", "%d of %d messages were acknowledged%s", (int)j->send.acknowledged, (int)j->send.asked,
-               web_gone(q) ? "; the client has gone" : "");
+               web_gone(q) ? "; the client disconnected" : "");
     q->status = send_status(&j->send);
     if (j->wants_json) {
         q->content_type = "application/json";
@@ -329,7 +329,7 @@ static void app_wait(struct app *a)
 
 static void hurry(void)
 {
-    fprintf(stderr, "ended at once\n");
+    fprintf(stderr, "stopped immediately\n");
     exit(128 + rk_signal);
 }
 
@@ -364,7 +364,7 @@ static rd_kafka_t *rk_new(struct app *a, const struct cli_option *o, const struc
     char error[512];
     site_properties(o, &s->producer, &p);
     if (properties_get(&p, "transactional.id"))
-        tool_usage_error("this application sends without transactions: leave transactional.id out");
+        tool_usage_error("this application does not use transactions: remove transactional.id");
     options_default(&p, "client.id", "msk-producer");
     options_default(&p, "enable.idempotence", idempotent(&p) ? "true" : "false");
     options_default(&p, "delivery.timeout.ms", "25000");
@@ -387,17 +387,20 @@ static bool keys_of(const struct cli_option *o)
 {
     const char *v = cli_value(o, "keys");
     if (v && strcmp(v, "none") != 0 && strcmp(v, "uuid") != 0)
-        tool_usage_error("--keys is uuid or none, not '%s'", v);
+        tool_usage_error("--keys must be uuid or none, not '%s'", v);
     return !v || strcmp(v, "uuid") == 0;
 }
 
 int producer_main(int argc, char **argv)
 {
-    struct cli_option o[] = {
-        SITE_OPTIONS("8082"),
-        {.name = "keys", .takes_value = true, .help = "uuid (a random one each; default) or none"},
-        {.name = "max-messages", .takes_value = true, .help = "of one send (default: 100000)"},
-        {0}};
+    struct cli_option o[] = {SITE_OPTIONS("8082"),
+                             {.name = "keys",
+                              .takes_value = true,
+                              .help = "uuid (a random key for each record; the default) or none"},
+                             {.name = "max-messages",
+                              .takes_value = true,
+                              .help = "maximum records per request (default: 100000)"},
+                             {0}};
     cli_parse(argc, argv,
               "usage: moldau app producer [OPTION]...\n"
               "Serves a page, /msk-producer, whose form sends records with random values from 0 to 10.",

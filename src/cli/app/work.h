@@ -11,7 +11,7 @@ struct work {
     int64_t began_ms; /* since 1970 */
     int64_t due_ms;   /* of os_now_mono_ms */
 };
-#define WORK_NO_VALUE "the value is no whole number of seconds"
+#define WORK_NO_VALUE "the value is not a whole number of seconds"
 
 /* false: its value is no number of seconds; nothing is printed then. The message is borrowed until the end.
  */

@@ -9,8 +9,8 @@ static const struct {
 } faults[ACKS_FAULTS_N] = {
     {"behind", "The leader is killed while its followers are a second behind"},
     {"alone", "The leader is killed when it is the only one in sync"},
-    {"power", "All brokers lose their power at once"},
-    {"synced", "All brokers lose their power at once, with moldau.ack.sync=always"},
+    {"power", "All brokers lose power at once"},
+    {"synced", "All brokers lose power at once, with moldau.ack.sync=always"},
 };
 const char *acks_fault_name(enum acks_fault f)
 {
@@ -42,58 +42,56 @@ const char *acks_case_acks(const struct acks_case *c)
 static const char *why_behind(const struct acks_case *c, const struct acks_count *n)
 {
     if (c->acks == 1 && n->lost)
-        return "The leader acknowledged these records before its followers had them. One of these leads now, "
-               "and the old leader cut off what they lack when it came back.";
-    if (c->acks == 1) return "The followers had everything when the leader was killed: luck, no promise.";
+        return "The leader acknowledged these records before its followers had them. A follower took over, "
+               "and the old leader truncated the extra records when it returned.";
+    if (c->acks == 1)
+        return "The followers happened to have every record when the leader was killed. This is not "
+               "guaranteed.";
     if (c->min_insync == ACKS_BROKERS)
-        return "Every replica has what was acknowledged. But each has to be there: while one is away, "
-               "nothing "
-               "can be written.";
-    return "Nothing was acknowledged before all in sync had it, and one of these leads now. Two replicas are "
-           "enough to go on.";
+        return "Every replica has all acknowledged records, but writes fail while any replica is down.";
+    return "Records were acknowledged only once all in-sync replicas had them, and one of those took over. "
+           "Two replicas are enough to continue.";
 }
 static const char *why_alone(const struct acks_case *c, const struct acks_count *n)
 {
     if (c->min_insync == 1 && !c->unclean)
-        return "Only the killed leader had everything. Nobody else may lead, so the partition waited for it.";
+        return "Only the killed leader had everything. No other replica was eligible, so the partition "
+               "waited for it.";
     if (c->min_insync == 1)
-        return "Only the killed leader had everything, and that was all who were in sync. "
-               "unclean.leader.election.enable=true lets the first one lead that is back, without those "
-               "records.";
+        return "The killed leader was the only in-sync replica. unclean.leader.election.enable=true elected "
+               "the first replica to return, which lacked those records.";
     if (c->acks == 1 && n->lost)
-        return "The leader acknowledges acks=1 when fewer than min.insync.replicas are in sync, too. But "
-               "such "
-               "records are not committed, and a replica may lead that has only what is.";
+        return "The leader acknowledges acks=1 writes even below min.insync.replicas. Those records are not "
+               "committed, so a replica without them can become leader.";
     if (n->lost)
-        return "One of the others had all that was acknowledged. unclean.leader.election.enable=true did not "
-               "wait for that one.";
+        return "Another replica had all acknowledged records, but unclean.leader.election.enable=true did "
+               "not wait for it.";
     if (c->min_insync == ACKS_BROKERS)
-        return "Refused from the first missing replica to the last one's return: so nobody lacked anything "
-               "that was acknowledged.";
-    return "The leader alone could acknowledge nothing. The partition waited for the replica that has all "
-           "that "
-           "was acknowledged.";
+        return "Writes were refused while any replica was down, so every replica has all acknowledged "
+               "records.";
+    return "The leader could not acknowledge writes on its own. The partition waited for the replica with "
+           "all acknowledged records.";
 }
 static const char *why_dark(enum acks_fault f, const struct acks_case *c, const struct acks_count *n)
 {
     if (f == ACKS_SYNCED && c->acks < 0)
         return "All replicas had the records on their disks before they were acknowledged.";
     if (f == ACKS_SYNCED && n->lost)
-        return "The leader had the records on its disk, but another one may lead that did not have them yet.";
-    if (!n->lost) return "Everything was on a disk by then: luck, no promise.";
-    return c->acks < 0
-               ? "All replicas had the records, but in memory: acks=all promises no more, here and in Apache "
-                 "Kafka does."
-               : "The records were in memory only.";
+        return "The leader had the records on disk, but a replica that did not have them yet can become "
+               "leader.";
+    if (!n->lost) return "Every record happened to be on disk already. This is not guaranteed.";
+    return c->acks < 0 ? "All replicas had the records, but only in memory. That is all that acks=all "
+                         "guarantees, in moldau and in Apache Kafka."
+                       : "The records were in memory only.";
 }
 const char *acks_why(const struct acks_outcome *o, int i)
 {
     struct acks_case c = acks_case(o->fault, i);
     const struct acks_count *n = &o->cases[i];
     if (c.acks == 0)
-        return n->lost ? "Nobody answers acks=0: the producer takes for written what was on its way, or what "
-                         "the leader had alone."
-                       : "Nothing was on its way when it happened: luck, no promise.";
+        return n->lost ? "acks=0 gets no response, so the producer counts records as written even if they "
+                         "were in flight or only on the leader."
+                       : "No records happened to be in flight. This is not guaranteed.";
     if (o->fault == ACKS_BEHIND) return why_behind(&c, n);
     return o->fault == ACKS_ALONE ? why_alone(&c, n) : why_dark(o->fault, &c, n);
 }
@@ -103,9 +101,9 @@ static void event_text(const struct acks_event *e, struct strbuf *out)
 {
     static const char *const roles[] = {"", "the leader", "the first follower", "the second follower"};
     static const char *const acts[] = {"is killed", "is stopped", "is paused",
-                                       "goes on",   "is started", "loses its power"};
+                                       "resumes",   "is started", "loses power"};
     if (e->role != ACKS_ALL) strbuf_printf(out, "%s %s", roles[e->role], acts[e->act]);
-    else strbuf_add_cstr(out, e->act == ACKS_START ? "all are started" : "all lose their power");
+    else strbuf_add_cstr(out, e->act == ACKS_START ? "all are started" : "all lose power");
 }
 
 /* ---- as text ---- */
@@ -216,10 +214,11 @@ void acks_tell(struct strbuf *out, const struct acks_outcome *runs, int n, bool 
         return;
     }
     strbuf_add_cstr(
-        out, "Three brokers, and a topic for each way to be told that a record is there, with a replica on "
-             "every broker.\nEach record is sent once. lost: acknowledged, and not there in the end. no "
-             "write: the longest time without\nan acknowledgement. acks=0 counts as acknowledged when it "
-             "is sent.\n\n");
+        out,
+        "Three brokers, and one topic for each combination of settings, with a replica on every broker.\n"
+        "Each record is sent once. lost: acknowledged but missing at the end. no write: the longest time "
+        "without\n"
+        "an acknowledgement. acks=0 counts as acknowledged when it is sent.\n\n");
     for (int i = 0; i < n; i++) text(out, &runs[i]);
 }
 void acks_page(struct strbuf *out, const struct acks_outcome *runs, int n)

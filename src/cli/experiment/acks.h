@@ -7,7 +7,7 @@
 #include "base/strbuf.h"
 
 #define ACKS_NAME "acks" /* of the experiment */
-#define ACKS_TITLE "What an acknowledgement promises: acks, min.insync.replicas and unclean elections"
+#define ACKS_TITLE "Acknowledgements and data loss: acks, min.insync.replicas and unclean elections"
 #define ACKS_BROKERS 3 /* 1 to 3, and node 4 is the controller */
 #define ACKS_NODES 4
 #define ACKS_CASES 18 /* at most */

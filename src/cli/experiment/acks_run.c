@@ -125,7 +125,8 @@ static void made(struct client_call *call, int rc)
     r->made = rc == 0 && !code;
     if (r->made) client_send(r->client, &r->metadata);
     else if (now_ms(r) - r->began_ms > STEP_MS_MAX)
-        run_fail(r, "the topics cannot be made: %s", rc ? strbuf_cstr(&call->why) : kafka_error_text(code));
+        run_fail(r, "the topics cannot be created: %s",
+                 rc ? strbuf_cstr(&call->why) : kafka_error_text(code));
     else timer_set_ms(r->shard, &r->look, LOOK_MS);
 }
 

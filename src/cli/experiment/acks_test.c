@@ -32,7 +32,7 @@ TEST(cases_with_one_reason_share_its_sentence)
                                          .errors = {{KERR_NOT_ENOUGH_REPLICAS, 1}}};
     acks_tell(&out, &o, 1, false);
     CHECK_INT(times(strbuf_cstr(&out), " 1 NOT_ENOUGH_REPLICAS\n"), ACKS_CASES);
-    CHECK_INT(times(strbuf_cstr(&out), "    Nobody answers acks=0"), 1);
+    CHECK_INT(times(strbuf_cstr(&out), "    acks=0 gets no response"), 1);
     CHECK_INT(times(strbuf_cstr(&out), "    The leader acknowledged these records before its followers"), 1);
     CHECK_INT(times(strbuf_cstr(&out), "\n    "), 4);
     strbuf_fini(&out);

@@ -42,14 +42,14 @@ static int make_topic(struct admin *a, const struct scenario *s)
     int16_t code = resp.topics[0].error_code;
     if (code && code != KERR_TOPIC_ALREADY_EXISTS)
         return admin_fail_code(a, code, resp.topics[0].error_message);
-    printf("%s: %d partitions%s\n", s->topic, s->partitions, code ? ", there already" : "");
+    printf("%s: %d partitions%s\n", s->topic, s->partitions, code ? ", already exists" : "");
     return 0;
 }
 static int make_topics(int argc, char **argv)
 {
     struct cli_option o[] = {
         {.name = "bootstrap-server", .takes_value = true, .help = "the cluster: host:port,host:port"},
-        {.name = "command-config", .takes_value = true, .help = "properties file of the client"},
+        {.name = "command-config", .takes_value = true, .help = "client properties file"},
         {0},
     };
     struct scenario_file f;
@@ -57,9 +57,10 @@ static int make_topics(int argc, char **argv)
     struct strbuf why;
     struct admin a;
     int n = 0;
-    cli_parse(argc, argv,
-              "usage: moldau experiment topics --bootstrap-server HOST:PORT\nMakes the experiments' topics.",
-              o, NULL, NULL);
+    cli_parse(
+        argc, argv,
+        "usage: moldau experiment topics --bootstrap-server HOST:PORT\nCreates the experiments' topics.", o,
+        NULL, NULL);
     strbuf_init(&why);
     int rc = admin_open(&a, o, cli_bootstrap(o), NULL);
     for (int i = 0; rc == 0 && scenario_file(i, &f); i++, n++) {
@@ -164,7 +165,7 @@ static void take_line(struct real_seat *x, const char *line)
     char *at = (char *)(uintptr_t)line + 1;
     for (int i = 0; i < 5; i++) e.v[i] = strtoll(at, &at, 10);
     if (!ledger_apply(&x->real->ledger, x->me, &e))
-        logline(LOG_WARN, "experiment", "a consumer says \"%s\"", line);
+        logline(LOG_WARN, "experiment", "unexpected output from a consumer: \"%s\"", line);
 }
 static void heard(struct os_sock *s, unsigned events, void *owner)
 {
@@ -387,12 +388,12 @@ static int run_really(int argc, char **argv)
         {.name = "real", .takes_value = true, .help = "the cluster: host:port,host:port"},
         {.name = "consumer",
          .takes_value = true,
-         .help = "a shell's command to run as each consumer instead of ours (docs/EXPERIMENTS.md)"},
+         .help = "a shell command to run as each consumer instead of the built-in one (docs/EXPERIMENTS.md)"},
         {.name = "speed",
          .takes_value = true,
-         .help = "work, waits and max.poll.interval.ms take so many times less (default: 1)"},
-        {.name = "seed", .takes_value = true, .help = "the same seed sends the same work (default: 1)"},
-        {.name = "json", .help = "print what came of it as JSON, an object a run"},
+         .help = "divide processing times, waits and max.poll.interval.ms by this factor (default: 1)"},
+        {.name = "seed", .takes_value = true, .help = "the random seed for the workload (default: 1)"},
+        {.name = "json", .help = "print the results as JSON, one object per run"},
         {.name = "html", .takes_value = true, .help = "write a page with charts to this file"},
         {0},
     };
@@ -403,9 +404,9 @@ static int run_really(int argc, char **argv)
     bool well = true;
     cli_parse(argc, argv,
               "usage: moldau experiment run NAME|FILE --real HOST:PORT\n"
-              "Runs an experiment against a cluster, in real time, each consumer a process.",
+              "Runs an experiment against a cluster, in real time, with one process per consumer.",
               o, &rest, &rest_n);
-    if (rest_n != 1) tool_usage_error("Name one experiment.");
+    if (rest_n != 1) tool_usage_error("Specify one experiment.");
     int64_t speed = tool_number(o, "speed", 1, 1, 1000), seed = tool_number(o, "seed", 1, 0, INT64_MAX);
     strbuf_init(&text);
     strbuf_init(&out);

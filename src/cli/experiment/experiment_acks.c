@@ -111,7 +111,8 @@ static void cluster_open(struct cast *c, const char *dir)
     char *args[] = {"--brokers",    "3",     "--controllers",        "1",
                     "--free-ports", "--dir", (char *)(uintptr_t)dir, NULL};
     char self[4096];
-    if (os_self_path(self, sizeof self)) cli_die("moldau experiment: where this program is: %s", os_why());
+    if (os_self_path(self, sizeof self))
+        cli_die("moldau experiment: cannot locate this program: %s", os_why());
     cli_parse(NELEMS(args) - 1, args, "", o, NULL, NULL);
     up_cluster_open(&c->cluster, o, self);
     strbuf_init(&c->bootstrap);
@@ -139,25 +140,25 @@ int experiment_acks(int argc, char **argv)
 {
     static struct cast c = {.look.fire = look};
     struct cli_option o[] = {
-        {.name = "real",
-         .help = "with processes on this machine: a cluster of its own, some of which is killed"},
+        {.name = "real", .help = "start a real cluster on this machine and kill some of its brokers"},
         {.name = "server",
          .takes_value = true,
-         .help = "a shell's command to run as each node instead of moldau server; it gets a properties file"},
-        {.name = "json", .help = "print what came of it as JSON, an object a case"},
+         .help = "a shell command to run as each node instead of moldau server; it gets a properties file"},
+        {.name = "json", .help = "print the results as JSON, one object per case"},
         {.name = "html", .takes_value = true, .help = "write a page with charts to this file"},
         {0},
     };
     struct strbuf why;
     char **rest, dir[] = "/tmp/moldau-acks-XXXXXX";
     int rest_n;
-    cli_parse(argc, argv,
-              "usage: moldau experiment run acks --real\n"
-              "Starts a cluster, kills its brokers while records are written, and counts what is left.",
-              o, &rest, &rest_n);
+    cli_parse(
+        argc, argv,
+        "usage: moldau experiment run acks --real\n"
+        "Starts a cluster, kills its brokers while records are written, and counts the surviving records.",
+        o, &rest, &rest_n);
     if (rest_n != 1)
-        tool_usage_error("acks kills brokers, so it starts a cluster of its own: give --real no address, and "
-                         "name no other experiment.");
+        tool_usage_error("acks kills brokers, so it starts a cluster of its own: use --real without an "
+                         "address or other experiments.");
     free(rest);
     logline_setup(LOG_ERROR, os_write_stderr, os_boot_wall_ms);
     strbuf_init(&why);

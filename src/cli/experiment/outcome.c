@@ -50,13 +50,12 @@ int outcome_why(const struct outcome *o, char (*out)[320], int out_n)
     int n = 0;
     if (c[LEDGER_POLL_LATE].times && n < out_n) {
         span(at, c[LEDGER_POLL_LATE].first_ms);
-        snprintf(out[n++], 320,
-                 "%lld times, first after %s, a poll brought more work than max.poll.interval.ms (5 min) "
-                 "allows, up to "
-                 "%lld records at once: the consumer was put out while it worked, its commit was refused, "
-                 "and the same "
-                 "records came again. Fewer records a poll, or a commit after each, ends this.",
-                 (long long)c[LEDGER_POLL_LATE].times, at, (long long)c[LEDGER_POLL_LATE].n);
+        snprintf(
+            out[n++], 320,
+            "%lld times, first after %s, a poll returned more work than max.poll.interval.ms (5 min) allows, "
+            "up to %lld records at once: the consumer was removed while it worked, its commit was refused, "
+            "and the same records were redelivered. To avoid this, poll fewer records or commit after each.",
+            (long long)c[LEDGER_POLL_LATE].times, at, (long long)c[LEDGER_POLL_LATE].n);
     }
     if (c[LEDGER_COMMIT_REFUSED].times && !c[LEDGER_POLL_LATE].times && n < out_n)
         snprintf(out[n++], 320, "%lld commits were refused (%s): the group had rebalanced meanwhile.",
@@ -64,30 +63,28 @@ int outcome_why(const struct outcome *o, char (*out)[320], int out_n)
                  kafka_error_name((int)c[LEDGER_COMMIT_REFUSED].n));
     if (c[LEDGER_RESET_LATEST].times && n < out_n) {
         span(at, c[LEDGER_RESET_LATEST].first_ms);
-        snprintf(
-            out[n++], 320,
-            "After %s the group had no committed offset, and auto.offset.reset=latest began at the end: %lld "
-            "records that were waiting were passed over and nobody worked on them.",
-            at, (long long)c[LEDGER_RESET_LATEST].sum);
+        snprintf(out[n++], 320,
+                 "After %s the group had no committed offset, and auto.offset.reset=latest began at the end: "
+                 "%lld waiting records were skipped and never processed.",
+                 at, (long long)c[LEDGER_RESET_LATEST].sum);
     }
     if (c[LEDGER_RESET_EARLIEST].times && n < out_n) {
         span(at, c[LEDGER_RESET_EARLIEST].first_ms);
         snprintf(out[n++], 320,
                  "After %s partitions had no committed offset, and auto.offset.reset=earliest began at the "
-                 "start: up to "
-                 "%lld records of a partition that were done already came again.",
+                 "start: up to %lld finished records per partition were redelivered.",
                  at, (long long)c[LEDGER_RESET_EARLIEST].n);
     }
     if (c[LEDGER_NO_OFFSET].times && n < out_n) {
         span(at, c[LEDGER_NO_OFFSET].first_ms);
         snprintf(out[n++], 320,
-                 "%lld consumers ended at once, the first after %s: there was no committed offset, and "
-                 "auto.offset.reset=none takes that for an error.",
+                 "%lld consumers exited immediately, the first after %s: there was no committed offset, and "
+                 "auto.offset.reset=none treats that as an error.",
                  (long long)c[LEDGER_NO_OFFSET].times, at);
     }
     if (c[LEDGER_RETENTION].times && n < out_n) {
         span(work, c[LEDGER_RETENTION].first_ms);
-        snprintf(out[n++], 320, "%lld records were deleted by retention before anybody had worked on them.",
+        snprintf(out[n++], 320, "%lld records were deleted by retention before they were processed.",
                  (long long)c[LEDGER_RETENTION].sum);
     }
     int64_t times = 0, still_ms = 0;
@@ -98,8 +95,8 @@ int outcome_why(const struct outcome *o, char (*out)[320], int out_n)
     if (times && still_ms / times >= 1000 && n < out_n) {
         span(at, still_ms / times);
         snprintf(out[n++], 320,
-                 "In each rebalance a consumer stood still for %s on average: eager rebalances wait until "
-                 "everybody has worked off its last poll.",
+                 "In each rebalance a consumer paused for %s on average: eager rebalances wait until every "
+                 "member has finished its last poll.",
                  at);
     }
     int64_t crowded = 0, idle = 0, idle_ms = 0;
@@ -111,19 +108,19 @@ int outcome_why(const struct outcome *o, char (*out)[320], int out_n)
     if (crowded && n < out_n) {
         char seen[100] = "";
         if (o->looks)
-            snprintf(seen, sizeof seen, " In %lld of %lld looks at --describe the partition was another's.",
+            snprintf(seen, sizeof seen,
+                     " In %lld of %lld samples of --describe, the partition belonged to another consumer.",
                      (long long)o->strangers, (long long)o->looks);
-        snprintf(
-            out[n++], 320,
-            "%lld records were begun while another consumer worked in the same partition: it had been put "
-            "out and did not know.%s",
-            (long long)crowded, seen);
+        snprintf(out[n++], 320,
+                 "%lld records were started while another consumer worked in the same partition: it had not "
+                 "noticed its removal from the group.%s",
+                 (long long)crowded, seen);
     }
     if (idle && n < out_n) {
         span(at, idle_ms);
         snprintf(out[n++], 320,
-                 "%lld times a consumer stood idle for over a minute while records of a partition waited, %s "
-                 "together.",
+                 "%lld times a consumer was idle for over a minute while records of a partition waited, %s "
+                 "in total.",
                  (long long)idle, at);
     }
     return n;

@@ -40,13 +40,13 @@ static void refuse(struct reading *r, const struct toml *at, const char *fmt, ..
 static int32_t whole(struct reading *r, const struct toml *t, int32_t low, int32_t high)
 {
     if (t->type == TOML_WHOLE && t->u.whole >= low && t->u.whole <= high) return (int32_t)t->u.whole;
-    refuse(r, t, "%s is a number from %d to %d", t->key ? t->key : "this", low, high);
+    refuse(r, t, "%s must be a number from %d to %d", t->key ? t->key : "this", low, high);
     return low;
 }
 static const char *text_of(struct reading *r, const struct toml *t)
 {
     if (t->type == TOML_TEXT) return (const char *)t->u.text.p;
-    refuse(r, t, "%s is a text in quotes", t->key ? t->key : "this");
+    refuse(r, t, "%s must be a quoted string", t->key ? t->key : "this");
     return "";
 }
 static const char *topic_of(struct reading *r, const struct toml *t)
@@ -69,7 +69,7 @@ static int64_t duration(struct reading *r, const struct toml *t)
     long n = strtol(s, &end, 10);
     for (size_t i = 0; i < NELEMS(units); i++)
         if (end != s && *end == units[i].unit && !end[1] && n > 0 && n < 100000) return n * units[i].ms;
-    refuse(r, t, "%s is a duration: 90s, 5m, 6h, 14d", t->key);
+    refuse(r, t, "%s must be a duration: 90s, 5m, 6h, 14d", t->key);
     return 0;
 }
 /* One name or an array of them; how many. */
@@ -82,7 +82,7 @@ static int names(struct reading *r, const struct toml *t, const char *const *kno
         const char *s = text_of(r, at);
         while (i < known_n && strcasecmp(known[i], s) != 0) i++;
         if (i == known_n || n == known_n) {
-            refuse(r, at, "%s is %s, %s%s%s, or several of them", t->key, known[0], known[1],
+            refuse(r, at, "%s must be one or more of %s, %s%s%s", t->key, known[0], known[1],
                    known_n > 2 ? ", " : "", known_n > 2 ? known[2] : "");
             return 0;
         }
@@ -96,7 +96,7 @@ static void read_work(struct reading *r, const struct toml *t, struct scenario_p
     const struct toml *low = t->type == TOML_ARRAY ? t->u.in.first : t,
                       *high = low && low->next ? low->next : low;
     if (!low || (t->type == TOML_ARRAY && high->next)) {
-        refuse(r, t, "work is a number of seconds, or [least, most]");
+        refuse(r, t, "work must be a number of seconds, or [min, max]");
         return;
     }
     p->work_low = whole(r, low, 0, 86400);
@@ -110,7 +110,7 @@ static void read_run(struct reading *r, const struct toml *t, struct scenario_ph
     for (p->run_n = 0; at && p->run_n < SCENARIO_STEPS_MAX; at = t->type == TOML_ARRAY ? at->next : NULL)
         p->run[p->run_n++] = whole(r, at, 0, CONSUMERS_MAX);
     if (at || !p->run_n)
-        refuse(r, t, "run is a number of consumers, \"auto\", or up to %d numbers", SCENARIO_STEPS_MAX);
+        refuse(r, t, "run must be a number of consumers, \"auto\", or up to %d numbers", SCENARIO_STEPS_MAX);
 }
 static void read_phase(struct reading *r, const struct toml *t)
 {
@@ -142,8 +142,8 @@ static void read_phase(struct reading *r, const struct toml *t)
             if (!p->until_done) p->most_ms = duration(r, x);
         } else
             refuse(r, x,
-                   "a phase has no %s; it has send, send-after, gathered, work, run, each, run-min, "
-                   "stop-after, daily, until, most",
+                   "unknown phase setting %s; valid settings are send, send-after, gathered, work, run, "
+                   "each, run-min, stop-after, daily, until, most",
                    x->key);
     }
 }
@@ -175,8 +175,8 @@ static void read_key(struct reading *r, const struct toml *t)
         for (const struct toml *x = t->u.in.first; x; x = x->next) read_phase(r, x);
     } else
         refuse(r, t,
-               "an experiment has no %s; it has title, question, topic, partitions, keys = true or false, "
-               "reset, scale-to, consumers and phases, [phase.NAME]",
+               "unknown setting %s; valid settings are title, question, topic, partitions, keys = true or "
+               "false, reset, scale-to, consumers and phases, [phase.NAME]",
                t->key);
 }
 

@@ -86,7 +86,7 @@ static bool print_message(struct strbuf *out, struct slice bytes, const struct k
     void *message = arena_zalloc(&a, 1, m->shape->size);
     int rc = m->read(&in, &a, version, message);
     if (rc == 0) print(out, version, m, message);
-    else strbuf_add_cstr(why, rc == ERR_EOF ? "null" : "the record does not follow its format");
+    else strbuf_add_cstr(why, rc == ERR_EOF ? "null" : "the record is malformed");
     arena_fini(&a);
     return rc == 0;
 }

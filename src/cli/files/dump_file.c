@@ -345,7 +345,7 @@ static int packed_records(struct dump *d, const struct dump_batch *b, struct sli
         strbuf_reset(&bytes);
         if ((rc = unpack_varint(d, &n)) != 0) break;
         if (n > d->record_max)
-            rc = dump_throw(d, INVALID_RECORD, "a record of %d bytes is more than this tool takes", n);
+            rc = dump_throw(d, INVALID_RECORD, "a record of %d bytes is too large for this tool", n);
         else rc = unpack_some(d, &bytes, n > 0 ? (size_t)n : 0);
         if (rc == ERR_EOF)
             rc = dump_throw(d, INVALID_RECORD,

@@ -264,17 +264,18 @@ static enum dump_decoder decoder(const struct cli_option *o)
 int dump_log_main(int argc, char **argv)
 {
     struct cli_option o[] = {
-        {"files", true, "the files to print, with commas between", NULL, 0},
+        {"files", true, "comma-separated files to print", NULL, 0},
         {"deep-iteration", false, "print records, not only batches", NULL, 0},
         {"print-data-log", false, "print keys and values too", NULL, 0},
         {"verify-index-only", false, "check an index without printing its entries", NULL, 0},
-        {"index-sanity-check", false, "check an index as a broker does at its start", NULL, 0},
-        {"max-message-size", true, "bytes of the largest batch that an index points to; 5242880", NULL, 0},
+        {"index-sanity-check", false, "check an index as a broker does at startup", NULL, 0},
+        {"max-message-size", true, "size of the largest batch that an index points to (default: 5242880)",
+         NULL, 0},
         {"max-bytes", true, "how much of a .log to read", NULL, 0},
         {"skip-record-metadata", false, "print only keys and values of records", NULL, 0},
         {"key-decoder-class", true, "String-, Integer- or LongDecoder of org.apache.kafka.tools.api", NULL,
          0},
-        {"value-decoder-class", true, "the same for values", NULL, 0},
+        {"value-decoder-class", true, "like --key-deserializer, for values", NULL, 0},
         {"offsets-decoder", false, "records of __consumer_offsets", NULL, 0},
         {"transaction-log-decoder", false, "records of __transaction_state", NULL, 0},
         {"cluster-metadata-decoder", false, "records of __cluster_metadata", NULL, 0},

@@ -274,7 +274,7 @@ static bool own_command(int argc, char **argv, int *code)
     struct arg copy[] = {
         CONFIG_ARG,
         {"leave-out", 'x', true, true, false, "The offset of the record to leave out", NULL, 0},
-        {"to", 't', true, true, false, "The directory to make", NULL, 0},
+        {"to", 't', true, true, false, "The directory to create", NULL, 0},
         {"in", 'i', true, false, false,
          "The file that holds the record; the default is the segment with this offset", NULL, 0},
         END_ARG};
@@ -315,15 +315,15 @@ int storage_main(int argc, char **argv)
         {"add-scram", 'S', true, false, false,
          "A SCRAM credential, as 'SCRAM-SHA-256=[name=alice,password=secret]'", NULL, 0},
         {"ignore-formatted", 'g', false, false, false, "Leave formatted directories alone", NULL, 0},
-        {"release-version", 'r', true, false, false,
-         "The release version that gives the features their levels", NULL, 0},
+        {"release-version", 'r', true, false, false, "The release version that determines the feature levels",
+         NULL, 0},
         {"feature", 'f', true, false, false, "The level of one feature, as feature=level", NULL, 0},
         {"standalone", 's', false, false, true, "This controller is the only voter of a dynamic quorum", NULL,
          0},
         {"no-initial-controllers", 'N', false, false, true,
-         "A dynamic quorum whose voters are known elsewhere", NULL, 0},
+         "Join a dynamic quorum whose voters are defined elsewhere", NULL, 0},
         {"initial-controllers", 'I', true, false, true,
-         "The voters, as id@host:port:directory-id with commas between", NULL, 0},
+         "The voters, as a comma-separated list of id@host:port:directory-id", NULL, 0},
         END_ARG,
     };
     const struct arg_command commands[] = {

@@ -58,7 +58,7 @@ static void metadata_dir_load(struct metadata_dir *d, const char *config)
     snprintf(lock, sizeof lock, "%s/.lock", strbuf_cstr(&d->path));
     int fd = os_open(NULL, lock, OS_WRITE);
     if (fd >= 0 && os_lock(NULL, fd) == ERR_BUSY)
-        cli_die("a process holds %s; stop it first, so that the log does not change meanwhile", lock);
+        cli_die("another process has locked %s; stop it first, so that the log cannot change", lock);
     if (fd >= 0) os_close(NULL, fd);
     strbuf_add_cstr(&d->path, "/__cluster_metadata-0");
     d->files = (struct names){0};
@@ -122,7 +122,7 @@ static int print_file(struct dump *d, const char *name, const struct strbuf *byt
         flush(d);
     }
     if (rc == 0 && at < f.size)
-        strbuf_printf(&d->out, "%lld bytes at the end are no whole batch\n", (long long)(f.size - at));
+        strbuf_printf(&d->out, "the last %lld bytes are not a complete batch\n", (long long)(f.size - at));
     if (rc)
         strbuf_printf(&d->out, "position %lld cannot be read: %s\n", (long long)at, strbuf_cstr(&d->thrown));
     return rc;
@@ -258,13 +258,13 @@ int storage_metadata_copy(const struct arg_command *c)
     for (size_t i = 0; in && i < dir.files.n; i++) there |= strcmp(dir.files.v[i], in) == 0;
     if (!there || !(ends_with(in, ".log") || ends_with(in, ".checkpoint")))
         cli_die("%s has no log or snapshot %s", strbuf_cstr(&dir.path), in ? in : "with this offset");
-    if (os_stat(NULL, to, &st) != ERR_NOENT) cli_die("%s is there already; name a new directory", to);
+    if (os_stat(NULL, to, &st) != ERR_NOENT) cli_die("%s already exists; specify a new directory", to);
     read_file(&dir, in, &bytes);
     kp_writer_init(&out, bytes.n + 64);
     if (!rewrite(strbuf_slice(&bytes), offset, &out))
         cli_die("%s/%s has no record at offset %lld", strbuf_cstr(&dir.path), in, (long long)offset);
     strbuf_fini(&bytes);
-    if (os_mkdir_p(NULL, to)) cli_die("cannot make %s: %s", to, os_why());
+    if (os_mkdir_p(NULL, to)) cli_die("cannot create %s: %s", to, os_why());
     for (size_t i = 0; i < dir.files.n; i++) {
         const char *name = dir.files.v[i];
         if (strcmp(name, in) == 0) write_copy(to, name, kp_writer_slice(&out));
@@ -274,9 +274,8 @@ int storage_metadata_copy(const struct arg_command *c)
             strbuf_fini(&bytes);
         }
     }
-    printf("Wrote %s without the record at offset %lld of %s. To use it, keep %s elsewhere and put the copy "
-           "in its "
-           "place.\n",
+    printf("Wrote %s without the record at offset %lld of %s. To use it, move %s aside and put the copy in "
+           "its place.\n",
            to, (long long)offset, in, strbuf_cstr(&dir.path));
     kp_writer_fini(&out);
     metadata_dir_free(&dir);

@@ -165,12 +165,12 @@ static void add_record(const struct mechanism *m, const struct credential *p, st
         ok = PKCS5_PBKDF2_HMAC(p->password, (int)strlen(p->password), salt, (int)salt_n, (int)iterations, md,
                                (int)m->bytes, salted) == 1;
     }
-    if (!ok) cli_die("OpenSSL cannot make the salted password of %s", p->name);
+    if (!ok) cli_die("OpenSSL cannot compute the salted password of %s", p->name);
     if (salted_n == 0) storage_throw("java.lang.IllegalArgumentException", "Empty key");
     ok = HMAC(md, salted, (int)salted_n, (const uint8_t *)"Client Key", 10, client, &n) &&
          EVP_Digest(client, n, stored, &n, md, NULL) == 1 &&
          HMAC(md, salted, (int)salted_n, (const uint8_t *)"Server Key", 10, server, &n);
-    if (!ok) cli_die("OpenSSL cannot make the keys of %s", p->name);
+    if (!ok) cli_die("OpenSSL cannot compute the keys of %s", p->name);
     struct kp_user_scram_credential_record r = {
         .name = slice_cstr(p->name),
         .mechanism = m->type,

@@ -65,7 +65,7 @@ static void ended(void *arg, struct task *t, enum listen_result *result)
     t->is_repeat = false;
     if (repeat || !id_of(l, t, &id)) return;
     if (once_end(l->once, id, *result == LISTEN_OK, &why) && *result == LISTEN_OK) {
-        rk_say("ERROR", "%s; the record is tried again", strbuf_cstr(&why));
+        rk_say("ERROR", "%s; the record will be retried", strbuf_cstr(&why));
         *result = LISTEN_RETRY;
     }
     strbuf_fini(&why);
@@ -81,7 +81,7 @@ static void given_up(void *arg, const struct task *t)
 {
     const struct listener *l = arg;
     (void)l;
-    rk_say("ERROR", "%s-%d at offset %lld is given up after %d attempt%s: %s",
+    rk_say("ERROR", "%s-%d at offset %lld failed permanently after %d attempt%s: %s",
            rd_kafka_topic_name(t->message->rkt), t->message->partition, (long long)t->message->offset,
            t->attempt, t->attempt == 1 ? "" : "s", t->why.n ? t->why.s : "");
 }
@@ -106,7 +106,7 @@ static void wait_handlers(void *arg, int64_t ms)
 static void hurry(struct listener *l)
 {
     l->handlers->kill(l->state);
-    fprintf(stderr, "ended at once; records that were worked on come again\n");
+    fprintf(stderr, "stopped immediately; records in progress will be redelivered\n");
     exit(128 + (rk_signal ? rk_signal : SIGTERM));
 }
 
@@ -143,7 +143,7 @@ static enum listen_order order_of(const struct cli_option *o)
     const char *v = cli_value(o, "order");
     for (size_t i = 0; v && i < NELEMS(names); i++)
         if (strcmp(v, names[i]) == 0) return (enum listen_order)i;
-    if (v) tool_usage_error("--order is unordered, partition or key, not '%s'", v);
+    if (v) tool_usage_error("--order must be unordered, partition or key, not '%s'", v);
     return LISTEN_KEY;
 }
 
@@ -228,7 +228,7 @@ static int workers_of(const struct cli_option *o, const struct spring_settings *
     const char *v = cli_value(o, "workers");
     int64_t n = max_i64(spring_use(s, concurrency), 1);
     if (v && strcmp(v, "json") != 0 && (!parse_i64(v, &n) || n < 1 || n > 1000))
-        tool_usage_error("--workers is json, or a whole number from 1 to 1000, not '%s'", v);
+        tool_usage_error("--workers must be json, or a whole number from 1 to 1000, not '%s'", v);
     return (int)tool_number(o, "concurrency", n, 1, 1000);
 }
 
@@ -264,11 +264,10 @@ static void ack_mode_of(const struct cli_option *o, const struct spring_settings
         r->commit_ms = strcasecmp(v, "count") == 0 ? INT32_MAX : time;
         r->commit_records = counts ? count : 0;
     } else if (strncasecmp(v, "manual", 6) == 0)
-        tool_usage_error(
-            "--ack-mode %s: a handler's end is its acknowledgement; choose record, batch, time, count "
-            "or count_time",
-            v);
-    else tool_usage_error("--ack-mode is record, batch, time, count or count_time, not '%s'", v);
+        tool_usage_error("--ack-mode %s: a handler acknowledges by finishing; choose record, batch, time, "
+                         "count or count_time",
+                         v);
+    else tool_usage_error("--ack-mode must be record, batch, time, count or count_time, not '%s'", v);
 }
 
 /* The names live as long as the process. */
@@ -304,55 +303,58 @@ int listen_main(int argc, char **argv)
          .help = "REQUIRED: the servers to connect to, HOST1:PORT1,HOST2:PORT2"},
         {.name = "topic",
          .takes_value = true,
-         .help = "REQUIRED: topics, with commas between; one that begins with ^ is a regular expression"},
+         .help = "REQUIRED: comma-separated topics; a name starting with ^ is a regular expression"},
         {.name = "group", .takes_value = true, .help = "REQUIRED: the consumer group"},
         {.name = "post",
          .takes_value = true,
-         .help = "instead of a command: an address, http://.., that gets a POST request for each record; the "
-                 "status is the acknowledgement"},
-        {.name = "concurrency", .takes_value = true, .help = "handlers that run at a time (default: 1)"},
+         .help = "POST each record to this URL instead of running a command; the response status is the "
+                 "acknowledgement"},
+        {.name = "concurrency",
+         .takes_value = true,
+         .help = "the number of handlers to run at once (default: 1)"},
         {.name = "workers",
          .takes_value = true,
-         .help =
-             "json: long-lived handlers that get a line of JSON for each record and answer with one; or a "
-             "number, as --concurrency"},
+         .help = "json: long-lived workers that read a line of JSON for each record and reply with a line; "
+                 "or a number, like --concurrency"},
         {.name = "in-flight",
          .takes_value = true,
-         .help = "with --workers json: records that a worker has at a time (default: 1)"},
+         .help = "with --workers json: outstanding records per worker (default: 1)"},
         {.name = "ack-mode",
          .takes_value = true,
-         .help = "when what is done is committed: record (at once), batch (every --commit-interval-ms, the "
-                 "default), time (every --ack-time-ms), count (after --ack-count records), count_time"},
+         .help = "when to commit: record (immediately), batch (every --commit-interval-ms, the default), "
+                 "time (every --ack-time-ms), count (after --ack-count records), count_time"},
         {.name = "ack-time-ms",
          .takes_value = true,
-         .help = "of --ack-mode time and count_time (default: 5000)"},
-        {.name = "ack-count", .takes_value = true, .help = "of --ack-mode count and count_time (default: 1)"},
+         .help = "the commit interval for --ack-mode time and count_time (default: 5000)"},
+        {.name = "ack-count",
+         .takes_value = true,
+         .help = "records per commit for --ack-mode count and count_time (default: 1)"},
         {.name = "order",
          .takes_value = true,
-         .help = "which records wait for each other: those of a key (default), of a partition, or unordered"},
+         .help = "the ordering guarantee: key (default), partition or unordered"},
         RETRY_OPTIONS("10"),
         {.name = "dlt",
          .takes_value = true,
-         .help = "the dead-letter topic, the same for all; none: as --no-dlt"},
+         .help = "a single dead-letter topic for all topics; none is the same as --no-dlt"},
         {.name = "handler-timeout-ms",
          .takes_value = true,
-         .help = "how long a handler may take; -1: as long as it likes (default: 60000)"},
+         .help = "how long a handler may take; -1 for no limit (default: 60000)"},
         {.name = "commit-interval-ms",
          .takes_value = true,
-         .help = "how often what is done is committed (default: 500)"},
+         .help = "how often to commit finished records (default: 500)"},
         {.name = "max-in-flight",
          .takes_value = true,
-         .help = "records of a partition that are held at a time (default: 500)"},
+         .help = "maximum records held per partition (default: 500)"},
         {.name = "once-file",
          .takes_value = true,
-         .help = "a SQLite file that remembers what was done, so that a record is done once: see --once-by"},
+         .help = "an SQLite file of finished records, used to skip duplicates; see --once-by"},
         {.name = "once-by",
          .takes_value = true,
-         .help = "what makes two records the same: key, or the name of a header"},
-        {.name = "max-records", .takes_value = true, .help = "stop after so many records"},
+         .help = "how to identify duplicates: key, or the name of a header"},
+        {.name = "max-records", .takes_value = true, .help = "exit after this many records"},
         {.name = "from-beginning", .help = "start with the earliest record if the group has no offset yet"},
-        {.name = "quiet", .help = "say nothing of assignments"},
-        {.name = "command-property", .takes_value = true, .help = "a property of the consumer, name=value"},
+        {.name = "quiet", .help = "do not log partition assignments"},
+        {.name = "command-property", .takes_value = true, .help = "a consumer property, name=value"},
         {.name = "command-config", .takes_value = true, .help = "a file of consumer properties"},
         RK_CONFIG_OPTION,
         {0},
@@ -364,11 +366,11 @@ int listen_main(int argc, char **argv)
         "usage: moldau listen --bootstrap-server B --topic T --group G [OPTION]... -- HANDLER [ARG]...\n"
         "Runs HANDLER for each record: its value on standard input; MOLDAU_TOPIC, _PARTITION, _OFFSET, "
         "_KEY,\n"
-        "_TIMESTAMP, _ATTEMPT, _HEADER_name and _TOMBSTONE in the environment. Exit code 0: done; 65: dead, "
-        "not\n"
-        "tried again; any other: tried again. With --workers json HANDLER lives on and gets a line for "
-        "each;\n"
-        "with --post URL instead of HANDLER an HTTP server gets a request for each: docs/LISTEN.md.",
+        "_TIMESTAMP, _ATTEMPT, _HEADER_name and _TOMBSTONE in the environment. Exit code 0: done; 65: "
+        "permanent\n"
+        "failure; any other: retry. With --workers json, HANDLER keeps running and reads one line per "
+        "record;\n"
+        "with --post URL, each record is sent to an HTTP server instead. See docs/LISTEN.md.",
         o, NULL, NULL);
     struct spring_settings s;
     rk_settings(&s, o);
@@ -381,7 +383,7 @@ int listen_main(int argc, char **argv)
     if (!group || !*group) tool_usage_error("--group is required");
     const char *url = cli_value(o, "post");
     if (!url && at + 1 >= argc)
-        tool_usage_error("a handler is required: put -- and its command behind the options, or give --post");
+        tool_usage_error("a handler is required: put -- and its command after the options, or use --post");
     if (url && at < argc) tool_usage_error("--post and a command cannot be given together");
     if (url && strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
         tool_usage_error("--post takes an address that begins with http:// or https://, not '%s'", url);
@@ -391,7 +393,8 @@ int listen_main(int argc, char **argv)
     l.records_max = tool_number(o, "max-records", -1, 1, INT64_MAX);
     l.in_flight = (int)tool_number(o, "in-flight", 1, 1, 1000);
     l.handlers = handlers_of(o);
-    if (l.handlers != &listen_json && l.in_flight > 1) tool_usage_error("--in-flight is for --workers json");
+    if (l.handlers != &listen_json && l.in_flight > 1)
+        tool_usage_error("--in-flight requires --workers json");
     l.fds = xcalloc((size_t)(1 + LISTEN_FDS_OF_WORKER * l.workers_n), sizeof *l.fds);
     r.listen = (struct listen_config){.order = order_of(o),
                                       .workers_max = l.workers_n * l.in_flight,
@@ -407,9 +410,9 @@ int listen_main(int argc, char **argv)
     r.producer = r.listen.dead_letters ? producer_conf(o, &given, &s) : NULL;
     properties_free(&given);
     if (begins_at_the_end(r.consumer))
-        listener_say(&l, "INFO",
-                     "a new group begins at the end of its topics; --from-beginning has it begin with the "
-                     "records that are there");
+        listener_say(
+            &l, "INFO",
+            "a new group begins at the end of its topics; use --from-beginning to read existing records");
     retry_unused(&s, r.listen.dead_letters, NULL);
     r.begin = begin;
     r.ended = ended;
@@ -421,7 +424,7 @@ int listen_main(int argc, char **argv)
     strbuf_init(&why);
     const char *once = cli_value(o, "once-file");
     l.once_by = cli_value(o, "once-by");
-    if (!once != !l.once_by) tool_usage_error("--once-file and --once-by go together");
+    if (!once != !l.once_by) tool_usage_error("--once-file and --once-by must be used together");
     rk_catch_signals();
     if (once) os_make_private(once);
     if (once && !(l.once = once_open(once, &why))) {

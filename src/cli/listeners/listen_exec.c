@@ -122,8 +122,7 @@ static void start_later(struct exec *x, struct worker *w, const char *why)
     w->starts_ms = now + LISTEN_START_PAUSE_MS;
     if (now < x->tell_ms) return;
     x->tell_ms = now + LISTEN_TELL_MS;
-    rk_say("ERROR", "cannot run %.200s: %s; records wait, and it is tried again every second", x->l->argv[0],
-           why);
+    rk_say("ERROR", "cannot run %.200s: %s; retrying every second while records wait", x->l->argv[0], why);
 }
 
 static void start(struct exec *x, struct worker *w)
@@ -194,8 +193,8 @@ static void reap(struct exec *x, struct worker *w)
         task_done(t, LISTEN_OK, NULL);
         return;
     }
-    if (timed_out) snprintf(why, sizeof why, "the handler did not end in time");
-    else if (status > 128) snprintf(why, sizeof why, "the handler was ended by signal %d", status - 128);
+    if (timed_out) snprintf(why, sizeof why, "the handler timed out");
+    else if (status > 128) snprintf(why, sizeof why, "the handler was killed by signal %d", status - 128);
     else snprintf(why, sizeof why, "the handler's exit code is %d", status);
     listen_failed(t, status == EXIT_DEAD && !timed_out ? LISTEN_DEAD : LISTEN_RETRY, why);
 }

@@ -120,7 +120,7 @@ static void start(struct json *j, struct worker *w)
     strbuf_reset(&w->out);
     strbuf_reset(&w->in);
     if (rc == 0) return;
-    rk_say("ERROR", "cannot run %.200s: %s; trying again", j->l->argv[0], os_why());
+    rk_say("ERROR", "cannot run %.200s: %s; retrying", j->l->argv[0], os_why());
     w->child.pid_fd = w->child.in_fd = w->child.out_fd = -1;
     w->start_ms = os_now_mono_ms() + LISTEN_START_PAUSE_MS;
 }
@@ -221,16 +221,16 @@ static bool answer(struct worker *w, char *line)
     w->answered = true;
     if (rest) rest[strcspn(rest, "\r")] = 0;
     if (result == LISTEN_OK) task_done(t, LISTEN_OK, NULL);
-    else listen_failed(t, result, rest && *rest ? rest : "the worker says no more");
+    else listen_failed(t, result, rest && *rest ? rest : "the worker gave no reason");
     return true;
 }
 
 /* An answer that nobody waits for, or none at all. */
 static void bad_answer(struct worker *w, const char *what, const char *line)
 {
-    rk_say("ERROR", "a worker %s: '%.80s'; it is ended", what, line);
+    rk_say("ERROR", "a worker %s: '%.80s'; stopping it", what, line);
     tell_to_end(w);
-    fail_open(w, "its worker gave an answer that means nothing");
+    fail_open(w, "its worker sent an invalid reply");
 }
 
 static void read_answers(struct worker *w)
@@ -246,12 +246,12 @@ static void read_answers(struct worker *w)
         char shown[81];
         snprintf(shown, sizeof shown, "%s", line);
         at = (size_t)(end - w->in.s) + 1;
-        if (!answer(w, line)) bad_answer(w, "answered what belongs to no open record", shown);
+        if (!answer(w, line)) bad_answer(w, "sent a reply that matches no outstanding record", shown);
     }
     memmove(w->in.s, w->in.s + at, w->in.n - at);
     w->in.n -= at;
     w->in.s[w->in.n] = 0;
-    if (w->in.n > LINE_MAX_BYTES && !w->told_to_end) bad_answer(w, "began an answer without an end", w->in.s);
+    if (w->in.n > LINE_MAX_BYTES && !w->told_to_end) bad_answer(w, "sent an unterminated reply", w->in.s);
     if (w->told_to_end) strbuf_reset(&w->in);
 }
 
@@ -262,8 +262,7 @@ static void not_started(struct json *j, struct worker *w, int status)
     while (w->open_n) task_done(w->open[--w->open_n].task, LISTEN_AGAIN, NULL);
     if (now < j->tell_ms) return;
     j->tell_ms = now + LISTEN_TELL_MS;
-    rk_say("ERROR",
-           "cannot run %.200s: its exit code is %d; records wait, and it is tried again every second",
+    rk_say("ERROR", "cannot run %.200s: its exit code is %d; retrying every second while records wait",
            j->l->argv[0], status);
 }
 
@@ -278,10 +277,11 @@ static void reap(struct json *j, struct worker *w)
         if (w->in.n == before && w->open_n == open) break;
     }
     int status = os_child_ended(&w->child);
-    if (status > 128) snprintf(why, sizeof why, "its worker was ended by signal %d", status - 128);
-    else snprintf(why, sizeof why, "its worker ended with exit code %d", status);
+    if (status > 128) snprintf(why, sizeof why, "its worker was killed by signal %d", status - 128);
+    else snprintf(why, sizeof why, "its worker exited with code %d", status);
     if (LISTEN_NOT_STARTED(status) && !told && !w->answered) not_started(j, w, status);
-    else if (!told && !w->open_n) rk_say("WARN", "a worker ended by itself: exit code or signal %d", status);
+    else if (!told && !w->open_n)
+        rk_say("WARN", "a worker exited unexpectedly: exit code or signal %d", status);
     fail_open(w, why);
     w->start_ms = w->answered ? 0 : os_now_mono_ms() + LISTEN_START_PAUSE_MS;
 }
@@ -296,7 +296,7 @@ static void end_late(struct worker *w, int64_t now)
         struct task *t = w->open[i].task;
         take_back(w, i);
         tell_to_end(w);
-        listen_failed(t, LISTEN_RETRY, "the handler did not end in time");
+        listen_failed(t, LISTEN_RETRY, "the handler timed out");
         while (w->open_n) task_done(w->open[--w->open_n].task, LISTEN_AGAIN, NULL);
     }
 }

@@ -206,14 +206,14 @@ static void finish(struct post *p, struct request *q, CURLcode code)
     t->status = (int)status;
     if (answered && status >= 200 && status < 300) task_done(t, LISTEN_OK, NULL);
     else if (answered) {
-        strbuf_printf(&why, "the handler answered %ld", status);
+        strbuf_printf(&why, "the handler returned %ld", status);
         add_answer(q, &why);
         if (pause > 0) t->pause_ms = 1000 * min_i64(pause, PAUSE_S_MAX);
         listen_failed(t, status >= 400 && status < 500 && !later ? LISTEN_DEAD : LISTEN_RETRY, why.s);
     } else {
-        if (code == CURLE_OPERATION_TIMEDOUT) strbuf_add_cstr(&why, "the handler did not end in time");
+        if (code == CURLE_OPERATION_TIMEDOUT) strbuf_add_cstr(&why, "the handler timed out");
         else
-            strbuf_printf(&why, "no answer from the handler: %s",
+            strbuf_printf(&why, "no response from the handler: %s",
                           q->error[0] ? q->error : p->curl.easy_strerror(code));
         if (code == CURLE_COULDNT_CONNECT && system) strbuf_printf(&why, ": %s", strerror((int)system));
         listen_failed(t, LISTEN_RETRY, why.s);
@@ -279,10 +279,10 @@ static void open_request(struct post *p, struct request *q)
     const struct curl *c = &p->curl;
     const struct listener *l = p->l;
     q->easy = c->easy_init();
-    if (!q->easy) tool_usage_error("libcurl does not start");
+    if (!q->easy) tool_usage_error("cannot initialize libcurl");
     if (c->easy_setopt(q->easy, CURLOPT_PROTOCOLS_STR, "http,https") ||
         c->easy_setopt(q->easy, CURLOPT_URL, l->url))
-        tool_usage_error("--post: libcurl does not take %s", l->url);
+        tool_usage_error("--post: libcurl rejects %s", l->url);
     c->easy_setopt(q->easy, CURLOPT_POST, 1L);
     c->easy_setopt(q->easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     c->easy_setopt(q->easy, CURLOPT_USERAGENT, "moldau-listen/" MOLDAU_VERSION);
@@ -306,7 +306,7 @@ static void *open_post(struct listener *l)
     p->requests = xcalloc((size_t)l->workers_n, sizeof *p->requests);
     p->curl.global_init(CURL_GLOBAL_DEFAULT);
     p->multi = p->curl.multi_init();
-    if (!p->multi) tool_usage_error("--post: libcurl does not start");
+    if (!p->multi) tool_usage_error("--post: cannot initialize libcurl");
     p->curl.multi_setopt(p->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
     p->curl.multi_setopt(p->multi, CURLMOPT_SOCKETDATA, p);
     p->curl.multi_setopt(p->multi, CURLMOPT_TIMERFUNCTION, on_timer);

@@ -59,7 +59,7 @@ static json_t *change_begin(struct msk *m, const struct msk_call *c, struct msk_
     if (!k) return NULL;
     const char *version = msk_text(c->body, "currentVersion"), *now = msk_text(k, "info.currentVersion");
     if (strcmp(msk_state(k), "ACTIVE") != 0)
-        msk_refuse(out, BAD, "clusterArn", "The cluster is %s; only one that is ACTIVE can be changed.",
+        msk_refuse(out, BAD, "clusterArn", "The cluster is %s; it must be ACTIVE to be changed.",
                    msk_state(k));
     else if (versioned && strcmp(version, now) != 0)
         msk_refuse(out, BAD, "currentVersion",
@@ -144,7 +144,7 @@ void msk_update_type(struct msk *m, const struct msk_call *c, struct msk_reply *
     json_t *k = change_begin(m, c, out, true), *type = json_object_get(c->body, "targetInstanceType");
     if (!k) return;
     if (!json_is_string(type))
-        msk_refuse(out, BAD, "targetInstanceType", "Name a type, such as kafka.m7g.large.");
+        msk_refuse(out, BAD, "targetInstanceType", "Specify an instance type, such as kafka.m7g.large.");
     else json_object_set(msk_at(k, "info.brokerNodeGroupInfo"), "instanceType", type);
     change_end(c, k, "UPDATE_BROKER_TYPE", "UPDATING", out);
 }
@@ -184,7 +184,7 @@ static void set_configuration(struct msk *m, json_t *k, const json_t *asked, str
         json_object_set(software, "configurationArn", json_object_get(asked, "arn"));
         json_object_set(software, "configurationRevision", json_object_get(asked, "revision"));
     } else
-        msk_refuse(out, NOT_FOUND, "configurationInfo", "There is no revision %ld of a configuration %s.",
+        msk_refuse(out, NOT_FOUND, "configurationInfo", "There is no revision %ld of configuration %s.",
                    msk_number(asked, "revision"), msk_text(asked, "arn"));
     strbuf_fini(&text);
 }
@@ -201,8 +201,8 @@ void msk_update_version(struct msk *m, const struct msk_call *c, struct msk_repl
     const char *version = msk_text(c->body, "targetKafkaVersion");
     if (!k) return;
     if (!msk_is_version(version))
-        msk_refuse(out, BAD, "targetKafkaVersion", "Unsupported KafkaVersion [%s]: write one such as 3.7.x.",
-                   version);
+        msk_refuse(out, BAD, "targetKafkaVersion",
+                   "Unsupported KafkaVersion [%s]: use a version such as 3.7.x.", version);
     else
         json_object_set_new(msk_at(k, "info.currentBrokerSoftwareInfo"), "kafkaVersion",
                             json_string(version));
@@ -219,14 +219,14 @@ void msk_update_count(struct msk *m, const struct msk_call *c, struct msk_reply 
          zones = (long)json_array_size(msk_at(k, "info.brokerNodeGroupInfo.clientSubnets"));
     if (target > m->brokers_max)
         msk_refuse(out, BAD, "targetNumberOfBrokerNodes",
-                   "%ld brokers are asked for; here a cluster has up to %d (--max-brokers).", target,
+                   "%ld brokers were requested, but the limit is %d (--max-brokers).", target,
                    m->brokers_max);
     else if (target <= now)
         msk_refuse(out, BAD, "targetNumberOfBrokerNodes",
-                   "There are %ld brokers, and here none can be taken away.", now);
+                   "The cluster has %ld brokers, and removing brokers is not supported.", now);
     else if (target % zones)
         msk_refuse(out, BAD, "targetNumberOfBrokerNodes",
-                   "The number of brokers must be a multiple of that of the zones, %ld.", zones);
+                   "The number of brokers must be a multiple of the number of zones, %ld.", zones);
     else json_object_set_new(json_object_get(k, "info"), "numberOfBrokerNodes", json_integer(target));
     for (; !out->error && now < target; now++) msk_add_node(m, k, c->q->now_ms);
     change_end(c, k, "INCREASE_BROKER_COUNT", "UPDATING", out);
@@ -245,10 +245,10 @@ void msk_reboot(struct msk *m, const struct msk_call *c, struct msk_reply *out)
             long n = text ? strtol(text, NULL, 10) : 0;
             if (n < 1 || n > (long)json_array_size(json_object_get(k, "nodes")))
                 msk_refuse(out, BAD, "brokerIds", "The cluster has no broker %s.",
-                           text ? text : "of that kind");
+                           text ? text : "with that id");
             else json_array_append_new(ids, json_integer(n));
         }
-        if (!json_array_size(asked)) msk_refuse(out, BAD, "brokerIds", "Say which broker.");
+        if (!json_array_size(asked)) msk_refuse(out, BAD, "brokerIds", "Specify a broker.");
         if (!out->error) json_object_set(k, "reboot", ids);
         change_end(c, k, "REBOOT_NODE", "REBOOTING_BROKER", out);
     }

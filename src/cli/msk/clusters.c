@@ -63,32 +63,34 @@ static bool check(const struct msk *m, const struct msk_call *c, const json_t *p
     strbuf_init(&text);
     if (!name_is_good(name))
         msk_refuse(out, BAD, "clusterName",
-                   "A name has letters, digits and hyphens, 64 at most, no hyphen in front.");
+                   "The name must consist of at most 64 letters, digits and hyphens, and must not start with "
+                   "a hyphen.");
     else if (name_is_taken(m, name))
-        msk_refuse(out, "ConflictException", "clusterName", "There is a cluster called %s already.", name);
+        msk_refuse(out, "ConflictException", "clusterName", "A cluster named %s already exists.", name);
     else if (!msk_is_version(msk_text(p, "kafkaVersion")))
-        msk_refuse(out, BAD, "kafkaVersion", "Unsupported KafkaVersion [%s]: write one such as 3.7.x.",
+        msk_refuse(out, BAD, "kafkaVersion", "Unsupported KafkaVersion [%s]: use a version such as 3.7.x.",
                    msk_text(p, "kafkaVersion"));
     else if (zones < 1 || zones > 3)
-        msk_refuse(out, BAD, "clientSubnets", "Name one subnet for each zone, three at most.");
+        msk_refuse(out, BAD, "clientSubnets", "Specify one subnet per zone, up to three.");
     else if (brokers < 1 || brokers > m->brokers_max)
         msk_refuse(out, BAD, "numberOfBrokerNodes",
-                   "%ld brokers are asked for; here a cluster has 1 to %d (--max-brokers).", brokers,
+                   "%ld brokers were requested, but a cluster must have 1 to %d (--max-brokers).", brokers,
                    m->brokers_max);
     else if (brokers % (long)zones && !c->q->ours)
         msk_refuse(out, BAD, "numberOfBrokerNodes",
-                   "The number of broker nodes must be a multiple of that of the subnets.");
+                   "The number of broker nodes must be a multiple of the number of subnets.");
     else if (*conf && !msk_properties(m, conf, revision, &text))
-        msk_refuse(out, NOT_FOUND, "configurationInfo", "There is no revision %ld of a configuration %s.",
+        msk_refuse(out, NOT_FOUND, "configurationInfo", "There is no revision %ld of configuration %s.",
                    revision, conf);
     if (!out->error && !zones_are_good(msk_at(p, "brokerNodeGroupInfo.zoneIds")))
         msk_refuse(out, BAD, "zoneIds",
-                   "A zone has a name of letters, digits, hyphens, dots and underscores.");
+                   "A zone name must consist of letters, digits, hyphens, dots and underscores.");
     if (!out->error && !*msk_text(p, "brokerNodeGroupInfo.instanceType"))
-        msk_refuse(out, BAD, "instanceType", "Name a type, such as kafka.m7g.large.");
+        msk_refuse(out, BAD, "instanceType", "Specify an instance type, such as kafka.m7g.large.");
     json_array_foreach(subnets, i, s)
     {
-        if (!json_is_string(s) && !out->error) msk_refuse(out, BAD, "clientSubnets", "A subnet is a text.");
+        if (!json_is_string(s) && !out->error)
+            msk_refuse(out, BAD, "clientSubnets", "A subnet must be a string.");
     }
     strbuf_fini(&text);
     return !out->error;
@@ -191,7 +193,7 @@ void msk_create_cluster_v2(struct msk *m, const struct msk_call *c, struct msk_r
     json_t *asked = json_object_get(c->body, "serverless"),
            *provisioned = json_object_get(c->body, "provisioned");
     if (!asked == !provisioned) {
-        msk_refuse(out, BAD, "provisioned", "A cluster is either provisioned or serverless.");
+        msk_refuse(out, BAD, "provisioned", "A cluster must be either provisioned or serverless.");
         return;
     }
     json_t *p = asked ? serverless(asked) : json_incref(provisioned), *k = create(m, c, p, out);
@@ -269,7 +271,7 @@ void msk_delete_cluster(struct msk *m, const struct msk_call *c, struct msk_repl
     const char *version = msk_parameter(c, "currentVersion");
     if (!k) return;
     if (version && strcmp(version, msk_text(k, "info.currentVersion")) != 0) {
-        msk_refuse(out, BAD, "currentVersion", "The cluster has another version by now: %s.",
+        msk_refuse(out, BAD, "currentVersion", "The cluster's current version is %s.",
                    msk_text(k, "info.currentVersion"));
         return;
     }

@@ -61,7 +61,7 @@ static bool check(const struct msk_call *c, struct msk_reply *out)
     conf_init(&conf);
     if (!base64_read(slice_cstr(msk_text(c->body, "serverProperties")), &text) ||
         memchr(strbuf_cstr(&text), 0, text.n))
-        msk_refuse(out, BAD, "serverProperties", "Server properties are a text in base64.");
+        msk_refuse(out, BAD, "serverProperties", "Server properties must be a base64 string.");
     else if (conf_load_file(&conf, strbuf_cstr(&text), text.n, &errors, &warnings) || warnings.n)
         msk_refuse(out, BAD, "serverProperties", "Invalid server properties: %s",
                    strbuf_cstr(errors.n ? &errors : &warnings));
@@ -121,11 +121,11 @@ void msk_configuration_create(struct msk *m, const struct msk_call *c, struct ms
     char uuid[37], arn[256];
     size_t i;
     if (!*name || strlen(name) > 100 || strpbrk(name, "/:%"))
-        msk_refuse(out, BAD, "name", "A configuration has a name, without / and :");
+        msk_refuse(out, BAD, "name", "A configuration needs a name that contains neither / nor :");
     json_array_foreach(all, i, f)
     {
         if (!out->error && strcmp(msk_text(f, "name"), name) == 0)
-            msk_refuse(out, "ConflictException", "name", "There is a configuration called %s already.", name);
+            msk_refuse(out, "ConflictException", "name", "A configuration named %s already exists.", name);
     }
     if (out->error || !check(c, out)) return;
     msk_uuid(c->q->dice, uuid);

@@ -38,10 +38,10 @@ bool msk_check_ways(const json_t *k, struct msk_reply *out)
         if (!json_is_string(json_array_get(arns, i))) arns = NULL;
     if (!any)
         msk_refuse(out, BAD, "clientAuthentication",
-                   "With this no client could come in: enable one way at least.");
+                   "No client could connect: enable at least one authentication method.");
     else if (msk_is(tls, "enabled") && !json_array_size(arns))
         msk_refuse(out, BAD, "certificateAuthorityArnList",
-                   "Name the authorities whose certificates clients show.");
+                   "Specify the certificate authorities for client certificates.");
     return !out->error;
 }
 
@@ -66,13 +66,13 @@ bool msk_check_logs(const json_t *info, struct msk_reply *out)
     for (size_t i = 0; i < NELEMS(kinds); i++) {
         const char *group = group_of(info, kinds[i]);
         if (strlen(group) <= 512 && !strstr(group, "..") && !group[strspn(group, GROUP_LETTERS)]) continue;
-        msk_refuse(out, BAD, "logGroup", "%s is no name of a log group.", group);
+        msk_refuse(out, BAD, "logGroup", "%s is not a valid log group name.", group);
         return false;
     }
     /* Amazon's brokers always tell INFO; here it can be chosen. */
     const char *level = msk_text(cloud_of(info, "brokerLogs"), "level");
     if (!*level || logline_level_of(slice_cstr(level)) != LOG_NONE) return true;
-    msk_refuse(out, BAD, "level", "%s is no level: write DEBUG, INFO, WARN or ERROR.", level);
+    msk_refuse(out, BAD, "level", "%s is not a log level: use DEBUG, INFO, WARN or ERROR.", level);
     return false;
 }
 
@@ -163,20 +163,21 @@ void msk_node_settings(const struct msk *m, const json_t *k, const json_t *node,
          anybody = msk_is(k, "info.clientAuthentication.unauthenticated.enabled");
     strbuf_printf(b,
                   "# Broker %ld of %s. The control plane writes this file whenever it changes the cluster:\n"
-                  "# settings of your own belong into a configuration (aws kafka create-configuration).\n",
+                  "# put your own settings in a configuration (aws kafka create-configuration).\n",
                   id, msk_text(k, "info.clusterName"));
     defaults(k, b);
     if (msk_at(k, "info.currentBrokerSoftwareInfo.configurationArn")) {
         strbuf_add_cstr(b, "# Its configuration:\n");
         (void)msk_properties(m, msk_text(k, "info.currentBrokerSoftwareInfo.configurationArn"),
                              msk_number(k, "info.currentBrokerSoftwareInfo.configurationRevision"), b);
-        strbuf_add_cstr(b, "\n# What the control plane decides:\n");
+        strbuf_add_cstr(b, "\n# Set by the control plane:\n");
     }
     strbuf_printf(b, "process.roles=%s\nnode.id=%ld\nbroker.rack=%s\n",
                   controller ? "broker,controller" : "broker", id, msk_text(node, "zone"));
     listeners(k, node, controller, b);
     strbuf_printf(b,
-                  "\ncontroller.listener.names=CONTROLLER\n"
+                  "\n"
+                  "controller.listener.names=CONTROLLER\n"
                   "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,TLS:SSL,SCRAM:SASL_SSL,IAM:SASL_SSL,"
                   "INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n"
                   "inter.broker.listener.name=INTERNAL\n"
@@ -192,7 +193,7 @@ void msk_node_settings(const struct msk *m, const json_t *k, const json_t *node,
                   "moldau.iam.cluster.arn=%s\n"
                   "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n"
                   "moldau.metrics.listener=localhost:%ld\n"
-                  "# A dead broker is noticed after this time; more is better where machines are busy.\n"
+                  "# A dead broker is noticed after this time; increase it on busy machines.\n"
                   "broker.session.timeout.ms=3000\n"
                   "broker.heartbeat.interval.ms=500\n",
                   home, folder, id, home, home, folder, msk_text(k, "info.clusterArn"),

@@ -57,15 +57,15 @@ static char *translate(const char *text, struct msk_reply *out)
     json_error_t e;
     json_t *doc = json_loads(text, JSON_REJECT_DUPLICATES, &e), *all = json_object_get(doc, "Statement"), *s;
     size_t i;
-    if (!doc) msk_refuse(out, BAD, "policy", "The policy is no JSON: line %d: %s", e.line, e.text);
+    if (!doc) msk_refuse(out, BAD, "policy", "The policy is not valid JSON: line %d: %s", e.line, e.text);
     else if (!json_is_array(all))
-        msk_refuse(out, BAD, "policy", "A policy is an object with a list called Statement.");
+        msk_refuse(out, BAD, "policy", "A policy must be an object with a list called Statement.");
     json_array_foreach(all, i, s)
     {
         if (!out->error && !translate_statement(s))
             msk_refuse(
                 out, BAD, "policy",
-                "Statement %zu needs a Principal ({\"AWS\": [...]}), and no condition ArnLike beside it.",
+                "Statement %zu needs a Principal ({\"AWS\": [...]}), and must not have an ArnLike condition.",
                 i + 1);
     }
     char *brokers = out->error ? NULL : json_dumps(doc, JSON_INDENT(2));
@@ -82,14 +82,14 @@ void msk_put_policy(struct msk *m, const struct msk_call *c, struct msk_reply *o
     struct strbuf why;
     if (!k) return;
     if (*version && strcmp(version, msk_text(k, "policyVersion")) != 0) {
-        msk_refuse(out, BAD, "currentVersion", "The policy has another version: %s.",
+        msk_refuse(out, BAD, "currentVersion", "The policy's current version is %s.",
                    msk_text(k, "policyVersion"));
         return;
     }
     char *brokers = translate(text, out);
     strbuf_init(&why);
     if (brokers && (jansson_load(&j, &why) || policy_read(&j, slice_cstr(brokers), &p, &why)))
-        msk_refuse(out, BAD, "policy", "The policy is not one of Amazon MSK: %s", strbuf_cstr(&why));
+        msk_refuse(out, BAD, "policy", "The policy is not valid for Amazon MSK: %s", strbuf_cstr(&why));
     policy_free(p);
     strbuf_fini(&why);
     if (!out->error) {

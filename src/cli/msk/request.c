@@ -100,7 +100,7 @@ const struct msk_route *msk_call_read(struct msk_call *c, const struct msk_reque
         if (strcmp(routes[i].method, q->method) == 0 && fits(routes[i].path, q->target, path_n, c->names))
             route = &routes[i];
     if (!route) {
-        msk_refuse(out, NOT_FOUND, NULL, "%s %.*s is no request of Amazon MSK that is known here.", q->method,
+        msk_refuse(out, NOT_FOUND, NULL, "%s %.*s is not a supported Amazon MSK request.", q->method,
                    (int)min_size(path_n, 200), q->target);
         return NULL;
     }
@@ -108,7 +108,8 @@ const struct msk_route *msk_call_read(struct msk_call *c, const struct msk_reque
     c->body = q->body.n ? json_loadb((const char *)q->body.p, q->body.n, JSON_REJECT_DUPLICATES, &e)
                         : json_object();
     if (json_is_object(c->body)) return route;
-    msk_refuse(out, BAD, NULL, "The body is no JSON object%s%s", c->body ? "." : ": ", c->body ? "" : e.text);
+    msk_refuse(out, BAD, NULL, "The body is not a JSON object%s%s", c->body ? "." : ": ",
+               c->body ? "" : e.text);
     return NULL;
 }
 
@@ -159,7 +160,7 @@ void msk_refuse(struct msk_reply *out, const char *error, const char *parameter,
     if (parameter) json_object_set_new(out->body, "invalidParameter", json_string(parameter));
     json_t *message = json_string(strbuf_cstr(&text));
     json_object_set_new(out->body, "message",
-                        message ? message : json_string("The request has text that is no UTF-8."));
+                        message ? message : json_string("The request has text that is not valid UTF-8."));
     strbuf_fini(&text);
 }
 
@@ -198,7 +199,7 @@ void msk_answer(struct msk *m, const struct msk_request *q, struct msk_reply *ou
     if (r && r->handler) r->handler(m, &c, out);
     else if (r && (live->cluster = msk_cluster_of(m, &c, out)) != NULL) {
         if (strcmp(msk_state(live->cluster), "ACTIVE") != 0)
-            msk_refuse(out, BAD, "clusterArn", "The cluster is %s; this needs one that is ACTIVE.",
+            msk_refuse(out, BAD, "clusterArn", "The cluster is %s; it must be ACTIVE for this operation.",
                        msk_state(live->cluster));
         else {
             const char *filter = msk_parameter(&c, "topicNameFilter"),

@@ -97,7 +97,7 @@ void msk_tag(struct msk *m, const struct msk_call *c, struct msk_reply *out)
     {
         texts &= json_is_string(v);
     }
-    if (tags && !texts) msk_refuse(out, BAD, "tags", "Tags are names with texts.");
+    if (tags && !texts) msk_refuse(out, BAD, "tags", "Tags must map names to strings.");
     if (out->error) return;
     json_object_update(tags, asked);
     out->status = 204;

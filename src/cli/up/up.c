@@ -25,43 +25,47 @@ static void check(const struct cli_option *o)
     int asks =
         cli_given(o, "status") + cli_given(o, "start") + cli_given(o, "stop") + cli_given(o, "restart");
     for (size_t i = 0; msk && i < NELEMS(cluster_only); i++)
-        if (cli_given(o, cluster_only[i])) tool_usage_error("--%s is not for --msk.", cluster_only[i]);
+        if (cli_given(o, cluster_only[i]))
+            tool_usage_error("--%s cannot be used with --msk.", cluster_only[i]);
     for (size_t i = 0; !msk && i < NELEMS(msk_only); i++)
-        if (cli_given(o, msk_only[i])) tool_usage_error("--%s is only for --msk.", msk_only[i]);
-    if (cli_given(o, "only") && !cli_given(o, "restart")) tool_usage_error("--only is for --restart.");
+        if (cli_given(o, msk_only[i])) tool_usage_error("--%s requires --msk.", msk_only[i]);
+    if (cli_given(o, "only") && !cli_given(o, "restart")) tool_usage_error("--only requires --restart.");
     if (asks > 1 ||
         (asks && (cli_given(o, "brokers") || cli_given(o, "controllers") || cli_given(o, "racks"))))
-        tool_usage_error("--status, --start, --stop and --restart stand alone, but for --dir.");
+        tool_usage_error("--status, --start, --stop and --restart can be combined only with --dir.");
 }
 
 int up_main(int argc, char **argv)
 {
     struct cli_option o[] = {
-        {.name = "brokers", .takes_value = true, .help = "a cluster of so many brokers"},
+        {.name = "brokers", .takes_value = true, .help = "the number of brokers"},
         {.name = "controllers",
          .takes_value = true,
-         .help = "so many nodes that only are controllers (default: brokers are)"},
+         .help = "the number of dedicated controllers (default: the brokers are also controllers)"},
         {.name = "racks",
          .takes_value = true,
-         .help = "names with commas between: the brokers' racks in turn"},
+         .help = "comma-separated rack names, assigned to the brokers in turn"},
         {.name = "dir",
          .takes_value = true,
-         .help = "where everything is kept (default: ./" UP_DIR ", or ./msk)"},
-        {.name = "free-ports", .help = "ports that are free, instead of those from 9092 on"},
-        {.name = "quiet", .help = "leave what nodes say in their own files, node-N/log"},
-        {.name = "status", .help = "tell how the nodes of a cluster that runs are"},
-        {.name = "restart", .help = "restart them one by one, each when all partitions are in sync"},
+         .help = "the cluster's directory (default: ./" UP_DIR ", or ./msk)"},
+        {.name = "free-ports", .help = "use any available ports instead of 9092 and up"},
+        {.name = "quiet", .help = "write node logs only to node-N/log"},
+        {.name = "status", .help = "show the state of a running cluster's nodes"},
+        {.name = "restart",
+         .help = "restart the nodes one at a time, waiting until all partitions are in sync"},
         {.name = "only",
          .takes_value = true,
-         .help = "of --restart: numbers of nodes with commas between (default: all)"},
-        {.name = "start", .help = "start nodes that were added to its folder; ends when all are ready"},
-        {.name = "stop", .help = "stop them"},
+         .help = "with --restart: comma-separated node numbers (default: all)"},
+        {.name = "start",
+         .help = "start nodes added to the cluster's directory, and wait until they are ready"},
+        {.name = "stop", .help = "stop the cluster"},
         {.name = "msk",
-         .help = "as Amazon MSK: its control plane, and IAM, SCRAM, TLS and plain listeners on its ports"},
-        {.name = "max-brokers", .takes_value = true, .help = "that a cluster may have (default: 9)"},
-        {.name = "name", .takes_value = true, .help = "of the cluster (default: MSKTutorialCluster)"},
-        {.name = "region", .takes_value = true, .help = "of AWS (default: ap-northeast-1)"},
-        {.name = "account", .takes_value = true, .help = "of AWS (default: 123456789012)"},
+         .help = "emulate Amazon MSK: its control plane, and IAM, SCRAM, TLS and plaintext listeners on its "
+                 "ports"},
+        {.name = "max-brokers", .takes_value = true, .help = "maximum brokers per cluster (default: 9)"},
+        {.name = "name", .takes_value = true, .help = "the cluster name (default: MSKTutorialCluster)"},
+        {.name = "region", .takes_value = true, .help = "the AWS region (default: ap-northeast-1)"},
+        {.name = "account", .takes_value = true, .help = "the AWS account id (default: 123456789012)"},
         {0},
     };
     cli_parse(argc, argv,

@@ -16,7 +16,8 @@
 static int connect_to(const struct up_cluster *c)
 {
     int fd = os_local_connect(c->path, UP_SOCKET);
-    if (fd < 0) cli_die("The cluster in %s does not run; moldau up --dir '%s' starts it.", c->path, c->path);
+    if (fd < 0)
+        cli_die("The cluster in %s is not running; moldau up --dir '%s' starts it.", c->path, c->path);
     return fd;
 }
 
@@ -59,11 +60,10 @@ static void wait_in_sync(const char *bootstrap, const struct client_security *se
     strbuf_init(&why);
     for (int n; (n = lagging(bootstrap, security, &why)) != 0; os_sleep_ms(LOOK_MS)) {
         if (os_now_mono_ms() < end) continue;
-        if (n < 0) cli_die("No broker answers, so no other node is restarted: %s", strbuf_cstr(&why));
-        cli_die(
-            "%d partitions are still not in sync, so no other node is restarted; moldau topics --describe "
-            "--under-replicated-partitions --bootstrap-server %s names them.",
-            n, bootstrap);
+        if (n < 0) cli_die("No broker responds, so no other node is restarted: %s", strbuf_cstr(&why));
+        cli_die("%d partitions are still not in sync, so no other node is restarted; moldau topics "
+                "--describe --under-replicated-partitions --bootstrap-server %s lists them.",
+                n, bootstrap);
     }
     strbuf_fini(&why);
 }
@@ -100,7 +100,7 @@ static int restart(const struct up_cluster *c, const char *only)
         int64_t began = os_now_mono_ms();
         if (!is_asked_for(only, c->nodes[i].id)) continue;
         snprintf(text, sizeof text, "restart %d", c->nodes[i].id);
-        if (!request(c, text)) cli_die("The cluster was stopped meanwhile.");
+        if (!request(c, text)) cli_die("The cluster was stopped in the meantime.");
         wait_in_sync(strbuf_cstr(&bootstrap), security);
         printf("node-%d is back after %.1f s, and all partitions are in sync\n", c->nodes[i].id,
                (double)(os_now_mono_ms() - began) / 1000);
@@ -126,7 +126,7 @@ static int start(struct up_cluster *c)
     os_close_wait(fd);
     if (os_self_path(self, sizeof self)) up_fail("this program's path");
     up_cluster_format(c, self);
-    if (!request(c, "start")) cli_die("The cluster was stopped meanwhile.");
+    if (!request(c, "start")) cli_die("The cluster was stopped in the meantime.");
     return 0;
 }
 
@@ -175,10 +175,10 @@ int up_ask(const struct cli_option *o)
     const char *dir = cli_given(o, "dir") ? cli_value(o, "dir") : UP_DIR;
     bool there = realpath(dir, c.path) != NULL, several = there && has_several(c.path);
     if (!several && (!there || !up_cluster_read(&c)))
-        cli_die("There is no cluster in %s; --dir says where it is.", dir);
+        cli_die("There is no cluster in %s; specify its directory with --dir.", dir);
     int fd = several ? os_local_connect(c.path, UP_SOCKET) : -1;
     if (several && fd < 0)
-        cli_die("The clusters in %s do not run; moldau up --msk --dir '%s' starts them.", dir, dir);
+        cli_die("The clusters in %s are not running; moldau up --msk --dir '%s' starts them.", dir, dir);
     if (fd >= 0) os_close_wait(fd);
     if (!cli_given(o, "stop")) return several ? ask_several(&c, o) : ask(&c, o);
     request(&c, "stop"); /* its end is the answer */

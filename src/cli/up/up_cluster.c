@@ -42,7 +42,7 @@ static void plan_racks(struct up_cluster *c, const char *racks)
     for (int i = 0; i < c->nodes_n && c->nodes[i].broker; i++) {
         size_t n = strcspn(p, ",");
         if (!n || n >= sizeof c->nodes[i].rack || strcspn(p, " \t\n\\") < n)
-            tool_usage_error("--racks takes names with commas between, such as a,b,c, not '%s'", racks);
+            tool_usage_error("--racks takes comma-separated names, such as a,b,c, not '%s'", racks);
         snprintf(c->nodes[i].rack, sizeof c->nodes[i].rack, "%.*s", (int)n, p);
         p = p[n] ? p + n + 1 : racks;
     }
@@ -110,7 +110,7 @@ static void put_node(const struct up_cluster *c, const struct up_node *n)
                   "min.insync.replicas=%d\n"
                   "offsets.topic.replication.factor=%d\n"
                   "transaction.state.log.replication.factor=%d\n"
-                  "# A dead broker is noticed after this time; more is better where machines are busy.\n"
+                  "# A dead broker is noticed after this time; increase it on busy machines.\n"
                   "broker.session.timeout.ms=3000\n"
                   "broker.heartbeat.interval.ms=500\n",
                   c->path, n->id, replicas, replicas >= 3 ? 2 : 1, replicas, replicas);
@@ -157,8 +157,8 @@ static bool read_node(const struct up_cluster *c, int id, struct up_node *n)
     size_t dirs_n = dirs ? strlen(dirs) : 0;
     if (dirs_n >= (size_t)tail && strcmp(dirs + dirs_n - tail, data) == 0 &&
         (strncmp(dirs, c->path, strlen(c->path)) != 0 || dirs_n != strlen(c->path) + (size_t)tail))
-        cli_die("%s says log.dirs=%s: the folder was moved. Write its new place there, in each node's file.",
-                path, dirs);
+        cli_die("%s has log.dirs=%s, but the directory was moved. Update the path in each node's file.", path,
+                dirs);
     properties_free(&p);
     strbuf_fini(&why);
     return true;
@@ -203,10 +203,10 @@ static void refuse_others(const struct up_cluster *c)
     bool any = false;
     if (has(c, UP_MARK)) return;
     if (has(c, UP_MSK_STATE))
-        cli_die("%s has a cluster of another kind, that of moldau up --msk; name another folder with --dir.",
+        cli_die("%s contains a cluster created by moldau up --msk; choose another directory with --dir.",
                 c->path);
     if (os_list_dir(NULL, c->path, note_any, &any)) up_fail(c->path);
-    if (any) cli_die("%s has other things in it; name a new folder with --dir.", c->path);
+    if (any) cli_die("%s contains other files; choose a new directory with --dir.", c->path);
 }
 
 /* The same command line starts it again; another one would change nothing, which is told. */
@@ -216,9 +216,8 @@ static void refuse_changes(const struct up_cluster *there, const struct up_clust
     int brokers = count(there, true), controllers = count(there, false);
     if ((cli_given(o, "brokers") && brokers != count(asked, true)) ||
         (cli_given(o, "controllers") && controllers != count(asked, false)))
-        cli_die("%s has a cluster of %d broker%s and %d more controller%s, which stays as it is; name "
-                "another folder with --dir for "
-                "another one.",
+        cli_die("%s already has a cluster of %d broker%s and %d dedicated controller%s; to create a "
+                "different one, choose another directory with --dir.",
                 there->path, brokers, brokers == 1 ? "" : "s", controllers, controllers == 1 ? "" : "s");
     for (int i = 0; cli_given(o, "racks") && i < there->nodes_n && i < asked->nodes_n; i++)
         if (strcmp(there->nodes[i].rack, asked->nodes[i].rack) != 0)
@@ -247,7 +246,8 @@ static void wait_for_earlier(const struct up_cluster *c)
     printf("Nodes of an earlier start are still stopping; waiting for them.\n");
     fflush(stdout);
     while (still_stops(c)) {
-        if (os_now_mono_ms() > end) cli_die("Nodes of %s run already, started by something else.", c->path);
+        if (os_now_mono_ms() > end)
+            cli_die("Nodes of %s are already running, started by another process.", c->path);
         os_sleep_ms(100);
     }
 }
@@ -257,7 +257,7 @@ static void check_port(uint16_t port, const char *advice)
     uint16_t got;
     if (!port) return;
     int fd = os_listen_plain("localhost", port, &got);
-    if (fd < 0) cli_die("Port %u cannot be had: %s. %s", port, os_why(), advice);
+    if (fd < 0) cli_die("Port %u is not available: %s. %s", port, os_why(), advice);
     os_close(NULL, fd);
 }
 static void check_ports(const struct up_cluster *c, const char *advice)
@@ -291,7 +291,7 @@ static void hold(const struct up_cluster *c)
     snprintf(path, sizeof path, "%s/" UP_MARK, c->path);
     int fd = os_open(NULL, path, OS_WRITE | OS_CREATE), rc = fd < 0 ? fd : lock_when_free(c, fd);
     if (rc == ERR_BUSY)
-        cli_die("This cluster runs already; moldau up --status --dir '%s' tells more.", c->path);
+        cli_die("This cluster is already running; see moldau up --status --dir '%s'.", c->path);
     ssize_t n = rc ? rc : os_pread(NULL, fd, id, UUID_TEXT_BYTES - 1, 0);
     if (n == 0) {
         up_cluster_id(id);
@@ -326,7 +326,7 @@ void up_cluster_open(struct up_cluster *c, const struct cli_option *o, const cha
                (int)tool_number(o, "controllers", 0, 1, UP_CONTROLLERS_MAX));
     if (cli_given(o, "racks")) plan_racks(&asked, cli_value(o, "racks"));
     if (!cli_given(o, "brokers") && (!realpath(dir, c->path) || !up_cluster_read(c)))
-        tool_usage_error("Say which kind: moldau up --brokers 3, or moldau up --msk.");
+        tool_usage_error("Specify the kind of cluster: moldau up --brokers 3, or moldau up --msk.");
     up_open_folder(dir, c->path);
     refuse_others(c);
     bool there = up_cluster_read(c);
@@ -334,12 +334,13 @@ void up_cluster_open(struct up_cluster *c, const struct cli_option *o, const cha
         refuse_changes(c, &asked, o);
         hold(c);
         wait_for_earlier(c);
-        check_ports(c, "End what listens there, or change the port in the node's server.properties.");
+        check_ports(c,
+                    "Stop the process that is using it, or change the port in the node's server.properties.");
     } else {
         memcpy(asked.path, c->path, sizeof asked.path);
         *c = asked;
         plan_ports(c, cli_given(o, "free-ports"));
-        check_ports(c, "End what listens there, or take --free-ports.");
+        check_ports(c, "Stop the process that is using it, or use --free-ports.");
         hold(c);
         up_put_tools(c->path, self);
         for (int i = c->nodes_n; i-- > 0;) put_node(c, &c->nodes[i]);

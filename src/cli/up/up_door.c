@@ -54,7 +54,7 @@ void door_open(struct fleet *f)
     if (f->signals < 0 || f->wake < 0) up_fail(f->home);
     strbuf_init(&why);
     if (web_start(&c, &f->port, &f->web, &why))
-        cli_die("%s. End what listens there, or take --free-ports.", strbuf_cstr(&why));
+        cli_die("%s. Stop the process that is using it, or use --free-ports.", strbuf_cstr(&why));
     strbuf_fini(&why);
 }
 

@@ -281,7 +281,7 @@ static void asked(struct fleet *f)
         stop(f);
         return;
     }
-    snprintf(no, sizeof no, "%cAll clusters together can only be stopped.", UP_SORRY);
+    snprintf(no, sizeof no, "%cOnly stopping is supported for all clusters at once.", UP_SORRY);
     (void)!os_local_send(fd, no, strlen(no));
     os_close_wait(fd);
 }

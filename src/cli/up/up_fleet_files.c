@@ -73,7 +73,8 @@ static int pick_port(const struct fleet *f, int wanted)
 {
     if (wanted && !is_given(f, wanted) && is_free(wanted)) return wanted;
     if (wanted && f->strict)
-        cli_die("Port %d cannot be had: %s. End what listens there, or take --free-ports.", wanted, os_why());
+        cli_die("Port %d is not available: %s. Stop the process that is using it, or use --free-ports.",
+                wanted, os_why());
     for (;;) {
         int port = os_free_port();
         if (!port) up_fail("a free port");
@@ -193,9 +194,9 @@ void fleet_check_keys(struct fleet *f)
     if (rc == 0) rc = aws_keys_open(NULL, path, r, &why);
     if (rc == 0) strbuf_reset(&why);
     if (why.n && !slice_eq(strbuf_slice(&why), strbuf_slice(&f->wrong_keys)))
-        fprintf(stderr, "users and policies are not taken up, those from before hold: %s\n",
+        fprintf(stderr, "cannot reload users and policies, keeping the previous ones: %s\n",
                 strbuf_cstr(&why));
-    else if (!why.n && f->wrong_keys.n) fprintf(stderr, "users and policies are taken up again\n");
+    else if (!why.n && f->wrong_keys.n) fprintf(stderr, "reloaded users and policies\n");
     strbuf_reset(&f->wrong_keys);
     strbuf_add_slice(&f->wrong_keys, strbuf_slice(&why));
     strbuf_fini(&why);
@@ -243,7 +244,7 @@ bool fleet_write_authorities(const struct fleet *f, const json_t *k, struct strb
         const char *arn = json_string_value(json_array_get(arns, i)), *id = strrchr(arn, '/');
         snprintf(path, sizeof path, "%s/authorities/%.128s.pem", f->home, id ? id + 1 : arn);
         if (os_read_file(NULL, path, FILE_BYTES_MAX, &one))
-            strbuf_printf(why, "%s is the file %s, which cannot be read: %s", arn, path, os_why());
+            strbuf_printf(why, "%s refers to the file %s, which cannot be read: %s", arn, path, os_why());
         strbuf_add_slice(&all, strbuf_slice(&one));
         strbuf_add_char(&all, '\n');
         strbuf_reset(&one);

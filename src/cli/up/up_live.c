@@ -43,7 +43,7 @@ static bool read_secret(const struct fleet *f, const char *arn, json_t **out, st
     snprintf(path, sizeof path, "%s/secrets/%.*s.json", f->home, (int)(dash - name - 8), name + 8);
     strbuf_init(&text);
     if (os_read_file(NULL, path, SECRET_BYTES_MAX, &text))
-        strbuf_printf(why, "The secret is the file %s, which cannot be read: %s", path, os_why());
+        strbuf_printf(why, "The secret refers to the file %s, which cannot be read: %s", path, os_why());
     else if (!(*out = json_loadb(text.s, text.n, 0, NULL)) || !*msk_text(*out, "username") ||
              !*msk_text(*out, "password")) {
         strbuf_printf(why, "%s is not of the form {\"username\": \"alice\", \"password\": \"...\"}", path);
@@ -121,7 +121,7 @@ void live_answer(struct fleet *f, const struct msk_live_call *c, struct msk_repl
 {
     struct admin a;
     if (!open_cluster(f, c->cluster, &a))
-        msk_refuse(out, "ServiceUnavailableException", NULL, "The brokers do not answer: %s",
+        msk_refuse(out, "ServiceUnavailableException", NULL, "The brokers do not respond: %s",
                    strbuf_cstr(&a.why));
     else if (c->what == MSK_ADD_SECRETS || c->what == MSK_REMOVE_SECRETS) change_secrets(f, &a, c, out);
     else live_topics(&a, c, out);

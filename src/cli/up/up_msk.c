@@ -93,7 +93,7 @@ static void first_cluster(struct up *u, struct fleet *f)
     base64_add(&coded, settings, sizeof settings - 1);
     fleet_ask(f, "/v1/configurations",
               json_pack("{s:s, s:s, s:s}", "name", USER, "description",
-                        "What the first cluster has beside MSK's defaults", "serverProperties",
+                        "Overrides of MSK's defaults for the first cluster", "serverProperties",
                         strbuf_cstr(&coded)),
               &r);
     json_t *conf = json_pack("{s:O, s:i}", "arn", json_object_get(r.body, "arn"), "revision", 1),
@@ -175,19 +175,18 @@ static void tell(void *arg, const json_t *k)
     }
     const json_t *ports = json_object_get(json_array_get(json_object_get(k, "nodes"), 0), "ports");
     printf("  %-32s localhost:%ld\n\n", "ZookeeperConnectString", msk_number(ports, "PLAINTEXT"));
-    printf(
-        "In another terminal:\n\n"
-        "  cd '%s' && . ./env\n"
-        "  bin/kafka-topics.sh --create --bootstrap-server localhost:%ld --command-config client.properties "
-        "\\\n"
-        "      --replication-factor %d --partitions 1 --topic MSKTutorialTopic\n"
-        "  bin/kafka-console-producer.sh --broker-list localhost:%ld --producer.config client.properties \\\n"
-        "      --topic MSKTutorialTopic\n\n"
-        "Settings for each way in: client-iam.properties, client-scram.properties, client-tls.properties.\n"
-        "What IAM lets " USER " do is in policy.json; a change holds within 10 seconds.\n"
-        "What brokers say is in clusters/NAME/node-N/log.\n"
-        "Ctrl-C stops everything; the same command starts it again.\n\n",
-        f->home, msk_number(ports, "IAM"), brokers > 1 ? 2 : 1, msk_number(ports, "IAM"));
+    printf("In another terminal:\n\n"
+           "  cd '%s' && . ./env\n"
+           "  bin/kafka-topics.sh --create --bootstrap-server localhost:%ld --command-config "
+           "client.properties \\\n      --replication-factor %d --partitions 1 --topic MSKTutorialTopic\n"
+           "  bin/kafka-console-producer.sh --broker-list localhost:%ld --producer.config client.properties "
+           "\\\n      --topic MSKTutorialTopic\n\n"
+           "Client settings for each listener: client-iam.properties, client-scram.properties, "
+           "client-tls.properties.\n"
+           "The IAM permissions of " USER " are in policy.json; a change takes effect within 10 seconds.\n"
+           "Broker logs are in clusters/NAME/node-N/log.\n"
+           "Ctrl-C stops everything; the same command starts it again.\n\n",
+           f->home, msk_number(ports, "IAM"), brokers > 1 ? 2 : 1, msk_number(ports, "IAM"));
     fflush(stdout);
     strbuf_fini(&at);
 }
@@ -218,10 +217,10 @@ static void refuse_changes(const struct fleet *f, const struct up *u, const stru
     const char *region = msk_text(f->m.state, "region"), *account = msk_text(f->m.state, "account");
     if ((cli_given(o, "region") && strcmp(u->region, region) != 0) ||
         (cli_given(o, "account") && strcmp(u->account, account) != 0))
-        cli_die("%s belongs to account %s in %s; name another folder with --dir for another one.", f->home,
-                account, region);
+        cli_die("%s belongs to account %s in %s; for a different one, choose another directory with --dir.",
+                f->home, account, region);
     if (cli_given(o, "brokers") || cli_given(o, "name") || cli_given(o, "racks"))
-        printf("%s is there already: --brokers, --name and --racks would be for a new one.\n", f->home);
+        printf("%s already exists: --brokers, --name and --racks apply only to a new cluster.\n", f->home);
 }
 /* One at a time; the handle stays open as long as this process. */
 static void hold(const struct fleet *f)
@@ -230,7 +229,7 @@ static void hold(const struct fleet *f)
     snprintf(path, sizeof path, "%s/.lock", f->home);
     int fd = os_open(NULL, path, OS_WRITE | OS_CREATE);
     if (fd < 0) up_fail(path);
-    if (os_lock(NULL, fd)) cli_die("%s is in use: moldau up --msk runs there already.", f->home);
+    if (os_lock(NULL, fd)) cli_die("%s is in use: moldau up --msk is already running there.", f->home);
 }
 
 int up_msk(const struct cli_option *o)
@@ -249,7 +248,7 @@ int up_msk(const struct cli_option *o)
     if (os_self_path(f.self, sizeof f.self)) up_fail("this program's path");
     up_open_folder(cli_given(o, "dir") ? cli_value(o, "dir") : "msk", f.home);
     if (has(f.home, "server.properties") || has(f.home, UP_MARK))
-        cli_die("%s has a cluster of another kind, without a control plane; name another folder with --dir.",
+        cli_die("%s contains a cluster without a control plane; choose another directory with --dir.",
                 f.home);
     hold(&f);
     snprintf(u.path, sizeof u.path, "%s", f.home);

@@ -115,9 +115,9 @@ static void node_leave_alone(struct supervisor *s, struct running *r)
 {
     char text[4400];
     node_set(r, ALONE);
-    say(s, "%s ended %d times soon after its start and is left alone; the end of its log says why", r->name,
-        r->quick_ends);
-    snprintf(text, sizeof text, "%s does not start; the end of %s says why.", r->name, r->log);
+    say(s, "%s exited %d times shortly after starting and will not be restarted; see the end of its log",
+        r->name, r->quick_ends);
+    snprintf(text, sizeof text, "%s failed to start; see the end of %s.", r->name, r->log);
     answer_asker(s, r, UP_SORRY, text);
     answer_starters(s, UP_SORRY, text);
 }
@@ -159,16 +159,17 @@ static void all_ready(struct supervisor *s)
     up_bootstrap(s->c, &b);
     const char *all = strbuf_cstr(&b);
     int one = (int)strcspn(all, ",");
-    printf("\nbootstrap: %s\n\n"
+    printf("\n"
+           "bootstrap: %s\n\n"
            "In another terminal:\n\n"
            "  cd '%s'\n"
            "  bin/kafka-topics.sh --bootstrap-server %.*s --create --topic hello --partitions 3\n"
            "  echo world | bin/kafka-console-producer.sh --bootstrap-server %.*s --topic hello\n"
            "  bin/kafka-console-consumer.sh --bootstrap-server %.*s --topic hello --from-beginning "
            "--max-messages 1\n\n"
-           "moldau up --status, --restart and --stop with --dir '%s' tell how it is, restart node by node, "
-           "and stop it,\n"
-           "as Ctrl-C does. The same command starts it again, with its data.\n\n",
+           "moldau up --status, --restart and --stop with --dir '%s' show its state, restart it node by "
+           "node, and stop it.\n"
+           "Ctrl-C also stops it. The same command starts it again, with its data.\n\n",
            all, s->c->path, one, all, one, all, one, all, s->c->path);
     fflush(stdout);
     strbuf_fini(&b);
@@ -212,7 +213,7 @@ static void node_ended(struct supervisor *s, struct running *r)
     node_follow(s, r, true);
     if (r->state == STOPPING) {
         node_set(r, DOWN);
-        if (code) say(s, "%s ended with exit code %d when it was stopped", r->name, code);
+        if (code) say(s, "%s exited with code %d when it was stopped", r->name, code);
         if (r->wanted && !s->stopping) node_start(s, r);
         return;
     }
@@ -223,8 +224,8 @@ static void node_ended(struct supervisor *s, struct running *r)
     }
     node_set(r, DOWN);
     r->due_ms = now + AGAIN_MS;
-    if (code > 128) say(s, "%s was ended by signal %d; it is started again", r->name, code - 128);
-    else say(s, "%s ended with exit code %d; it is started again", r->name, code);
+    if (code > 128) say(s, "%s was killed by signal %d; restarting it", r->name, code - 128);
+    else say(s, "%s exited with code %d; restarting it", r->name, code);
 }
 
 /* ---- stop ---- */
@@ -287,7 +288,7 @@ static void restart(struct supervisor *s, int fd, long id)
     const char *no = s->stopping ? "The cluster is stopping." : NULL;
     if (id < 1 || id > s->c->nodes_n) no = "The cluster had no such node when it was started.";
     for (int i = 0; i < s->c->nodes_n; i++)
-        if (s->nodes[i].asker >= 0) no = "Somebody else restarts the cluster now.";
+        if (s->nodes[i].asker >= 0) no = "Another restart is already in progress.";
     if (no) {
         answer(fd, UP_SORRY, no);
         asker_close(s, fd);
@@ -345,7 +346,8 @@ static void asked(struct supervisor *s, int fd)
     }
     if (strcmp(m, "status") == 0) tell_status(s, fd);
     else if (n > 0)
-        answer(fd, UP_SORRY, "The cluster was started by another version, which does not know this.");
+        answer(fd, UP_SORRY,
+               "The cluster was started by another version, which does not support this command.");
     asker_close(s, fd);
 }
 
@@ -365,7 +367,7 @@ static void node_due(struct supervisor *s, struct running *r)
     r->due_ms = INT64_MAX;
     if (r->state == DOWN && !s->stopping) node_start(s, r);
     else if (r->state == STOPPING) {
-        say(s, "%s does not stop and is made to", r->name);
+        say(s, "%s did not stop; killing it", r->name);
         os_child_signal(&r->child, SIGKILL);
     }
 }
@@ -417,7 +419,7 @@ int up_run(struct up_cluster *c)
     for (int i = 0; i < c->nodes_n; i++) open_node(&s, &s.nodes[i], &c->nodes[i]);
     for (int i = 0; i < c->nodes_n; i++) node_start(&s, &s.nodes[i]);
     while (goes_on(&s)) turn(&s);
-    say(&s, s.stopping ? "all nodes have stopped" : "no node runs any more");
+    say(&s, s.stopping ? "all nodes have stopped" : "no nodes are running");
     bool stopped = s.stopping;
     free(s.server);
     strbuf_fini(&why);

@@ -31,7 +31,7 @@ static void refuse(const struct msk_live_call *c, struct msk_reply *out, int16_t
 static bool call(struct admin *a, int16_t key, const void *req, void *resp, struct msk_reply *out)
 {
     if (admin_call(a, key, -1, req, resp) == 0) return true;
-    msk_refuse(out, "ServiceUnavailableException", NULL, "The brokers do not answer: %s",
+    msk_refuse(out, "ServiceUnavailableException", NULL, "The brokers do not respond: %s",
                strbuf_cstr(&a->why));
     return false;
 }
@@ -62,7 +62,8 @@ static int32_t read_settings(struct admin *a, const struct msk_live_call *c, str
     int32_t n = 0;
     strbuf_init(&text);
     if (!base64_read(slice_cstr(msk_text(c->body, "configs")), &text)) {
-        msk_refuse(r, "BadRequestException", "configs", "Settings are lines name=value in base64.");
+        msk_refuse(r, "BadRequestException", "configs",
+                   "Settings must be name=value lines, encoded in base64.");
         n = -1;
     }
     char *at = arena_strndup(&a->c.arena, strbuf_cstr(&text), text.n), *line;
@@ -71,7 +72,7 @@ static int32_t read_settings(struct admin *a, const struct msk_live_call *c, str
         char *value = strchr(line, '=');
         if (!*line || *line == '#') continue;
         if (!value || value == line) {
-            msk_refuse(r, "BadRequestException", "configs", "Settings are lines name=value: %s", line);
+            msk_refuse(r, "BadRequestException", "configs", "Settings must be name=value lines: %s", line);
             n = -1;
             break;
         }
@@ -143,7 +144,7 @@ static void list(struct admin *a, const struct msk_live_call *c, struct msk_repl
     struct kp_metadata_response m;
     json_t *all = json_array();
     if (caller_metadata(&a->c, NULL, -1, &m, &a->why))
-        msk_refuse(out, "ServiceUnavailableException", NULL, "The brokers do not answer: %s",
+        msk_refuse(out, "ServiceUnavailableException", NULL, "The brokers do not respond: %s",
                    strbuf_cstr(&a->why));
     else {
         qsort(m.topics, (size_t)m.topics_n, sizeof *m.topics, name_cmp);
@@ -162,7 +163,7 @@ static const topic_told *find(struct admin *a, const struct msk_live_call *c, st
     struct kp_metadata_response m;
     const struct slice one = slice_cstr(c->topic);
     if (caller_metadata(&a->c, &one, 1, &m, &a->why))
-        msk_refuse(out, "ServiceUnavailableException", NULL, "The brokers do not answer: %s",
+        msk_refuse(out, "ServiceUnavailableException", NULL, "The brokers do not respond: %s",
                    strbuf_cstr(&a->why));
     else if (m.topics_n != 1 || m.topics[0].error_code)
         refuse(c, out, m.topics_n ? m.topics[0].error_code : (int16_t)KERR_UNKNOWN_TOPIC_OR_PARTITION,
@@ -208,7 +209,7 @@ static void create(struct admin *a, const struct msk_live_call *c, struct msk_re
     if (n < 0) return;
     if (count < 1 || count > INT32_MAX || factor < 1 || factor > INT16_MAX) {
         msk_refuse(out, "BadRequestException", "partitionCount",
-                   "A topic has one partition and one replica at least.");
+                   "A topic needs at least one partition and one replica.");
         return;
     }
     kp_create_topics_request_creatable_topic_init(&t);

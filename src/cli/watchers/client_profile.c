@@ -25,9 +25,7 @@ static int iam_set(struct properties *to, const struct lag_iam *iam, struct strb
 {
     struct strbuf jaas;
     if (*iam->role_arn) {
-        strbuf_printf(why,
-                      "[iam.%s] role-arn: roles are not assumed here; name a profile whose credentials are "
-                      "the role's",
+        strbuf_printf(why, "[iam.%s] role-arn is not supported; use a profile with the role's credentials",
                       iam->name);
         return ERR_INVALID_CONFIG;
     }

@@ -16,30 +16,30 @@ extern char **environ;
 
 static struct cli_option options[] = {
     {.name = "bootstrap-server", .takes_value = true, .help = "the cluster: host:port,host:port"},
-    {.name = "cluster", .takes_value = true, .help = "what it is called in answers (default: local)"},
+    {.name = "cluster", .takes_value = true, .help = "the cluster's name in responses (default: local)"},
     {.name = "listen",
      .takes_value = true,
-     .help = "where questions are answered: host:port (default: 127.0.0.1:8000)"},
+     .help = "the HTTP address to listen on, host:port (default: 127.0.0.1:8000)"},
     {.name = "history",
      .takes_value = true,
-     .help = "keeps what was in this file: charts, and a restart that goes on where it was"},
+     .help = "store the lag history in this file, for charts and to resume after a restart"},
     {.name = "config",
      .takes_value = true,
-     .help = "several clusters, notices and everything else: a file as Burrow's burrow.toml"},
-    {.name = "watch", .help = "show a table that goes on, instead of answering over HTTP"},
+     .help = "a configuration file in burrow.toml format, for multiple clusters, notifications and more"},
+    {.name = "watch", .help = "show a live table instead of serving HTTP"},
     {.name = "record",
      .takes_value = true,
-     .help = "append what consumer-groups --describe says of this group to GROUP_consumer_group_offset.log "
-             "every 10 s"},
+     .help = "append the output of consumer-groups --describe for this group to "
+             "GROUP_consumer_group_offset.log every 10 s"},
     {.name = "seconds",
      .takes_value = true,
-     .help = "for --record and --watch: between two looks; for explain: how long it looks"},
+     .help = "the sampling interval for --record and --watch; the observation time for explain"},
     {.name = "metrics",
      .takes_value = true,
-     .help = "for explain: the metrics of a moldau broker, host:port"},
+     .help = "for explain: the metrics address of a moldau broker, host:port"},
     {.name = "command-config",
      .takes_value = true,
-     .help = "properties file of the client: TLS, logins (docs/SECURITY.md)"},
+     .help = "client properties file for TLS and authentication (docs/SECURITY.md)"},
     {0},
 };
 
@@ -98,9 +98,9 @@ static void configure(struct lag_config *c)
     strbuf_init(&notes);
     strbuf_init(&why);
     if (!path == !cli_given(options, "bootstrap-server"))
-        tool_usage_error("Give either --bootstrap-server or --config.");
+        tool_usage_error("Specify either --bootstrap-server or --config.");
     if (path && cli_given(options, "command-config"))
-        tool_usage_error("In %s each cluster's client-profile has a command-config of its own.", path);
+        tool_usage_error("With %s, set command-config in each cluster's client-profile instead.", path);
     if (!path) options_text(&text);
     else if (!read_text(NULL, path, &text, &why))
         tool_usage_error("%s cannot be read: %s", path, strbuf_cstr(&why));
@@ -141,8 +141,8 @@ static void on_notice(void *arg, struct lag_message *m)
     struct outside *o = arg;
     if (o->record) {
         struct strbuf text = {0};
-        strbuf_printf(&text, "%s is told that incident %s %s", m->to->name, m->id,
-                      m->close ? "is over" : "is there");
+        strbuf_printf(&text, "notifying %s that incident %s %s", m->to->name, m->id,
+                      m->close ? "is closed" : "is open");
         record_decided(o->record, os_wall_ms(o->os), "notice", strbuf_cstr(&m->about), strbuf_cstr(&text));
         strbuf_fini(&text);
     }
@@ -196,7 +196,8 @@ static int run(struct shard *shard, const struct lag_config *config, struct clie
         const struct serve_guest guest = {cloudwatch_answer, o.cloudwatch};
         if (rc == 0) rc = serve_start(&serve, &o.monitor, record_history(o.record), &guest, why);
         for (int i = 0; i < serve.webs_n; i++)
-            logline(LOG_INFO, config->https[i].name, "answers at port %u, such as /v3/kafka", serve.ports[i]);
+            logline(LOG_INFO, config->https[i].name, "serving HTTP on port %u; try /v3/kafka",
+                    serve.ports[i]);
         if (rc == 0) {
             os_on_stop_signal(shard->os, &stopped);
             shard_run(shard);
@@ -221,11 +222,10 @@ int lag_main(int argc, char **argv)
     cli_parse(argc, argv,
               "usage: moldau lag --bootstrap-server HOST:PORT | --config FILE\n"
               "       moldau lag explain GROUP --bootstrap-server HOST:PORT\n"
-              "Watches how far consumer groups are behind, and answers over HTTP as Burrow does; or says why "
-              "one is stuck.",
+              "Monitors consumer lag and serves Burrow's HTTP API, or explains why a group is stuck.",
               options, &rest, &rest_n);
     if (rest_n == 2 && strcmp(rest[0], "explain") == 0) return lag_explain(options, rest[1]);
-    if (rest_n) tool_usage_error("Write moldau lag explain GROUP, or no words at all.");
+    if (rest_n) tool_usage_error("Unexpected arguments; the only subcommand is moldau lag explain GROUP.");
     if (cli_given(options, "record")) return lag_record(options, cli_value(options, "record"));
     if (cli_given(options, "watch")) return lag_watch(options);
     configure(&config);

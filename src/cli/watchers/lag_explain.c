@@ -25,14 +25,13 @@ static void of_members(struct findings *f, const struct group_pace *p)
 {
     const struct group_state *g = &p->group;
     if (!g->members_n)
-        found(f, "It has no member: nobody consumes. Its offsets are kept for offsets.retention.minutes (7 "
-                 "days unless set) after "
-                 "the last one left; then auto.offset.reset decides where the next one begins.");
+        found(f, "The group has no members. Its offsets are kept for offsets.retention.minutes (7 days by "
+                 "default) after the last member left; after that, auto.offset.reset decides where a new "
+                 "member starts.");
     else if (!slice_eq_cstr(g->state, "Stable"))
         found(f,
-              "It is rebalancing (%.*s). If that lasts, a member does not come back from its work: each has "
-              "max.poll.interval.ms "
-              "(5 minutes unless set) for the records of one poll.",
+              "The group is rebalancing (%.*s). If this persists, a member is still processing: each has "
+              "max.poll.interval.ms (5 minutes by default) to finish one poll.",
               TEXT(g->state));
     if (g->members_n > p->busy && slice_eq_cstr(g->state, "Stable"))
         found(f,
@@ -49,43 +48,35 @@ static void of_partitions(struct findings *f, const struct group_pace *p)
         none += x->committed < 0;
         if (x->committed >= 0 && x->start > x->committed)
             found(f,
-                  "%.*s-%d: retention has deleted %lld records that it never read (it stands at %lld, the "
-                  "log begins at %lld). "
-                  "Raise retention.ms or retention.bytes of the topic, or consume faster; the next poll "
-                  "begins by "
-                  "auto.offset.reset.",
+                  "%.*s-%d: retention has deleted %lld records that the group never read (its offset is "
+                  "%lld, the log begins at %lld). Raise retention.ms or retention.bytes of the topic, or "
+                  "consume faster; the next poll starts according to auto.offset.reset.",
                   TEXT(x->tp.topic), x->tp.part, (long long)(x->start - x->committed),
                   (long long)x->committed, (long long)x->start);
         if (x->committed >= 0 && x->end >= 0 && x->committed > x->end)
             found(f,
-                  "%.*s-%d: its offset %lld lies behind the log's end %lld: the topic was made anew. Reset "
-                  "the offsets "
-                  "(consumer-groups --reset-offsets).",
+                  "%.*s-%d: the committed offset %lld is past the log end %lld: the topic was recreated. "
+                  "Reset the offsets (consumer-groups --reset-offsets).",
                   TEXT(x->tp.topic), x->tp.part, (long long)x->committed, (long long)x->end);
         if (lag <= 0 || x->done) continue;
         if (!x->member) nobodys++;
         else if (!stuck++) example = x;
     }
     if (none && none == p->n && p->group.members_n)
-        found(
-            f,
-            "It has members and has never committed an offset: the first records fail, or take longer "
-            "than anyone has waited, or nobody commits (enable.auto.commit=false). A member that takes over "
-            "begins by auto.offset.reset.");
+        found(f, "The group has members but has never committed an offset: the first records are failing or "
+                 "still in progress, or the application does not commit (enable.auto.commit=false). A new "
+                 "member will start according to auto.offset.reset.");
     else if (none)
-        found(f,
-              "%d partitions have no committed offset: what is in them is read from where auto.offset.reset "
-              "says.",
+        found(f, "%d partitions have no committed offset: auto.offset.reset decides where reading starts.",
               none);
-    if (nobodys && p->group.members_n) found(f, "%d partitions with lag belong to no member.", nobodys);
+    if (nobodys && p->group.members_n)
+        found(f, "%d partitions with lag are not assigned to any member.", nobodys);
     if (stuck)
         found(f,
               "%d partitions have lag, a member, and no commit in %.0f s; %.*s-%d is at offset %lld with "
-              "%.*s%.*s. Either one record "
-              "or one poll takes longer than that, or commits are refused because the member was put out "
-              "meanwhile "
-              "(max.poll.interval.ms): take fewer records a poll (max.poll.records), commit after each, or "
-              "allow more time.",
+              "%.*s%.*s. Either one record or one poll takes longer than that, or commits are refused "
+              "because the member was removed from the group (max.poll.interval.ms): fetch fewer records per "
+              "poll (max.poll.records), commit after each, or allow more time.",
               stuck, p->seconds, TEXT(example->tp.topic), example->tp.part, (long long)example->committed,
               TEXT(example->member->client_id), TEXT(example->member->host));
 }
@@ -94,11 +85,12 @@ static void of_pace(struct findings *f, const struct group_pace *p)
     double in = (double)p->arrived / p->seconds, out = (double)p->done / p->seconds;
     if (p->lag && p->done && in > out)
         found(f,
-              "%.1f records a second arrive and %.1f are done: the lag grows. moldau advise TOPIC says how "
-              "many consumers it takes.",
+              "%.1f records arrive per second and %.1f are processed, so the lag grows. moldau advise TOPIC "
+              "estimates how many consumers you need.",
               in, out);
     else if (p->lag && p->done && out > in)
-        found(f, "It catches up: the lag is gone in %.0f s at this pace.", (double)p->lag / (out - in));
+        found(f, "The group is catching up: at this rate the lag will be gone in %.0f s.",
+              (double)p->lag / (out - in));
 }
 
 /* Counters of moldau's brokers about this group, each with what it means. */
@@ -108,20 +100,17 @@ static void of_metrics(struct findings *f, const char *page, const char *group)
         const char *name, *means;
     } known[] = {
         {"moldau_group_commits_refused_total",
-         "commits were refused: the member had been put out, or the group had rebalanced. Its "
-         "records went to others and were done twice"},
+         "commits were refused: the member had been removed, or the group had rebalanced. Its records went "
+         "to others and were processed twice"},
         {"moldau_group_members_idle_total",
-         "times a member left because its application did not poll for max.poll.interval.ms: take "
-         "fewer records a poll (max.poll.records) or allow more time"},
+         "times a member left because its application did not poll for max.poll.interval.ms: fetch fewer "
+         "records per poll (max.poll.records) or allow more time"},
         {"moldau_group_members_absent_total",
-         "members were put out because they did not come to a rebalance in time "
-         "(max.poll.interval.ms)"},
-        {"moldau_group_members_silent_total",
-         "members were put out because no heartbeat came for session.timeout.ms: processes that "
-         "died, or stood still"},
-        {"moldau_group_offsets_expired_total",
-         "committed offsets have expired (offsets.retention.minutes): the group began by "
-         "auto.offset.reset again"},
+         "members were removed because they did not rejoin in time (max.poll.interval.ms)"},
+        {"moldau_group_members_silent_total", "members were removed because no heartbeat arrived for "
+                                              "session.timeout.ms: their processes died or stalled"},
+        {"moldau_group_offsets_expired_total", "committed offsets have expired (offsets.retention.minutes): "
+                                               "the group restarted according to auto.offset.reset"},
     };
     struct strbuf want;
     strbuf_init(&want);
@@ -159,7 +148,7 @@ int lag_explain(const struct cli_option *options, const char *group)
         of_partitions(&f, &p);
         of_pace(&f, &p);
         if (page.n) of_metrics(&f, strbuf_cstr(&page), group);
-        if (!f.n) printf("- Nothing is wrong with it.\n");
+        if (!f.n) printf("- No problems found.\n");
     } else fprintf(stderr, "moldau lag: %s\n", strbuf_cstr(&a.why));
     strbuf_fini(&page);
     admin_close(&a);

@@ -49,7 +49,7 @@ static int pid_of(const char *path, struct strbuf *why)
     if (os_read_file(NULL, path, PID_BYTES_MAX, &text) == 0 && text.n) {
         pid = strtol(strbuf_cstr(&text), &end, 10);
         if (pid <= 0 || pid > INT32_MAX || end[strspn(end, "\r\n")]) {
-            strbuf_printf(why, "%s has something else in it than a process id; name another pidfile", path);
+            strbuf_printf(why, "%s does not contain a process id; choose another pidfile", path);
             pid = 0;
         }
     }
@@ -63,9 +63,10 @@ int lag_pid_begin(const struct lag_config *c, struct strbuf *why)
     if (!c->pidfile_wanted) return 0;
     int pid = pid_of(c->pidfile, why);
     if (pid)
-        strbuf_printf(why,
-                      "%s says that it runs already, as process %d; end that one, or name another pidfile",
-                      c->pidfile, pid);
+        strbuf_printf(
+            why,
+            "%s shows that the monitor is already running as process %d; stop it, or choose another pidfile",
+            c->pidfile, pid);
     if (why->n) return ERR_EXISTS;
     int n = snprintf(text, sizeof text, "%d\n", (int)getpid());
     if (os_write_file_over(NULL, c->pidfile, text, (size_t)n) == 0) return 0;

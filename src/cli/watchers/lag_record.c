@@ -87,7 +87,7 @@ int lag_get_page(const char *where, struct strbuf *out, struct strbuf *why)
         else strbuf_add(out, buf, (size_t)got);
     }
     if (fd >= 0) os_close_wait(fd);
-    if (rc) strbuf_printf(why, "%s does not answer: %s", where, os_why());
+    if (rc) strbuf_printf(why, "%s does not respond: %s", where, os_why());
     else if (!strstr(strbuf_cstr(out), " 200 ")) {
         strbuf_printf(why, "%s has no such page", where);
         rc = ERR_NOENT;

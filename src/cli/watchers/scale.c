@@ -19,32 +19,36 @@ static struct cli_option options[] = {
     {.name = "bootstrap-server", .takes_value = true, .help = "the cluster: host:port,host:port"},
     {.name = "command-config",
      .takes_value = true,
-     .help = "properties file of the client: TLS, logins (docs/SECURITY.md)"},
+     .help = "client properties file for TLS and authentication (docs/SECURITY.md)"},
     {.name = "config",
      .takes_value = true,
      .help = "a file with [alarm.NAME] and [scale.NAME] sections (docs/SCALE.md)"},
     {.name = "group", .takes_value = true, .help = "the consumer group to scale"},
     {.name = "topic",
      .takes_value = true,
-     .help = "its topic; may be given several times (default: all of the group)"},
-    {.name = "min", .takes_value = true, .help = "fewest consumers (default: 0)"},
+     .help = "a topic to watch; may be given several times (default: all of the group's topics)"},
+    {.name = "min", .takes_value = true, .help = "minimum number of consumers (default: 0)"},
     {.name = "max",
      .takes_value = true,
-     .help = "most consumers (default: 100, and never more than partitions)"},
-    {.name = "lag-threshold", .takes_value = true, .help = "records of lag for each consumer (default: 10)"},
-    {.name = "polling-interval", .takes_value = true, .help = "seconds between two looks (default: 30)"},
+     .help = "maximum number of consumers (default: 100, limited to the number of partitions)"},
+    {.name = "lag-threshold",
+     .takes_value = true,
+     .help = "target lag per consumer, in records (default: 10)"},
+    {.name = "polling-interval", .takes_value = true, .help = "seconds between checks (default: 30)"},
     {.name = "cooldown-period",
      .takes_value = true,
-     .help = "seconds without lag before it goes to the fewest (default: 300)"},
-    {.name = "dry-run", .help = "say what would be done, and do nothing"},
+     .help = "seconds without lag before scaling down to the minimum (default: 300)"},
+    {.name = "dry-run", .help = "print the decisions without acting on them"},
     {.name = "history",
      .takes_value = true,
-     .help = "a file that keeps each decision, and from which --replay takes the lag; `moldau lag --history` "
-             "writes the same"},
+     .help = "a file for recording decisions, shared with `moldau lag --history`; --replay reads the lag "
+             "from it"},
     {.name = "replay",
      .takes_value = true,
-     .help = "hours that are gone: say what would have been done in them, and do nothing"},
-    {.name = "cluster", .takes_value = true, .help = "of --replay: its name in the history (default: local)"},
+     .help = "print the decisions that would have been made over this many past hours"},
+    {.name = "cluster",
+     .takes_value = true,
+     .help = "with --replay: the cluster's name in the history (default: local)"},
     {0},
 };
 
@@ -120,9 +124,8 @@ static void topics_check(struct program *p, struct watch *w, int64_t now_ms)
         t->missing = !watch_topic(w, slice_cstr(t->name));
         missing |= t->missing;
         if (t->missing && (tell || !was))
-            logline(LOG_WARN, "scale", "there is no topic %s: nothing is done for its lag until it is made",
-                    t->name);
-        if (was && !t->missing) logline(LOG_INFO, "scale", "topic %s is there now", t->name);
+            logline(LOG_WARN, "scale", "there is no topic %s: ignoring it until it is created", t->name);
+        if (was && !t->missing) logline(LOG_INFO, "scale", "topic %s now exists", t->name);
     }
     if (tell) p->missing_told_ms = now_ms;
     if (!missing || now_ms - p->missing_looked_ms < MISSING_LOOK_MS) return;
@@ -197,8 +200,7 @@ static void leave(struct os_msg *m, void *owner)
     for (int i = 0; i < p->conf.scalers_n; i++)
         if (p->targets[i]) target_processes(p->targets[i], &pids);
     if (pids.n)
-        logline(LOG_WARN, "scale", "ends without waiting, and leaves running: process %s",
-                strbuf_cstr(&pids));
+        logline(LOG_WARN, "scale", "exiting without waiting; still running: process %s", strbuf_cstr(&pids));
     os_exit(1);
 }
 
@@ -232,11 +234,11 @@ static void read_options(struct program *p, char **argv)
     s->scaler.cooldown_ms = tool_number(options, "cooldown-period", 300, 0, 86400) * 1000;
     s->target.dry = cli_given(options, "dry-run");
     s->target.argv = argv;
-    if (!s->scaler.group) tool_usage_error("Give a --group to scale, or a --config file.");
+    if (!s->scaler.group) tool_usage_error("Specify a --group to scale, or a --config file.");
     if ((!argv || !*argv) && !s->target.dry)
         tool_usage_error(
-            "Say behind -- which program is a consumer, such as -- moldau app consumer; or give --dry-run.");
-    if (s->scaler.most < s->scaler.least) tool_usage_error("--max is at least --min.");
+            "Specify the consumer command after --, such as -- moldau app consumer, or use --dry-run.");
+    if (s->scaler.most < s->scaler.least) tool_usage_error("--max must be at least --min.");
     p->conf.scalers = s;
     p->conf.scalers_n = 1;
 }
@@ -253,7 +255,7 @@ int scale_main(int argc, char **argv)
               "usage: moldau scale --bootstrap-server HOST:PORT --group GROUP [OPTION]... -- PROGRAM "
               "[ARGUMENT]...\n"
               "       moldau scale --config FILE\n"
-              "Keeps as many consumers running as the group's lag asks for.",
+              "Keeps as many consumers running as the group's lag requires.",
               options, NULL, NULL);
     const char *path = cli_value(options, "config"), *servers = cli_value(options, "bootstrap-server"),
                *history = cli_value(options, "history"), *cluster = cli_value(options, "cluster");
@@ -263,7 +265,7 @@ int scale_main(int argc, char **argv)
     strbuf_init(&why);
     if (history && history_check(NULL, history, &why)) tool_usage_error("%s", strbuf_cstr(&why));
     if (cli_given(options, "replay")) {
-        if (!history) tool_usage_error("--replay needs --history FILE, as `moldau lag --history` writes it.");
+        if (!history) tool_usage_error("--replay needs --history FILE, written by `moldau lag --history`.");
         return scale_replay(&p.conf, history, cluster ? cluster : "local",
                             tool_number(options, "replay", 24, 1, 24 * 366));
     }

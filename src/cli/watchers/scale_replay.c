@@ -296,7 +296,7 @@ int scale_replay(const struct scale_conf *conf, const char *path, const char *cl
     for (int i = 0; i < conf->scalers_n; i++) {
         const struct scaler_conf *s = &conf->scalers[i].scaler;
         if (!s->topics_n && s->policy != SCALER_STEPS)
-            tool_usage_error("--replay needs to know the topics of %s by their names.", s->name);
+            tool_usage_error("--replay needs explicit topic names for %s.", s->name);
         for (int k = 0; k < s->topics_n; k++) pair_of(&r, s->group, s->topics[k]);
     }
     alone_init(&r.loop);
@@ -315,10 +315,10 @@ int scale_replay(const struct scale_conf *conf, const char *path, const char *cl
         qsort(r.samples, r.samples_n, sizeof *r.samples, by_time);
         run(&r);
     } else
-        fprintf(stderr,
-                "moldau scale: %s has nothing of these groups and topics in cluster %s in the last %lld "
-                "hours\n",
-                path, cluster, (long long)hours);
+        fprintf(
+            stderr,
+            "moldau scale: %s has no data for these groups and topics in cluster %s in the last %lld hours\n",
+            path, cluster, (long long)hours);
     bool well = r.samples_n && !r.failed;
     replay_free(&r);
     return well ? 0 : 1;

@@ -36,7 +36,7 @@
         show(await answer.text());
         say("");
       } catch {
-        say("The application does not answer.");
+        say("The application does not respond.");
       }
     }
     setTimeout(refresh, every);

@@ -79,7 +79,7 @@
     try {
       await send();
     } catch (error) {
-      say(error.name === "AbortError" ? "Stopped." : "The application does not answer.", error.name !== "AbortError");
+      say(error.name === "AbortError" ? "Stopped." : "The application does not respond.", error.name !== "AbortError");
     }
     stop = null;
     button.disabled = false;

@@ -26,7 +26,9 @@ static void help(void)
            MOLDAU_VERSION);
     help_line("server", "run a broker");
     for (size_t i = 0; i < NELEMS(tools); i++) help_line(tools[i].name, tools[i].what);
-    printf("\nmoldau COMMAND --help tells more. Without a command a broker starts on localhost:9092.\n");
+    printf("\n"
+           "Run moldau COMMAND --help for details. Without a command, moldau starts a broker on "
+           "localhost:9092.\n");
 }
 
 static int run_tool(char **argv)
@@ -41,7 +43,11 @@ static int run_tool(char **argv)
 
 int main(int argc, char **argv)
 {
-    if (argc < 2) return server_main(0, argv);
+    if (argc < 2) {
+        fprintf(stderr, "Starting a broker on localhost:9092 with its data in ./moldau-data. "
+                        "Run `moldau --help` to list the commands.\n");
+        return server_main(0, argv);
+    }
     if (strcmp(argv[1], "--version") == 0) {
         printf("moldau %s\n", MOLDAU_VERSION);
         return 0;

@@ -1,0 +1,48 @@
+# The packages of docs/INSTALL.md. They are written to build/dist.
+DIST := $(B)/dist
+
+# make portable: programs that need nothing but glibc, for the packages that cannot depend on other packages.
+PORTABLE := $(B)/portable
+PORTABLE_O := $(B)/o/packaging/portable
+PORTABLE_PROGRAMS := $(addprefix $(PORTABLE)/libexec/,moldau moldau-experiment)
+PORTABLE_FILES := $(PORTABLE_PROGRAMS) $(addprefix $(PORTABLE)/,bin/moldau LICENSE NOTICE)
+PORTABLE_LIBS = $(foreach l,rdkafka jansson sqlite3 pcre2-8,$(call static,$(l),-l$(l))) $(SERVER_LIBS) -lm
+library_file = $(shell $(CC) -print-file-name=$(1))
+portable-files: $(PORTABLE_FILES)
+
+$(PORTABLE_O)/imports.inc: packaging/elf.py $(ALL_A)
+	@mkdir -p $(@D)
+	@python3 $< imports $(foreach l,crypto ssl,$(call library_file,lib$(l).so)) \
+		$(ALL_A) $(filter /%,$(call library_file,librdkafka.a)) > $@.tmp
+	@mv $@.tmp $@
+$(PORTABLE_O)/imports.o: packaging/portable/imports.S $(PORTABLE_O)/imports.inc
+	@$(CC) -I$(@D) -c -o $@ $<
+$(PORTABLE_O)/main.o: $(B)/o/src/main.o
+	@mkdir -p $(@D)
+	@objcopy --redefine-sym os_exec_beside=portable_run_tool $< $@
+$(PORTABLE_O)/main_tools.o: $(B)/o/src/main_tools.o
+	@mkdir -p $(@D)
+	@objcopy --redefine-sym main=tools_main $< $@
+$(PORTABLE)/libexec/moldau: $(patsubst %,$(PORTABLE_O)/%.o,main main_tools tools imports) $(ALL_A)
+$(PORTABLE)/libexec/moldau-experiment: $(patsubst %.c,$(B)/o/%.o,$(EXPERIMENT_C) $(WORLD_C)) $(ALL_A)
+$(PORTABLE_PROGRAMS):
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(LDFLAGS) -s -Wl,--gc-sections -o $@ $^ $(PORTABLE_LIBS)
+$(PORTABLE)/bin/moldau: packaging/portable/moldau.sh $(PORTABLE_PROGRAMS)
+	@mkdir -p $(@D)
+	@minor=$$(python3 packaging/elf.py glibc $(PORTABLE_PROGRAMS)) && sed "s/^minor=0$$/minor=$$minor/" $< > $@
+	@chmod 755 $@
+$(PORTABLE)/LICENSE: LICENSE
+	@install -D -m 644 $< $@
+$(PORTABLE)/NOTICE: packaging/portable/notice.sh
+	@mkdir -p $(@D)
+	@sh $< > $@
+
+# make wheel. Its name depends on the programs, so a stamp stands for it.
+wheel-files: $(B)/wheel.stamp
+$(B)/wheel.stamp: $(PORTABLE_FILES) packaging/wheel_backend.py $(wildcard packaging/python/README.md packaging/python/moldau/*.py)
+	@mkdir -p $(DIST)
+	@rm -f $(DIST)/*.whl
+	@python3 packaging/wheel_backend.py $(DIST)
+	@touch $@

@@ -1,0 +1,32 @@
+"""What the tests of packages share."""
+import glob
+import os
+
+import install
+from broker import ROOT, sh
+
+PYTEST = ["pytest==8.4.2", "kafka-python==2.2.15", "iniconfig==2.1.0", "packaging==25.0", "pluggy==1.6.0", "pygments==2.19.2"]
+# A shell script that prints MAIN_JOB_OUTPUT, given a broker at $kafka.
+MAIN_JOB = """
+moldau topics --bootstrap-server "$kafka" --create --topic orders
+echo tea | moldau console-producer --bootstrap-server "$kafka" --topic orders --request-timeout-ms 60000
+moldau console-consumer --bootstrap-server "$kafka" --topic orders --from-beginning --max-messages 1
+"""
+MAIN_JOB_OUTPUT = "Created topic orders.\ntea\n"
+EPHEMERAL = "read -r kafka < <(exec moldau server --ephemeral)\n"
+
+
+def built(target, pattern):
+    """The path of a package. Under ./test it is up to date already."""
+    sh("make", "-s", "-C", ROOT, target, timeout=1100)
+    return max(glob.glob(ROOT + "/build/dist/" + pattern), key=os.path.getmtime)
+
+
+def pytest_wheels():
+    return install.once("pytest-wheels", repr(PYTEST), lambda d: sh(install.python(), "-m", "pip", "download", "-q", "-d", d, *PYTEST, timeout=600))
+
+
+def write(path, text):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w") as f:
+        f.write(text)

@@ -91,7 +91,7 @@ def answers(binary, folder):
             out = {"metrics of a broker": metrics(stored.web(listener, "/metrics")), "metrics of lag": metrics(stored.web(port, "/metrics"))}
             out["answers of lag"] = {}
             for path in MONITOR:
-                text = stored.web(port, path)
+                text = stored.web(port, path + ("?from=1" if path.endswith("/decisions") else ""))  # the archive is older than the default hour
                 out["answers of lag"][path] = sorted(shape(json.loads(text))) if text.startswith("{") else text[:5] if "metrics" not in path else "text"
         b.stop()
     return out

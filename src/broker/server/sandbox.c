@@ -141,7 +141,7 @@ int sandbox_enter(const struct conf *c, struct strbuf *why)
                 "this process writes to its log directories only, reads only system and configured files, "
                 "and cannot run programs");
     else if (strcmp(when, "auto") == 0)
-        logline(LOG_WARN, "sandbox", "disabled: Landlock is not available (%s)", os_why());
+        logline(LOG_WARN, "sandbox", "none: Landlock is not available (%s)", os_why());
     else strbuf_printf(why, "moldau.sandbox=always, but Landlock is not available: %s", os_why());
     for (int i = 0; i < r.n; i++) free((char *)(uintptr_t)r.v[i].path);
     free(r.v);

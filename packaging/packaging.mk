@@ -46,3 +46,17 @@ $(B)/wheel.stamp: $(PORTABLE_FILES) packaging/wheel_backend.py $(wildcard packag
 	@rm -f $(DIST)/*.whl
 	@python3 packaging/wheel_backend.py $(DIST)
 	@touch $@
+
+# make dist: the portable programs in the directories of an Apache Kafka release.
+RELEASE := $(B)/release
+ARCHIVE := $(DIST)/moldau-$(VERSION)-linux-$(shell uname -m).tar.gz
+dist-files: $(ARCHIVE)
+$(ARCHIVE): $(PORTABLE_FILES) $(wildcard README.md bin bin/* docs/* packaging/release/*/*)
+	@echo "  PACK  $@"
+	@rm -rf $(RELEASE)
+	@mkdir -p $(RELEASE) $(@D)
+	@cp -RP $(PORTABLE)/* packaging/release/* README.md docs $(RELEASE)
+	@cp -P bin/* $(RELEASE)/bin
+	@chmod -R u=rwX,go=rX $(RELEASE)
+	@tar -czf $@.tmp -C $(B) --sort=name --owner=0 --group=0 --transform 's/^release/moldau-$(VERSION)/S' release
+	@mv $@.tmp $@

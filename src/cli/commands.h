@@ -13,6 +13,7 @@
     X("topics", topics_main, "create, delete, describe, or change topics")                                   \
     X("console-consumer", console_consumer_main, "print the records of topics")                              \
     X("console-producer", console_producer_main, "write the lines of standard input to a topic")             \
+    X("connect-standalone", connect_standalone_main, "copy lines from files to topics and back")             \
     X("listen", listen_main, "run a program for each record of a group's topics")                            \
     X("app", app_main, "run a sample producer or consumer")                                                  \
     X("consumer-groups", consumer_groups_main, "list, describe, reset and delete groups")                    \

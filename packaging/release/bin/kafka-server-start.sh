@@ -1,0 +1,20 @@
+#!/bin/sh
+# Starts a broker. With -daemon it runs in the background and logs to server.log in $LOG_DIR or logs/.
+set -eu
+base=$(readlink -f "$0")
+base=${base%/*/*}
+daemon=false
+if [ "${1-}" = -daemon ]; then
+    daemon=true
+    shift
+fi
+if [ $# = 0 ]; then
+    echo "USAGE: $0 [-daemon] server.properties [--override property=value]*" >&2
+    exit 1
+fi
+set -- "$base/bin/moldau" server --kafka-log-lines "$@"
+$daemon || exec "$@"
+logs=${LOG_DIR:-$base/logs}
+mkdir -p "$logs"
+exec >>"$logs/server.log"
+nohup "$@" 2>&1 </dev/null &

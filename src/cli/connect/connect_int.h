@@ -1,0 +1,51 @@
+/* moldau connect-standalone: Kafka Connect's file source and file sink, each on a thread of its own.
+ *
+ * 1. A source saves its position only after the broker has acknowledged every line before it.
+ * 2. A sink commits an offset only after every line before it is synced to the file.
+ * So a crash may repeat lines, but loses none. */
+#ifndef MOLDAU_CONNECT_INT_H
+#define MOLDAU_CONNECT_INT_H
+
+#include "cli/rk_tool.h"
+#include "os/blocking.h"
+
+#include <jansson.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define CONNECT_POLL_MS 100
+
+/* The positions of the sources, stored as {"connector": {"file": bytes}}. */
+struct connect_offsets {
+    const char *path;
+    json_t *root;
+    pthread_mutex_t mutex;
+    int lock_fd;
+};
+/* Exits with a message if the file is unusable, or another worker has it. */
+void connect_offsets_init(struct connect_offsets *o, const char *path);
+void connect_offsets_fini(struct connect_offsets *o);
+
+struct connector {
+    struct properties settings;
+    const char *name, *file; /* file NULL: standard input or output */
+    bool is_source, skips_errors;
+    enum { CONVERT_STRING, CONVERT_JSON, CONVERT_JSON_SCHEMA } converter;
+    rd_kafka_t *rk;
+    struct connect_offsets *offsets;
+    atomic_bool *stopping; /* shared by all connectors */
+    bool failed;
+    struct os_thread *thread;
+};
+/* Logs the connector's first failure and stops the worker. */
+void connector_fail(struct connector *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
+
+int64_t connect_offsets_get(const struct connector *c);
+/* Durable on return, unless it has failed the connector. */
+void connect_offsets_set(struct connector *c, int64_t position);
+
+/* The threads; arg is a struct connector. */
+void file_source_run(void *arg);
+void file_sink_run(void *arg);
+
+#endif

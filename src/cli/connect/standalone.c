@@ -1,0 +1,216 @@
+/* The worker: checks all settings, then runs the connectors until a signal arrives or one of them fails. */
+#include "connect/connect_int.h"
+#include "cli/tools.h"
+
+#include <stdlib.h>
+
+#define USE_APACHE "run Apache Kafka's Connect against the broker instead (docs/CONNECT.md)."
+
+void connector_fail(struct connector *c, const char *fmt, ...)
+{
+    if (c->failed) return;
+    struct strbuf why = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    strbuf_vprintf(&why, fmt, ap);
+    va_end(ap);
+    rk_say("ERROR", "[%s] %s", c->name, strbuf_cstr(&why));
+    strbuf_fini(&why);
+    c->failed = true;
+    *c->stopping = true;
+}
+
+/* ---- settings ---- */
+static const char *setting(const struct properties *p, const char *name)
+{
+    const char *value = properties_get(p, name);
+    return value && *value ? value : NULL;
+}
+
+static const char *setting_required(const struct properties *p, const char *path, const char *name)
+{
+    const char *value = setting(p, name);
+    if (!value) cli_die("%s: the setting %s is required.", path, name);
+    return value;
+}
+
+static void settings_read(struct properties *p, const char *path)
+{
+    static const char *const unsupported[] = {"transforms", "config.providers",
+                                              "errors.deadletterqueue.topic.name",
+                                              "topic.creation.default.partitions"};
+    struct strbuf why = {0};
+    if (properties_file(p, path, &why)) cli_die("%s", strbuf_cstr(&why));
+    for (size_t i = 0; i < NELEMS(unsupported); i++)
+        if (setting(p, unsupported[i])) cli_die("%s: %s is not supported; " USE_APACHE, path, unsupported[i]);
+    strbuf_fini(&why);
+}
+
+/* Connect accepts a class with or without its package, and with or without its suffix. */
+static bool is_class(const char *text, const char *package, const char *name, const char *suffix)
+{
+    if (strncmp(text, package, strlen(package)) == 0) text += strlen(package);
+    size_t n = strlen(name);
+    return strncmp(text, name, n) == 0 && (!text[n] || strcmp(text + n, suffix) == 0);
+}
+
+static void connector_read(struct connector *c, const char *path, const struct properties *worker)
+{
+    const struct properties *p = &c->settings;
+    settings_read(&c->settings, path);
+    c->name = setting_required(p, path, "name");
+    c->file = setting(p, "file");
+    const char *class = setting_required(p, path, "connector.class"),
+               *tolerance = setting(p, "errors.tolerance");
+    c->is_source = is_class(class, "org.apache.kafka.connect.file.", "FileStreamSource", "Connector");
+    if (c->is_source) setting_required(p, path, "topic");
+    else if (!is_class(class, "org.apache.kafka.connect.file.", "FileStreamSink", "Connector"))
+        cli_die("%s: only FileStreamSource and FileStreamSink are built in; for %s, " USE_APACHE, path,
+                class);
+    else if (!setting(p, "topics") == !setting(p, "topics.regex"))
+        cli_die("%s: exactly one of topics and topics.regex is required.", path);
+    c->skips_errors = tolerance && strcmp(tolerance, "all") == 0;
+    if (tolerance && !c->skips_errors && strcmp(tolerance, "none") != 0)
+        cli_die("%s: errors.tolerance must be none or all.", path);
+
+    if (!setting(p, "value.converter")) p = worker;
+    class = setting_required(p, path, "value.converter");
+    if (is_class(class, "org.apache.kafka.connect.storage.", "String", "Converter"))
+        c->converter = CONVERT_STRING;
+    else if (is_class(class, "org.apache.kafka.connect.json.", "Json", "Converter"))
+        c->converter =
+            properties_flag(p, "value.converter.schemas.enable", true) ? CONVERT_JSON_SCHEMA : CONVERT_JSON;
+    else cli_die("%s: only JsonConverter and StringConverter are built in; for %s, " USE_APACHE, path, class);
+}
+
+/* ---- clients ---- */
+static void copy_prefixed(struct properties *to, const struct properties *from, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    for (int i = 0; i < from->n; i++)
+        if (strncmp(from->names[i], prefix, n) == 0) properties_set(to, from->names[i] + n, from->values[i]);
+}
+
+static void producer_settings(struct properties *p, const struct connector *c,
+                              const struct properties *worker)
+{
+    properties_set(p, "acks", "all");
+    properties_set(p, "max.in.flight.requests.per.connection", "1");
+    properties_set(p, "delivery.timeout.ms", "2147483647");
+    copy_prefixed(p, worker, "producer.");
+    copy_prefixed(p, &c->settings, "producer.override.");
+}
+
+static void consumer_settings(struct properties *p, const struct connector *c,
+                              const struct properties *worker)
+{
+    struct strbuf group = {0};
+    strbuf_printf(&group, "connect-%s", c->name);
+    properties_set(p, "group.id", group.s);
+    strbuf_fini(&group);
+    properties_set(p, "auto.offset.reset", "earliest");
+    properties_set(p, "allow.auto.create.topics", "true");
+    properties_set(p, "topic.metadata.refresh.interval.ms", "3000"); /* the topic may appear later */
+    properties_set(p, "session.timeout.ms", "10000"); /* a restart after a crash waits this long */
+    copy_prefixed(p, worker, "consumer.");
+    copy_prefixed(p, &c->settings, "consumer.override.");
+    properties_set(p, "enable.auto.commit", "false");
+    properties_set(p, "enable.auto.offset.store", "false");
+}
+
+static void connector_delivered_cb(rd_kafka_t *rk, const rd_kafka_message_t *m, void *c)
+{
+    (void)rk;
+    if (m->err)
+        connector_fail(c, "Cannot send a line to %s: %s", rd_kafka_topic_name(m->rkt),
+                       rd_kafka_err2str(m->err));
+}
+
+static void connector_error_cb(rd_kafka_t *rk, int err, const char *reason, void *arg)
+{
+    (void)rk;
+    struct connector *c = arg;
+    if (err == RD_KAFKA_RESP_ERR__FATAL || err == RD_KAFKA_RESP_ERR__AUTHENTICATION)
+        connector_fail(c, "%s", reason);
+    else if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) rk_say("WARN", "[%s] %s", c->name, reason);
+}
+
+static void connector_connect(struct connector *c, const struct properties *worker, const char *servers)
+{
+    struct properties p = {0};
+    struct strbuf why = {0};
+    rd_kafka_conf_t *conf;
+    char error[512];
+    properties_set(&p, "bootstrap.servers", servers);
+    properties_set(&p, "log_level", "2");
+    if (c->is_source) producer_settings(&p, c, worker);
+    else consumer_settings(&p, c, worker);
+    rk_plain_numbers(&p);
+    if (rk_tool_conf(&p, c->is_source, &conf, &why)) cli_die("%s: %s", c->name, strbuf_cstr(&why));
+    rd_kafka_conf_set_opaque(conf, c);
+    rd_kafka_conf_set_error_cb(conf, connector_error_cb);
+    if (c->is_source) rd_kafka_conf_set_dr_msg_cb(conf, connector_delivered_cb);
+    c->rk = rk_client_new(c->is_source ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER, conf, error, sizeof error);
+    if (!c->rk) cli_die("%s: %s", c->name, error);
+    properties_free(&p);
+    strbuf_fini(&why);
+}
+
+static int connectors_run(struct connector *all, int n)
+{
+    atomic_bool stopping = false;
+    bool failed = false;
+    rk_catch_signals();
+    for (struct connector *c = all; c < all + n; c++) {
+        rk_say("INFO", "Created connector %s", c->name);
+        c->stopping = &stopping;
+        c->thread = os_thread_start(c->is_source ? file_source_run : file_sink_run, c);
+    }
+    rk_say("INFO", "Kafka Connect started");
+    while (!rk_signal && !stopping) os_sleep_ms(CONNECT_POLL_MS);
+    stopping = true;
+    for (struct connector *c = all; c < all + n; c++) {
+        os_thread_join(c->thread);
+        failed |= c->failed;
+        rd_kafka_destroy(c->rk);
+        properties_free(&c->settings);
+        c->stopping = NULL;
+    }
+    rk_say("INFO", "Kafka Connect stopped");
+    return failed ? 1 : 0;
+}
+
+int connect_standalone_main(int argc, char **argv)
+{
+    struct cli_option options[] = {{0}};
+    struct properties worker = {0};
+    struct connect_offsets offsets = {0};
+    char **files;
+    int files_n;
+    cli_parse(argc, argv,
+              "moldau connect-standalone WORKER.properties CONNECTOR.properties...\n"
+              "Copies lines from files to topics and back, as Kafka Connect's file connectors do.",
+              options, &files, &files_n);
+    if (files_n < 2) tool_usage_error("A worker file and at least one connector file are required");
+    settings_read(&worker, files[0]);
+    const char *servers = setting_required(&worker, files[0], "bootstrap.servers");
+    if (setting(&worker, "listeners")) rk_say("WARN", "listeners is ignored: this worker has no REST API");
+    int n = files_n - 1;
+    struct connector *all = xcalloc((size_t)n, sizeof *all);
+    for (int i = 0; i < n; i++) {
+        connector_read(&all[i], files[i + 1], &worker);
+        for (int k = 0; k < i; k++)
+            if (strcmp(all[k].name, all[i].name) == 0) cli_die("Two connectors are named %s.", all[i].name);
+        if (all[i].is_source && all[i].file && !offsets.path)
+            connect_offsets_init(&offsets,
+                                 setting_required(&worker, files[0], "offset.storage.file.filename"));
+        all[i].offsets = &offsets;
+    }
+    for (int i = 0; i < n; i++) connector_connect(&all[i], &worker, servers);
+    int code = connectors_run(all, n);
+    if (offsets.path) connect_offsets_fini(&offsets);
+    properties_free(&worker);
+    free(all);
+    free(files);
+    return code;
+}

@@ -85,13 +85,16 @@ def metrics(text):
 def answers(binary, folder):
     """Of a broker and of a monitor on the data of the archive `watch`."""
     listener, port = free_port(), free_port()
+    with open(folder + "/../expected.json") as f:
+        start = json.load(f)["from"]
+    since = "?from=%d&to=%d" % (start - 3600, start + 3600)  # the archive is older than the default range, the last hour
     with Broker(binary=binary, data=folder + "/broker", moldau_metrics_listener="127.0.0.1:%d" % listener, **stored.KEEP) as b:
         with stored.watching(binary, b.port, port, folder):
             until("the group", lambda: "billing" in stored.web(port, "/v3/kafka/local/consumer") and stored.web(port, "/v3/kafka/local/consumer/billing/lag"))
             out = {"metrics of a broker": metrics(stored.web(listener, "/metrics")), "metrics of lag": metrics(stored.web(port, "/metrics"))}
             out["answers of lag"] = {}
             for path in MONITOR:
-                text = stored.web(port, path + ("?from=1" if path.endswith("/decisions") else ""))  # the archive is older than the default hour
+                text = stored.web(port, path + (since if "/history/" in path else ""))
                 out["answers of lag"][path] = sorted(shape(json.loads(text))) if text.startswith("{") else text[:5] if "metrics" not in path else "text"
         b.stop()
     return out

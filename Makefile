@@ -13,24 +13,33 @@ B := build$(if $(filter-out release,$(V)),/$(V))
 WARN := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -Werror
 CFLAGS_release := -O2 -g
 # what the simulator runs: invariants are looked at after each turn
-CFLAGS_verify := -O2 -g -DMOLDAU_VERIFY
-CFLAGS_asan := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DMOLDAU_VERIFY
+CFLAGS_verify := -O2 -g1 -DMOLDAU_VERIFY
+# Sanitizers need line numbers only (-g1), and -Og compiles in half the time of -O1. At that level gcc takes
+# initialized variables for uninitialized ones; the release build has the warning.
+CFLAGS_asan := -Og -g1 $(if $(findstring clang,$(CC)),,-Wno-maybe-uninitialized) -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DMOLDAU_VERIFY
 CFLAGS_tsan := -O1 -g -fsanitize=thread
-CFLAGS_fuzz := -O1 -g -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
+CFLAGS_fuzz := -O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
 # An include names a room ("os/os.h"), not the place that the room is in.
 PLACES := -Isrc $(addprefix -Isrc/,io kafka broker watch cli)
 CFLAGS += -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE -DMOLDAU_VERSION='"$(VERSION)"' $(PLACES) -Iinclude -I$(B)/gen -pthread
+# The programs and the libraries are made of the same objects.
+CFLAGS += -fPIC -fvisibility=hidden -ffunction-sections -fdata-sections -DMOLDAU_BUILD
 LDFLAGS += $(filter -fsanitize=%,$(CFLAGS_$(V))) -pthread
 # The codecs come into the executable where their archives are installed: each shared one costs a broker memory and time
 # to load, snappy's brings all of C++. What a sanitizer watches stays shared.
 static = $(if $(and $(filter release,$(V)),$(filter /%,$(shell $(CC) -print-file-name=lib$(1).a))),-l:lib$(1).a,$(2))
 SERVER_LIBS := $(call static,zstd,-lzstd) $(call static,lz4,-llz4) $(call static,z,-lz)
 SERVER_LIBS += $(if $(call static,stdc++,),$(call static,snappy,-lsnappy) -l:libstdc++.a,-lsnappy)
-LDFLAGS += -Wl,--as-needed $(if $(filter release,$(V)),-static-libgcc)
+LDFLAGS += -Wl,--as-needed $(if $(filter release,$(V)),-static-libgcc -Xlinker --gc-sections)
 TOOL_LIBS := -lrdkafka -ljansson -lcrypto -lsqlite3 -lpcre2-8 -lm
 LISTEN_LIBS := -lrdkafka -lsqlite3
 ifeq ($(V),fuzz)
 override CC := clang
+# No fuzz target links these rooms: clang only checks them for warnings.
+UNFUZZED := $(patsubst %,src/%/%,$(addprefix broker/,api controller coord net quota raft) $(addprefix watch/,history monitor scale) \
+	$(addprefix cli/,admin experiment listeners up watchers) listen)
+# Optimizing the instrumented codecs takes longer than fuzzing them.
+$(B)/gen/%.o: CFLAGS += -O0
 endif
 
 SCHEMAS := $(shell find proto -type f | sort)
@@ -40,7 +49,7 @@ GEN_C := $(shell [ -f $(GEN_STAMP) ] && find $(B)/gen -name '*.c' | sort)
 ALL_C := $(shell find src -name '*.c' | sort)
 TEST_C := $(filter %_test.c,$(ALL_C))
 FUZZ_C := $(filter %_fuzz.c,$(ALL_C))
-LIB_C := $(filter-out src/main%.c $(TEST_C) $(FUZZ_C),$(ALL_C))
+LIB_C := $(filter-out src/main%.c $(UNFUZZED) $(TEST_C) $(FUZZ_C),$(ALL_C))
 TOOL_C := $(filter src/cli/% src/watch/% src/listen/% src/kafka/rk/% src/io/os/child.c src/io/os/local.c,$(LIB_C))
 SERVER_O := $(patsubst %.c,$(B)/o/%.o,$(filter-out $(TOOL_C),$(LIB_C)))
 TOOL_O := $(TOOL_C:%.c=$(B)/o/%.o)
@@ -57,7 +66,7 @@ named: $(GEN_STAMP)
 	@$(MAKE) --no-print-directory $(patsubst %,%-files,$(sort $(filter $(NAMES),$(or $(MAKECMDGOALS),all)) $(if $(filter install,$(MAKECMDGOALS)),all lib)))
 all-files: $(B)/moldau $(B)/moldau-tools $(B)/moldau-experiment
 unit-files: $(UNIT)
-fuzz-files: $(FUZZ)
+fuzz-files: $(FUZZ) $(patsubst %.c,$(B)/o/%.checked,$(filter $(UNFUZZED),$(filter-out $(TEST_C),$(ALL_C))))
 bench-files: all-files $(patsubst benchmarks/%.c,$(B)/bench/%,$(wildcard benchmarks/*.c benchmarks/listeners/*.c))
 # C programs that the tests under tests/ start, and what they preload into a broker
 PRELOADED := tests/lib/faulty.c
@@ -141,6 +150,10 @@ $(B)/o/%.o: %.c | $(GEN_STAMP)
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
+$(B)/o/%.checked: %.c | $(GEN_STAMP)
+	@mkdir -p $(@D)
+	@$(CC) $(CFLAGS) -fsyntax-only -MMD -MP -MT $@ -MF $@.d $<
+	@touch $@
 # The pages are bytes of the program (.incbin), which the compiler's list of headers does not tell.
 $(B)/o/src/cli/app/pages.o: $(wildcard src/cli/app/page/*)
 $(B)/o/src/cli/experiment/scenarios.o: $(wildcard src/cli/experiment/scenarios/* src/cli/experiment/page/*)
@@ -154,11 +167,7 @@ LIB_SO := libmoldau-listen.so.0
 LISTEN_C := $(filter-out $(TEST_C) $(FUZZ_C) src/kafka/rk/spring%.c src/kafka/rk/setting.c src/kafka/rk/yaml%.c src/kafka/rk/profile.c,$(wildcard src/listen/*.c src/kafka/rk/*.c src/base/*.c)) \
 	$(patsubst %,src/io/os/%.c,linux confine os_util blocking child curl library) $(patsubst %,src/io/tls/%.c,ciphers openssl pem store) \
 	$(patsubst %,src/kafka/auth/%.c,aws aws_ask aws_find aws_profile jansson base64 bearer ini jaas jwks jwt kerberos local_names pcre policy sasl scram)
-LISTEN_O := $(LISTEN_C:%.c=$(B)/pic/%.o)
-$(B)/pic/%.o: %.c
-	@mkdir -p $(@D)
-	@echo "  PIC   $<"
-	@$(CC) $(CFLAGS) -fPIC -fvisibility=hidden -ffunction-sections -fdata-sections -DMOLDAU_BUILD -MMD -MP -c -o $@ $<
+LISTEN_O := $(LISTEN_C:%.c=$(B)/o/%.o)
 $(B)/lib/$(LIB_SO): $(LISTEN_O)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"

@@ -20,6 +20,7 @@ LOOKUP = ROOT + "/build/bench/lookup"
 TXNS = ROOT + "/build/bench/txns"
 MEMBERS = ROOT + "/build/bench/members"
 OFFSETS = ROOT + "/build/bench/offsets"
+os.environ["KAFKA_MEASURED"] = "1"  # see tests/peer/kafka-peer
 sys.path.insert(0, ROOT + "/tests/lib")
 from broker import free_port
 from wire import Wire, batch, text

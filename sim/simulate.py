@@ -13,6 +13,7 @@ A failing seed is printed with the line that runs it again."""
 import concurrent.futures
 import os
 import random
+import signal
 import subprocess
 import sys
 import time
@@ -21,7 +22,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = ROOT + "/build/verify"
 SIM = BUILD + "/sim/sim"
 CORES = os.cpu_count() or 1
-RUN_LIMIT = 900  # seconds of ours, against a simulator that hangs
+RUN_LIMIT = 900  # seconds of CPU time, against a simulator that hangs
 
 
 def make(*targets):
@@ -31,9 +32,8 @@ def make(*targets):
 
 
 def run(program, seed, seconds, *more):
-    try:
-        p = subprocess.run([program, str(seed), str(seconds), *more], capture_output=True, text=True, timeout=RUN_LIMIT)
-    except subprocess.TimeoutExpired:
+    p = subprocess.run(["prlimit", "--cpu=%d" % RUN_LIMIT, program, str(seed), str(seconds), *more], capture_output=True, text=True)
+    if p.returncode == -signal.SIGKILL:
         return "FAIL %d: did not end" % seed
     out = p.stdout.strip().rsplit("\n", 1)[-1]
     if p.returncode not in (0, 1) or not out:

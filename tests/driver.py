@@ -30,6 +30,11 @@ BUILDS.update({"wheel.test": [["wheel"]], "quickstart.test": [["dist"]]})
 # Where none ran before, these are begun first: each takes minutes, and would run alone at the end.
 LONG = ("simulate", "wheel", "app-family", "compaction", "flood", "listeners", "cluster-clients", "spring", "takeover", "app-consumer", "tools", "liar", "app-producer")
 LAST = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
+# These only compute and have no deadlines, so they run at the lowest priority, on the cycles that the others leave.
+BACKGROUND = ("simulate.test", "lint.test")
+BACKGROUND_SECONDS = 4500
+# The kernel shares the processors among sessions before it looks at priorities, unless that is turned off.
+LOWEST = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', "sh"]
 
 
 class Gate:
@@ -48,7 +53,7 @@ class Gate:
         """How idle the cores have been since the last time."""
         with open("/proc/stat") as f:
             ticks = [int(x) for x in f.readline().split()[1:9]]
-        now = time.monotonic(), ticks[3] + ticks[4], sum(ticks)
+        now = time.monotonic(), ticks[1] + ticks[3] + ticks[4], sum(ticks)  # nice, idle, waiting for disks
         last, self.last = self.last, now
         return (now[1] - last[1]) / max(1, now[2] - last[2])
 
@@ -173,6 +178,7 @@ def main():
     took = seconds_before()
     jobs.sort(key=lambda j: -took.get(j[0], 0 if took else j[0].removesuffix(".test") in LONG))
     wrong, gate = [], Gate()
+    background = () if gate.fixed else BACKGROUND
 
     def ended(done):
         nonlocal passed, failed, skipped
@@ -182,12 +188,16 @@ def main():
             p, f, s, lines = tell(name, out, code, spent)
             wrong.extend(lines)
             passed, failed, skipped = passed + p, failed + f, skipped + s
-        gate.leave()
-    with concurrent.futures.ThreadPoolExecutor(gate.fixed or CORES * gate.MORE) as pool:
+        if name not in background:
+            gate.leave()
+    with concurrent.futures.ThreadPoolExecutor(gate.fixed or CORES * gate.MORE + len(background)) as pool:
         try:
-            for j in jobs:
-                gate.enter()
-                pool.submit(timed, *j).add_done_callback(ended)
+            for name, cmd, seconds in sorted(jobs, key=lambda j: j[0] not in background):
+                if name in background:
+                    cmd, seconds = LOWEST + cmd, BACKGROUND_SECONDS
+                else:
+                    gate.enter()
+                pool.submit(timed, name, cmd, seconds).add_done_callback(ended)
             pool.shutdown()
         except KeyboardInterrupt:
             end_all()

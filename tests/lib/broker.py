@@ -14,6 +14,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 os.environ.setdefault("AWS_EC2_METADATA_DISABLED", "true")  # no test asks the machine's own service
 MOLDAU = os.environ.get("MOLDAU", ROOT + "/build/moldau")
 MOLDAU_ASAN = ROOT + "/build/asan/moldau"
+JAVAC = "javac", "-J-XX:+UseSerialGC", "-J-XX:TieredStopAtLevel=1"  # half the CPU time for a few files
 
 
 def free_port():

@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import sys
 
-from broker import ROOT, sh
+from broker import JAVAC, ROOT, sh
 
 CACHE = os.environ.get("MOLDAU_CACHE", os.path.expanduser("~/.cache/moldau"))
 HERE = ROOT + "/tests/clients"
@@ -129,7 +129,7 @@ def java():
     libs = java_libs()
 
     def install(d):
-        sh("javac", "-d", d, "-cp", libs + "/*", HERE + "/java/Scenario.java", timeout=120)
+        sh(*JAVAC, "-d", d, "-cp", libs + "/*", HERE + "/java/Scenario.java", timeout=120)
     return java_command(libs, once("java", read("java/Scenario.java"), install)) + ["Scenario"]
 
 
@@ -139,10 +139,10 @@ def spring():
 
     def install(d):
         sh("mvn", "-q", "-B", "-f", here + "/pom.xml", "dependency:copy-dependencies", "-DoutputDirectory=" + d + "/libs", timeout=900)
-        sh("javac", "-d", d + "/classes", "-cp", d + "/libs/*", here + "/SpringScript.java", timeout=120)
+        sh(*JAVAC, "-d", d + "/classes", "-cp", d + "/libs/*", here + "/SpringScript.java", timeout=120)
     key = open(here + "/pom.xml").read() + open(here + "/SpringScript.java").read()
     d = once("spring", key, install)
-    return ["java", "-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", d + "/classes:" + d + "/libs/*", "SpringScript"]
+    return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", d + "/classes:" + d + "/libs/*", "SpringScript"]
 
 
 def spring_bench():
@@ -152,7 +152,7 @@ def spring_bench():
     libs = CACHE + "/spring/libs/*"
 
     def install(d):
-        sh("javac", "-d", d, "-cp", libs, source, timeout=120)
+        sh(*JAVAC, "-d", d, "-cp", libs, source, timeout=120)
     d = once("spring-bench", open(source).read(), install)
     return ["java", "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", d + ":" + libs, "SpringBench"]
 
@@ -164,7 +164,7 @@ def with_pom(name, share=False):
 
     def install(d):
         sh("mvn", "-q", "-B", "-f", here + "/pom.xml", "dependency:copy-dependencies", "-DoutputDirectory=" + d + "/libs", timeout=900)
-        sh("javac", "-d", d, "-cp", d + "/libs/*", *sources, timeout=120)
+        sh(*JAVAC, "-d", d, "-cp", d + "/libs/*", *sources, timeout=120)
         if share:
             sh(ROOT + "/tests/peer/share-classes", d + "/libs", d + "/libs.jsa", timeout=300)
     return once(name, "".join(open(n).read() for n in sources + [here + "/pom.xml"]), install)
@@ -195,7 +195,7 @@ def members():
     source, libs = ROOT + "/tests/members/Members.java", java_libs()
 
     def install(d):
-        sh("javac", "-d", d, "-cp", libs + "/*", source, timeout=120)
+        sh(*JAVAC, "-d", d, "-cp", libs + "/*", source, timeout=120)
     with open(source) as f:
         d = once("members", f.read(), install)
     return java_command(libs, d) + ["-Dlog4j2.configurationFile=" + ROOT + "/tests/peer/log4j2.properties", "Members"]

@@ -1,7 +1,7 @@
 # make               build/moldau (the server) and build/moldau-tools (what it runs for the other commands)
 # make V=asan ...     the same under build/asan with ASan + UBSan and VERIFY on; V=verify: VERIFY alone, fast
 # make unit           the unit-test programs; make fuzz: the fuzz targets (clang)
-# make lib            build/lib: libmoldau-listen, shared and static, for include/moldau/listen.h
+# make lib            build/lib: libmoldau and libmoldau-listen, shared and static, for include/moldau
 # make install PREFIX=/usr/local DESTDIR=
 # make wheel, dist    packages, in build/dist (packaging/packaging.mk)
 V ?= release
@@ -183,17 +183,38 @@ $(B)/lib/libmoldau-listen.a: $(LISTEN_O)
 PC = printf 'prefix=%s\nlibdir=$${prefix}/lib\nincludedir=$${prefix}/include\n\nName: moldau-listen\nDescription: listeners for Apache Kafka\nVersion: %s\nRequires.private: rdkafka sqlite3\nLibs: -L$${libdir} -lmoldau-listen\nLibs.private: $(LISTEN_LIBS) -pthread\nCflags: -I$${includedir}\n' '$(PREFIX)' '$(VERSION)'
 lib-files: $(B)/lib/$(LIB_SO) $(B)/lib/libmoldau-listen.a
 
+# libmoldau: the broker inside a program, made in the same way.
+BROKER_SO := libmoldau.so.0
+BROKER_O := $(B)/o/src/broker/server/embedded.o $(SERVER_A)
+BROKER_LIBS := -lzstd -llz4 -lz -lsnappy
+$(B)/lib/$(BROKER_SO): $(BROKER_O)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	@$(CC) $(LDFLAGS) -shared -Wl,-soname,$(BROKER_SO) -Wl,--gc-sections -Wl,-z,defs -o $@ $^ $(BROKER_LIBS)
+	@ln -sf $(BROKER_SO) $(B)/lib/libmoldau.so
+$(B)/lib/libmoldau.a: $(BROKER_O)
+	@mkdir -p $(@D)
+	@ld -r -o $(B)/lib/broker.o $^
+	@objcopy --localize-hidden $(B)/lib/broker.o
+	@rm -f $@
+	@ar rcs $@ $(B)/lib/broker.o
+BROKER_PC = printf 'prefix=%s\nlibdir=$${prefix}/lib\nincludedir=$${prefix}/include\n\nName: moldau\nDescription: a Kafka broker inside a program\nVersion: %s\nLibs: -L$${libdir} -lmoldau\nLibs.private: $(BROKER_LIBS) -pthread\nCflags: -I$${includedir}\n' '$(PREFIX)' '$(VERSION)'
+lib-files: $(B)/lib/$(BROKER_SO) $(B)/lib/libmoldau.a
+
 install: all lib
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/libexec
 	install -m 755 $(B)/moldau $(DESTDIR)$(PREFIX)/bin/moldau
 	install -m 755 $(B)/moldau-tools $(DESTDIR)$(PREFIX)/libexec/moldau-tools
 	install -m 755 $(B)/moldau-experiment $(DESTDIR)$(PREFIX)/libexec/moldau-experiment
 	install -d $(DESTDIR)$(PREFIX)/include/moldau $(DESTDIR)$(PREFIX)/lib/pkgconfig
-	install -m 644 include/moldau/listen.h $(DESTDIR)$(PREFIX)/include/moldau/listen.h
-	install -m 644 $(B)/lib/$(LIB_SO) $(DESTDIR)$(PREFIX)/lib/libmoldau-listen.so.$(VERSION)
-	ln -sf libmoldau-listen.so.$(VERSION) $(DESTDIR)$(PREFIX)/lib/$(LIB_SO)
-	ln -sf $(LIB_SO) $(DESTDIR)$(PREFIX)/lib/libmoldau-listen.so
-	install -m 644 $(B)/lib/libmoldau-listen.a $(DESTDIR)$(PREFIX)/lib/libmoldau-listen.a
+	install -m 644 include/moldau/*.h $(DESTDIR)$(PREFIX)/include/moldau/
+	set -e; for l in libmoldau libmoldau-listen; do \
+		install -m 644 $(B)/lib/$$l.so.0 $(DESTDIR)$(PREFIX)/lib/$$l.so.$(VERSION); \
+		ln -sf $$l.so.$(VERSION) $(DESTDIR)$(PREFIX)/lib/$$l.so.0; \
+		ln -sf $$l.so.0 $(DESTDIR)$(PREFIX)/lib/$$l.so; \
+		install -m 644 $(B)/lib/$$l.a $(DESTDIR)$(PREFIX)/lib/$$l.a; \
+	done
+	$(BROKER_PC) > $(DESTDIR)$(PREFIX)/lib/pkgconfig/moldau.pc
 	$(PC) > $(DESTDIR)$(PREFIX)/lib/pkgconfig/moldau-listen.pc
 	for f in bin/*.sh; do install -m 755 $$f $(DESTDIR)$(PREFIX)/bin/; done
 clean:

@@ -301,7 +301,7 @@ def fill_error(o: Out, asked: Struct, answer: Struct, q: str, r: str, depth: int
     if any(f.name == 'error_code' and f.versions == answer.versions for f in answer.fields):
         o(f'{r}error_code = error;')
         return
-    sources, targets = ([f for f in s.fields if f.array] for s in (asked, answer))
+    sources, targets = ([f for f in s.fields if f.array and f.tag is None] for s in (asked, answer))
     if len(sources) != 1 or len(targets) != 1 or not targets[0].struct:
         raise SchemaError(f'{answer.name} is not refusable: it needs an error code, or one array as its request has')
     source, target, i = sources[0], targets[0], f'i{depth}'

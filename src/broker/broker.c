@@ -297,8 +297,10 @@ void broker_fini(struct broker *b)
     quotas_free(b->quotas);
     throttle_fini(b);
     b->serving = false;
-    MAP_FOREACH(it, struct part, p, &b->parts.map)
-    p->doomed = true; /* files stay; memory goes with the process */
+    mover_fini(&b->mover);
+    parts_fini(&b->parts);
+    LIST_FOREACH(l, &b->unopened) unopened_free(LIST_ENTRY(l, struct unopened, link));
+    LIST_FOREACH(l, &b->bygones) free(LIST_ENTRY(l, struct bygone, link));
     image_fini(&b->image);
     access_fini(&b->access);
     audit_fini(&b->audit);

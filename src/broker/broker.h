@@ -27,13 +27,14 @@ struct node {
         bool online; /* false: it could not be used at the start; its partitions stay offline */
     } * dirs;
     int dirs_n;
+    int *locks, locks_n; /* the open .lock files of the directories */
     char *meta_dir; /* of the metadata log: one of dirs, or a directory of its own */
     struct uuid meta_dir_id;
     bool formatted; /* by this start, and not by `storage format` */
     int64_t broker_epoch;
     struct uuid incarnation;
-    const struct client_security *peers_security;       /* towards other brokers; NULL: PLAINTEXT */
-    const struct client_security *controllers_security; /* towards controllers; the same */
+    struct client_security *peers_security;       /* towards other brokers; NULL: PLAINTEXT */
+    struct client_security *controllers_security; /* towards controllers; the same */
 };
 
 struct checkpoints;
@@ -80,6 +81,7 @@ struct broker {
     struct tally tally; /* what went wrong in groups of this shard */
     struct fetch_sessions *sessions;
     struct quotas *quotas;
+    struct injections *injections; /* faults that a test asked for; NULL: not enabled */
     struct prng prng;
     uint64_t hash_seed; /* of tables whose keys clients choose */
     uint64_t next_member;

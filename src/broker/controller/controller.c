@@ -456,7 +456,7 @@ void controller_leave(struct controller *c)
 
 int controller_close(struct controller *c)
 {
-    int rc = c->sync_rc ? ERR_IO : log_close(c->log, true); /* as part_close */
+    int rc = c->sync_rc || !c->log ? ERR_IO : log_close(c->log, true); /* as part_close */
     kraft_free(c->kraft);
     timer_cancel(c->zero->shard, &c->undecided_timer);
     LIST_FOREACH(l, &c->queue) list_remove(l);

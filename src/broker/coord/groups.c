@@ -217,6 +217,14 @@ void groups_topic_removed(struct broker *b, struct image_topic *t)
 {
     coords_each(b->coords, &groups_kind, tell_topic, t->name);
 }
+size_t groups_expire(struct broker *b, struct slice group)
+{
+    struct coord *c = coord_of(b->coords, &groups_kind, coord_partition(b, GROUPS_TOPIC, group));
+    size_t n =
+        grp_expire_sessions(&CONTAINER_OF(c, struct group_coord, c)->core, group, os_mono_ms(b->shard->os));
+    if (n) group_tick(c);
+    return n;
+}
 static void configure(struct coord *c, void *cfg)
 {
     grp_configure(&CONTAINER_OF(c, struct group_coord, c)->core, cfg);

@@ -533,6 +533,19 @@ static void tick(struct grp_ctx *c)
     }
 }
 
+size_t grp_expire_sessions(struct grp_shard *s, struct slice group, int64_t mono_ms)
+{
+    struct grp_group *g = s->state == GRP_ACTIVE ? grp_find(s, group) : NULL;
+    if (!g) return 0;
+    LIST_FOREACH(l, g->consumer ? &g->consumer->members : &g->members)
+    {
+        struct grp_timer *t = g->consumer ? &LIST_ENTRY(l, struct grp_reader, in_group)->session
+                                          : &LIST_ENTRY(l, struct grp_member, in_group)->heartbeat;
+        if (heap_has(&t->node)) grp_timer_set(s, t, mono_ms);
+    }
+    return g->consumer ? g->consumer->members_n : g->members_n;
+}
+
 int grp_step(struct grp_shard *s, const struct grp_event *ev, struct grp_effects *effects)
 {
     struct grp_ctx c = {.s = s, .e = effects, .ev = ev, .now_ms = ev->now_ms, .mono_ms = ev->mono_ms};

@@ -146,3 +146,12 @@ int net_listen(struct net *n, struct net_listener *l)
     if (rc == 0) os_listener_buffers(n->shard->os, &l->sock, l->send_bytes, l->receive_bytes);
     return rc;
 }
+
+void net_unlisten(struct os *os, struct net_listener *l)
+{
+    if (l->net) {
+        timer_cancel(l->net->shard, &l->pause);
+        list_remove(&l->in_full);
+    }
+    os_sock_close(os, &l->sock);
+}

@@ -154,6 +154,7 @@ static bool has_input(const struct conn *c)
 static void conn_free_if_done(struct conn *c)
 {
     if (!c->closing || c->pins || !list_empty(&c->reqs)) return;
+    c->net->closing_n--;
     if (c->in_dirty_list) list_remove(&c->in_dirty);
     list_remove(&c->in_more);
     list_remove(&c->in_parked);
@@ -218,6 +219,7 @@ static void conn_close(struct conn *c)
 {
     if (c->closing) return;
     c->closing = true;
+    c->net->closing_n++;
     conn_leave_strangers(c);
     timer_cancel(c->net->shard, &c->unmute);
     if (c->tls) {
@@ -381,6 +383,12 @@ void req_reply(struct req *r)
     ASSERT(r->magic == REQ_MAGIC && !r->answered);
     req_ran(r);
     r->cancel = NULL;
+    if (r->intercept && !c->closing) {
+        void (*intercept)(struct req *) = r->intercept;
+        r->intercept = NULL;
+        intercept(r);
+        return;
+    }
     if (r->net->metered && !r->settled && !c->closing && r->net->settle(r)) return;
     r->answered = true;
     count_time(r);
@@ -968,10 +976,15 @@ struct sasl_rules *conn_sasl(const struct conn *c)
     return c->net->sasl[c->listener->index];
 }
 
+void net_close_all(struct net *n)
+{
+    LIST_FOREACH(l, &n->conns) conn_close(LIST_ENTRY(l, struct conn, in_net));
+}
+
 void net_fini(struct net *n)
 {
     for (size_t i = 0; i < NELEMS(n->times); i++) free(n->times[i]);
-    LIST_FOREACH(l, &n->conns) conn_close(LIST_ENTRY(l, struct conn, in_net));
+    doors_fini(&n->doors);
     struct list *l;
     while ((l = list_pop_front(&n->free_reqs)) != NULL) free(LIST_ENTRY(l, struct req, in_conn));
     timer_cancel(n->shard, &n->trim);

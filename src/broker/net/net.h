@@ -81,6 +81,10 @@ struct req {
      * call req_reply at once. */
     void (*cancel)(struct req *r);
     void *cancel_arg;
+    /* If set, req_reply calls it once instead of sending the response; it then calls req_reply or req_kill.
+     */
+    void (*intercept)(struct req *r);
+    void *intercept_arg;
     uint8_t scratch[1024]; /* the arena's first memory */
 };
 
@@ -187,7 +191,7 @@ struct net {
     struct list dirty, free_reqs;
     int conns_n, free_reqs_n;
     uint64_t next_id;
-    bool draining;
+    int closing_n; /* closed connections whose requests are still running */
     /* One busy connection gets its first answers while its later requests run: few are started in a turn. */
     bool alone;         /* at most one connection had input in the last turn */
     int inputs, starts; /* in this turn */
@@ -205,10 +209,12 @@ struct net {
  * come are read to their end, or a few slow senders could stop everybody. */
 void net_init(struct net *n, struct shard *s, void (*dispatch)(struct req *), size_t frame_max,
               int64_t held_max);
-/* Closes every connection; requests that other shards still hold are freed when they come home. */
+/* Closes every connection. Their requests have ended once closing_n is 0. */
+void net_close_all(struct net *n);
 void net_fini(struct net *n);
 /* Listens and hands connections out to all shards in turn. Shard 0. */
 int net_listen(struct net *n, struct net_listener *l) MUST_USE;
+void net_unlisten(struct os *os, struct net_listener *l);
 /* Logins at this listener go by these rules from now on; takes the caller's hold of them. */
 void net_set_sasl(struct net *n, int listener, struct sasl_rules *rules);
 /* NULL: nobody logs in there. Until the next net_set_sasl. */

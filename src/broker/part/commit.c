@@ -117,6 +117,7 @@ static void make_done(struct os_job *j, void *owner)
         c->state = NONE;
         c->asked_n = 0;
         free(c->path);
+        c->path = NULL;
     } else if (c->rc) off(c, c->why);
 }
 
@@ -146,6 +147,16 @@ static struct commit *commit_of(const struct part *p)
     list_init(&c->held[0]);
     list_init(&c->held[1]);
     return c;
+}
+
+void commit_free(struct commit *c)
+{
+    if (!c) return;
+    if (c->fd >= 0) os_close(c->home->shard->os, c->fd);
+    if (c->round) kp_writer_fini(&c->round->frame);
+    free(c->round);
+    free(c->path);
+    free(c);
 }
 
 /* ---- rounds ---- */

@@ -273,6 +273,16 @@ void mover_request(struct mover *m, struct part *p, int dir, const char *root)
     step(m);
 }
 
+void mover_fini(struct mover *m)
+{
+    LIST_FOREACH(l, &m->moves)
+    {
+        struct move *x = LIST_ENTRY(l, struct move, link);
+        log_copy_free(x->copy);
+        free(x);
+    }
+}
+
 bool mover_progress(const struct part *p, int *dir, int64_t *bytes, int64_t *offset_lag)
 {
     const struct move *x = p->move;

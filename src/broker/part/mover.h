@@ -34,6 +34,7 @@ void mover_request(struct mover *m, struct part *p, int dir, const char *root);
 void mover_committed(struct mover *m, int err);
 /* At a stop, when the pool is at rest: an empty directory stays, so that the next start begins anew. */
 void mover_stop(struct mover *m);
+void mover_fini(struct mover *m);
 
 /* What a move that is under way has copied; false if p is not being moved. */
 bool mover_progress(const struct part *p, int *dir, int64_t *bytes, int64_t *offset_lag);

@@ -152,6 +152,7 @@ void part_configure(struct part *p, const struct conf_topic *cfg)
 static void part_free(struct part *p)
 {
     p->magic = 0;
+    free(p->isr);
     log_free(p->log);
     producers_fini(&p->producers);
     free(p->topic);
@@ -571,4 +572,15 @@ void part_remove(struct part *p, int err, int64_t delete_delay_ms)
     /* Also after a fault: a new topic of this name must not find these records. */
     if (delete_delay_ms >= 0) discard_dir(p->home, p->log->dir, delete_delay_ms);
     if (!p->pins) part_free(p);
+}
+
+void parts_fini(struct parts *ps)
+{
+    MAP_FOREACH(it, struct part, p, &ps->map) part_free(p);
+    map_fini(&ps->map);
+    for (int i = 0; i < ps->roots_n; i++) commit_free(ps->roots[i].commit);
+    free(ps->roots);
+    if (ps->unpack) kp_unpack_free(ps->unpack);
+    free(ps->scan);
+    trash_fini(&ps->trash);
 }

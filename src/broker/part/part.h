@@ -184,6 +184,8 @@ struct part_watch {
 
 void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t producer_expire_ms,
                 int files_max);
+/* Frees all partitions; their files stay. No request or job may be under way. */
+void parts_fini(struct parts *ps);
 struct part *parts_find(const struct parts *ps, struct uuid topic_id, int32_t index);
 /* Writes this turn's appends, moves high watermarks, releases those who wait. */
 void parts_end_of_turn(struct parts *ps);

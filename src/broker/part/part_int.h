@@ -64,5 +64,6 @@ void parts_commit(struct parts *ps);
 /* ---- fault.c ---- */
 /* To be told when the log took back what it could not write: those appends are refused. */
 void part_no_room(struct part *p, int rc, const char *why);
+void commit_free(struct commit *c);
 
 #endif

@@ -69,3 +69,9 @@ void trash_add(struct trash *t, char *path_take, bool tree, int64_t delay_ms)
     list_insert_before(at, &x->link);
     timer_set(s, &t->timer, LIST_ENTRY(t->items.next, struct trash_item, link)->due_ns);
 }
+
+void trash_fini(struct trash *t)
+{
+    timer_cancel(t->shard, &t->timer);
+    LIST_FOREACH(l, &t->items) remove_done(&LIST_ENTRY(l, struct trash_item, link)->job, NULL);
+}

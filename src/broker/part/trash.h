@@ -14,5 +14,6 @@ struct trash {
 void trash_init(struct trash *t, struct shard *s);
 /* Schedules the removal of a file, or with tree of a directory and its contents. */
 void trash_add(struct trash *t, char *path_take, bool tree, int64_t delay_ms);
+void trash_fini(struct trash *t);
 
 #endif

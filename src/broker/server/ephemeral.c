@@ -4,6 +4,7 @@
  * The kernel picks every port and the socket stays open from then on, so concurrent starts cannot collide. */
 #include "server/ephemeral.h"
 #include "os/family.h"
+#include "server/control.h"
 #include "server/life.h"
 #include "server/server.h"
 
@@ -17,12 +18,14 @@ struct member {
     struct server server;
     struct ephemeral *cluster;
     struct timer look;
-    char address[OS_FAMILY_TEXT_BYTES];
+    struct control control;
+    char address[OS_FAMILY_TEXT_BYTES]; /* "host:port control-port" */
 };
 struct ephemeral {
     struct os_family family;
     struct member *members;
     int members_n;
+    bool control;
     int controller_fd; /* -1 for a single broker */
     uint16_t controller_port;
     char cluster_id[UUID_TEXT_BYTES];
@@ -91,22 +94,52 @@ static void cluster_defaults(const struct ephemeral *e, struct conf *c, int id)
     set_default(c, CONF_MIN_INSYNC_REPLICAS, "%d", in_sync);
 }
 
-static void member_defaults(const struct ephemeral *e, struct conf *c, int id)
+static void test_defaults(struct conf *c, int brokers)
 {
-    if (e->members_n > 1) cluster_defaults(e, c, id);
     set_default(c, CONF_LISTENERS, "PLAINTEXT://127.0.0.1:0");
-    set_default(c, CONF_LOG_DIRS, "%s/%d", e->family.dir, id);
     set_default(c, CONF_MOLDAU_SHARDS, "1");
-    set_default(c, CONF_MOLDAU_ACK_SYNC, "never");
     set_default(c, CONF_MOLDAU_LOG_LEVEL, "WARN");
-    set_default(c, CONF_OFFSETS_TOPIC_NUM_PARTITIONS, "%d", e->members_n);
-    set_default(c, CONF_TRANSACTION_STATE_LOG_NUM_PARTITIONS, "%d", e->members_n);
+    set_default(c, CONF_OFFSETS_TOPIC_NUM_PARTITIONS, "%d", brokers);
+    set_default(c, CONF_TRANSACTION_STATE_LOG_NUM_PARTITIONS, "%d", brokers);
     set_default(c, CONF_GROUP_INITIAL_REBALANCE_DELAY_MS, "0");
     set_default(c, CONF_GROUP_MIN_SESSION_TIMEOUT_MS, "100");
     set_default(c, CONF_GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS, "100");
     set_default(c, CONF_GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS, "100");
     set_default(c, CONF_GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS, "%s",
                 conf_str(c, CONF_GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS));
+}
+
+static void member_defaults(const struct ephemeral *e, struct conf *c, int id)
+{
+    if (e->members_n > 1) cluster_defaults(e, c, id);
+    set_default(c, CONF_LOG_DIRS, "%s/%d", e->family.dir, id);
+    set_default(c, CONF_MOLDAU_ACK_SYNC, "never");
+    test_defaults(c, e->members_n);
+}
+
+static int temp_dir_check(const char *dir, struct strbuf *why)
+{
+    if ((unsigned char)*dir > ' ' && !strchr(dir, ',')) return 0; /* log.dirs is a list */
+    strbuf_printf(
+        why, "the temporary directory \"%s\" must not be empty, start with a space or contain a comma", dir);
+    return ERR_INVALID_CONFIG;
+}
+
+int ephemeral_defaults(struct conf *c, struct strbuf *made_dir, struct strbuf *why)
+{
+    test_defaults(c, 1);
+    if (is_set(c, CONF_LOG_DIRS) || is_set(c, CONF_LOG_DIR)) return 0;
+    const char *parent = os_temp_dir(MEMORY_BYTES_MIN);
+    if (temp_dir_check(parent, why)) return ERR_INVALID_CONFIG;
+    strbuf_printf(made_dir, "%s/moldau-XXXXXX", parent);
+    if (os_make_temp_dir(made_dir->s)) {
+        strbuf_printf(why, "cannot create a directory in %s: %s", parent, os_why());
+        strbuf_reset(made_dir);
+        return ERR_IO;
+    }
+    set_default(c, CONF_LOG_DIRS, "%s", made_dir->s);
+    set_default(c, CONF_MOLDAU_ACK_SYNC, "never");
+    return 0;
 }
 
 /* ---- in a broker's process ---- */
@@ -121,13 +154,18 @@ static void member_look_cb(struct timer *t, struct shard *s)
         return;
     }
     const struct conf_listener *l = &m->server.conf.advertised[0];
-    snprintf(m->address, sizeof m->address, strchr(l->host, ':') ? "[%s]:%d" : "%s:%d", l->host, l->port);
+    snprintf(m->address, sizeof m->address, strchr(l->host, ':') ? "[%.255s]:%d %u" : "%.255s:%d %u", l->host,
+             l->port, m->control.port);
     os_family_report(&m->cluster->family, m->address);
 }
 
 static void member_ready_cb(struct server *sv)
 {
     struct member *m = CONTAINER_OF(sv, struct member, server);
+    if (m->cluster->control && control_start(&m->control, &sv->brokers[0], &m->cluster->why)) {
+        server_complain(m->cluster->why.s);
+        os_exit(1);
+    }
     m->look.fire = member_look_cb;
     member_look_cb(&m->look, &sv->shards[0]);
 }
@@ -181,8 +219,13 @@ static int ephemeral_prepare(struct ephemeral *e, const struct conf *given)
 
 static int ephemeral_announce(struct ephemeral *e)
 {
-    for (int i = 0; i < e->members_n; i++)
-        printf("%s%c", e->members[i].address, i + 1 < e->members_n ? ',' : '\n');
+    for (int line = 0; line <= e->control; line++)
+        for (int i = 0; i < e->members_n; i++) {
+            const char *address = e->members[i].address, *blank = strrchr(address, ' ');
+            if (line == 0) printf("%.*s", (int)(blank - address), address);
+            else printf("http://127.0.0.1:%s", blank + 1);
+            putchar(i + 1 < e->members_n ? ',' : '\n');
+        }
     if (fflush(stdout) == 0) return 0;
     strbuf_printf(&e->why, "cannot write the address to standard output: %s", os_why());
     return ERR_IO;
@@ -216,20 +259,18 @@ static int ephemeral_supervise(struct ephemeral *e)
     }
 }
 
-int ephemeral_run(const struct conf *given, int brokers, const char *temp_dir)
+int ephemeral_run(const struct conf *given, int brokers, const char *temp_dir, bool control)
 {
-    struct ephemeral e = {.members_n = brokers, .controller_fd = -1};
+    struct ephemeral e = {.members_n = brokers, .control = control, .controller_fd = -1};
     e.members = xcalloc((size_t)brokers, sizeof *e.members);
     if (!temp_dir) temp_dir = os_temp_dir(MEMORY_BYTES_MIN);
     int rc = settings_check(given, brokers, &e.why);
-    if (rc) goto out;
-    if (!*temp_dir || (unsigned char)*temp_dir <= ' ' || strchr(temp_dir, ',')) { /* log.dirs is a list */
-        strbuf_printf(
-            &e.why, "the temporary directory \"%s\" must not be empty, start with a space or contain a comma",
-            temp_dir);
+    if (rc == 0) rc = temp_dir_check(temp_dir, &e.why);
+    if (rc == 0 && control && is_set(given, CONF_MOLDAU_SHARDS)) {
+        strbuf_add_cstr(&e.why, "moldau.shards cannot be set with --control");
         rc = ERR_INVALID_CONFIG;
-        goto out;
     }
+    if (rc) goto out;
     if ((rc = os_family_init(&e.family, temp_dir)) != 0) {
         strbuf_printf(&e.why, "cannot create a directory in %s: %s", temp_dir, os_why());
         goto out;

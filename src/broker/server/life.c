@@ -1,7 +1,10 @@
 /* The life of a broker between its threads' start and end. */
 #include "server/life.h"
 #include "api/api.h"
+#include "api/fetch_session.h"
+#include "auth/names.h"
 #include "auth/sasl.h"
+#include "client/security.h"
 #include "controller/kraft.h"
 #include "broker/nodes.h"
 #include "broker/old_names.h"
@@ -493,6 +496,7 @@ int server_close(struct server *sv)
     failed += brokers_sync(all, sv->shards_n);
     if (whole && brokers_write_checkpoints_now(all, sv->shards_n)) failed++;
     if (controller_close(sv->brokers[0].ctl)) failed++;
+    sv->brokers[0].ctl = NULL;
     struct os *os = sv->shards[0].os;
     /* What was not opened is as the last run left it, with its journals and checkpoints. */
     for (int i = 0; i < sv->node.dirs_n && !failed && whole; i++) {
@@ -554,9 +558,9 @@ static int settle_advertised(struct server *sv, struct os *os, struct strbuf *wh
     for (int i = 0; i < sv->listeners_n; i++) {
         struct net_listener *l = &sv->listeners[i];
         bool inherited = l->controller && sv->controller_fd;
-        if (l->port && !inherited) continue;
+        if (l->port && !inherited && !sv->listen_early) continue;
         int rc = inherited ? os_sock_attach(os, &l->sock, *sv->controller_fd, OS_READABLE)
-                           : os_listen(os, &l->sock, l->host, 0, &l->port);
+                           : os_listen(os, &l->sock, l->host, l->port, &l->port);
         if (rc) {
             why_not_listening(l, rc, why);
             return rc;
@@ -601,7 +605,7 @@ int server_open(struct server *sv, struct os **loops, int n, struct strbuf *why)
         storage_undo(loops[0], st);
         return rc;
     }
-    sv->node.peers_security = brokers; /* as long as the process lives */
+    sv->node.peers_security = brokers;
     sv->node.controllers_security = controllers;
     sv->shards = xcalloc((size_t)n, sizeof *sv->shards);
     sv->peers = xcalloc((size_t)n, sizeof(struct shard *));
@@ -613,4 +617,39 @@ int server_open(struct server *sv, struct os **loops, int n, struct strbuf *why)
     if (rc == 0) rc = read_journals(sv, why);
     for (int i = 0; i < n; i++) sv->boots[i] = (struct boot){.server = sv, .shard = &sv->shards[i]};
     return rc;
+}
+
+void server_fini(struct server *sv, struct os *os)
+{
+    for (int i = 0; sv->shards && i < sv->shards_n; i++) {
+        struct broker *b = &sv->brokers[i];
+        if (b->ctl) (void)controller_close(b->ctl); /* the start failed, and said why */
+        fetch_sessions_free(b->sessions);
+        broker_fini(b);
+        shard_fini(&sv->shards[i]);
+    }
+    for (int i = 0; i < sv->listeners_n; i++) {
+        if (sv->listeners[i].tls) tls_context_put(sv->listeners[i].tls);
+        name_rules_free(sv->listeners[i].names);
+        door_fini(&sv->listeners[i].door);
+    }
+    for (int i = 0; i < NET_LISTENERS_MAX; i++) {
+        sasl_rules_put(sv->logins[i]);
+        token_keys_free(sv->token_keys[i]);
+    }
+    reload_free(sv->reload);
+    limits_fini(&sv->limits);
+    checkpoints_fini(&sv->checkpoints);
+    journal_fini(&sv->journal);
+    for (int i = 0; i < sv->journal_files.n; i++) free(sv->journal_files.v[i]);
+    free(sv->journal_files.v);
+    client_security_free(sv->node.peers_security);
+    client_security_free(sv->node.controllers_security);
+    storage_unlock(os, &sv->node);
+    free(sv->listeners);
+    free(sv->shards);
+    free(sv->peers);
+    free(sv->brokers);
+    free(sv->boots);
+    free(sv->stop_shards);
 }

@@ -27,6 +27,7 @@ struct server {
      * function to call on shard 0 once the node accepts clients. */
     const int *controller_fd;
     void (*on_ready)(struct server *sv);
+    bool listen_early; /* server_open binds all ports, and fails if one is taken */
     struct shard *shards, **peers;
     struct broker *brokers;
     struct checkpoints checkpoints;
@@ -62,6 +63,9 @@ void server_end_shard(struct server *sv, int i);
 /* After every loop and the pool have ended: syncs, checkpoints, .kafka_cleanshutdown. The number of failures.
  */
 int server_close(struct server *sv) MUST_USE;
+/* Frees what server_open made, whether or not it succeeded; a process that exits can do without. Listeners
+ * and connections must be closed, and no timer, job or message may be pending. */
+void server_fini(struct server *sv, struct os *os);
 void server_complain(const char *text);
 
 #endif

@@ -87,3 +87,9 @@ void limits_apply(struct limits *x, struct net *n, const struct conf *c, struct 
     apply_exceptions(x, conf_str(c, CONF_MAX_CONNECTIONS_PER_IP_OVERRIDES));
     net_limits_changed(n);
 }
+
+void limits_fini(struct limits *x)
+{
+    free(x->text);
+    free(x->wanted);
+}

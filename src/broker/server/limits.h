@@ -17,5 +17,6 @@ struct limits {
 /* Shard 0: at the start, and after each change of a setting. Names of hosts count once they are looked up. */
 void limits_apply(struct limits *x, struct net *n, const struct conf *c, struct net_listener *l,
                   int listeners_n);
+void limits_fini(struct limits *x);
 
 #endif

@@ -183,3 +183,15 @@ struct reload *reload_new(struct shard *s, const struct conf *at_start, const st
     begin(r, false);
     return r;
 }
+
+void reload_free(struct reload *r)
+{
+    if (!r) return;
+    for (int i = 0; i < r->n; i++) {
+        sasl_rules_put(r->v[i].rules);
+        strbuf_fini(&r->v[i].why);
+        strbuf_fini(&r->v[i].why_logins);
+    }
+    conf_fini(&r->conf);
+    free(r);
+}

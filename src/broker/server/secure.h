@@ -28,5 +28,7 @@ struct reload *reload_new(struct shard *s, const struct conf *at_start, const st
                           struct net_listener *l, int n);
 /* conf may have changed. */
 void reload_now(struct reload *r, const struct conf *c);
+/* After the loop and the pool have ended. */
+void reload_free(struct reload *r);
 
 #endif

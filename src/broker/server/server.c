@@ -199,12 +199,13 @@ static const char usage[] =
     "  --ephemeral            for tests: listen on a free port, print the address, exit with the\n"
     "                         parent process, and remove all data on exit\n"
     "  --brokers N            with --ephemeral: run a cluster of N brokers\n"
+    "  --control              with --ephemeral: print a second line, the URL for requesting faults\n"
     "  --temp-dir DIR         with --ephemeral: keep the data under DIR instead of in memory\n";
 
 struct options {
     char *file, *brokers, *temp_dir, **overrides;
     int overrides_n;
-    bool help, ephemeral, kafka_lines;
+    bool help, control, ephemeral, kafka_lines;
     struct strbuf why;
 };
 
@@ -228,6 +229,7 @@ static void options_parse(struct options *o, int argc, char **argv)
         if (option_value(o, argv, &i, "--override", "name=value", &o->overrides[o->overrides_n]))
             o->overrides_n++;
         else if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) o->help = true;
+        else if (strcmp(argv[i], "--control") == 0) o->control = true;
         else if (strcmp(argv[i], "--ephemeral") == 0) o->ephemeral = true;
         else if (strcmp(argv[i], "--kafka-log-lines") == 0) o->kafka_lines = true;
         else if (argv[i][0] == '-')
@@ -242,14 +244,17 @@ static int options_run(struct options *o)
 {
     static struct server server;
     int64_t brokers = 1;
-    if (!o->ephemeral && (o->brokers || o->temp_dir))
-        strbuf_printf(&o->why, "%s requires --ephemeral", o->brokers ? "--brokers" : "--temp-dir");
+    if (!o->ephemeral && (o->brokers || o->control || o->temp_dir))
+        strbuf_printf(&o->why, "%s requires --ephemeral",
+                      o->brokers   ? "--brokers"
+                      : o->control ? "--control"
+                                   : "--temp-dir");
     else if (o->brokers && conf_int_parse(slice_cstr(o->brokers), 1, OS_FAMILY_MAX, &brokers))
         strbuf_printf(&o->why, "--brokers must be a number from 1 to %d", OS_FAMILY_MAX);
     if (o->why.n) return 1;
     logline_setup(LOG_INFO, os_write_stderr, os_boot_wall_ms);
     if (conf_read(&server.conf, o->file, o->overrides, o->overrides_n)) return 1;
-    if (o->ephemeral) return ephemeral_run(&server.conf, (int)brokers, o->temp_dir);
+    if (o->ephemeral) return ephemeral_run(&server.conf, (int)brokers, o->temp_dir, o->control);
     if (o->kafka_lines) server.on_ready = print_kafka_lines;
     return server_conf_finish(&server.conf) ? 1 : server_run(&server);
 }

@@ -72,7 +72,7 @@ struct storage {
     int n;
 };
 
-static int lock(struct os *os, struct place *p, struct strbuf *why)
+static int lock(struct os *os, struct place *p, struct node *n, struct strbuf *why)
 {
     char path[4200];
     snprintf(path, sizeof path, "%s/.lock", p->path);
@@ -83,7 +83,8 @@ static int lock(struct os *os, struct place *p, struct strbuf *why)
         strbuf_printf(why, "cannot write to the log directory %s: %s", p->path, os_why());
         return fd;
     }
-    int rc = os_lock(os, fd); /* held until the process ends */
+    n->locks[n->locks_n++] = fd;
+    int rc = os_lock(os, fd);
     if (rc == ERR_BUSY)
         strbuf_printf(why, "the log directory %s is in use by another broker; stop that one first", p->path);
     else if (rc) strbuf_printf(why, "cannot lock %s: %s", path, os_why());
@@ -97,7 +98,8 @@ static int check_place(struct os *os, struct place *p, struct node *n, struct st
         strbuf_printf(why, "cannot create the log directory %s: %s", p->path, os_why());
         return rc;
     }
-    if ((rc = lock(os, p, why)) != 0 || (rc = storage_meta_read(os, p->path, &p->meta, why)) != 0) return rc;
+    if ((rc = lock(os, p, n, why)) != 0 || (rc = storage_meta_read(os, p->path, &p->meta, why)) != 0)
+        return rc;
     const struct meta *m = &p->meta;
     if (m->found && m->node_id != n->id) {
         strbuf_printf(why, "the log directory %s belongs to node %d, but node.id is %d", p->path, m->node_id,
@@ -129,6 +131,7 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
     int rc = 0, online = 0;
     n->id = (int32_t)conf_i64(c, CONF_NODE_ID);
     n->dirs = xcalloc(dirs_n, sizeof *n->dirs);
+    n->locks = xcalloc(dirs_n + 1, sizeof *n->locks);
     n->meta_dir = meta ? xstrdup(meta) : xstrndup(dirs[0].p, dirs[0].n);
     st->places = xcalloc(dirs_n + 1, sizeof *st->places);
     *out = st;
@@ -215,4 +218,13 @@ int storage_format(struct os *os, struct storage *st, struct node *n, struct prn
     }
     storage_free(st);
     return rc;
+}
+
+void storage_unlock(struct os *os, struct node *n)
+{
+    for (int i = 0; i < n->locks_n; i++) os_close(os, n->locks[i]);
+    for (int i = 0; i < n->dirs_n; i++) free(n->dirs[i].path);
+    free(n->locks);
+    free(n->dirs);
+    free(n->meta_dir);
 }

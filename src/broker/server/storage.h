@@ -26,5 +26,7 @@ int storage_format(struct os *os, struct storage *st, struct node *n, struct prn
                    struct strbuf *why) MUST_USE;
 /* Instead of it: takes back what storage_check made, so that a refused directory is as it was. */
 void storage_undo(struct os *os, struct storage *st);
+/* Unlocks the directories and frees what storage_check put into n. */
+void storage_unlock(struct os *os, struct node *n);
 
 #endif

@@ -313,3 +313,13 @@ void token_keys_ask(struct token_keys *k)
     k->asked = true;
     plan(k);
 }
+
+void token_keys_free(struct token_keys *k)
+{
+    if (!k) return;
+    jwks_put(k->now);
+    strbuf_fini(&k->trust);
+    strbuf_fini(&k->why);
+    free(k->url);
+    free(k);
+}

@@ -25,5 +25,7 @@ struct jwks *token_keys_now(const struct token_keys *k);
 void token_keys_start(struct token_keys *k, struct shard *s);
 /* On shard 0: somebody needs a key that is not there. */
 void token_keys_ask(struct token_keys *k);
+/* After the loop and the pool have ended. */
+void token_keys_free(struct token_keys *k);
 
 #endif

@@ -59,6 +59,11 @@ static int signals_open(void)
     return signalfd(-1, &set, SFD_CLOEXEC);
 }
 
+int os_make_temp_dir(char *path)
+{
+    return mkdtemp(path) ? 0 : ERR_IO;
+}
+
 int os_family_init(struct os_family *f, const char *temp_dir)
 {
     *f = (struct os_family){.parent = getppid(), .janitor_fd = -1, .report_fds = {-1, -1}};

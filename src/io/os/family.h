@@ -26,6 +26,8 @@ struct os_family_event {
 
 /* /dev/shm if it is writable and has this much space; otherwise $TMPDIR or /tmp. */
 const char *os_temp_dir(int64_t memory_bytes_min);
+/* Creates a private directory, replacing the XXXXXX at the end of path. */
+int os_make_temp_dir(char *path) MUST_USE;
 /* Creates f->dir in temp_dir. From now on, stop signals arrive through os_family_wait. */
 int os_family_init(struct os_family *f, const char *temp_dir) MUST_USE;
 /* Kills the members and waits until the directory is removed. */

@@ -61,6 +61,8 @@ struct outbox {
 struct os {
     int epoll_fd, wake_fd;
     int64_t mono_ns;
+    _Atomic int64_t wall_shift_ms, mono_shift_ns; /* os_linux_shift_clocks */
+    atomic_int jobs_n;                            /* submitted and not yet done */
     struct os_pool *pool;
     struct outbox out[PEERS_MAX];
     int out_n;
@@ -110,8 +112,7 @@ static int64_t clock_ns(clockid_t id)
 }
 int64_t os_wall_ms(struct os *os)
 {
-    (void)os;
-    return clock_ns(CLOCK_REALTIME) / 1000000;
+    return os_boot_wall_ms() + (os ? os->wall_shift_ms : 0);
 }
 int64_t os_boot_wall_ms(void)
 {
@@ -123,8 +124,13 @@ int64_t os_mono_ns(struct os *os)
 }
 int64_t os_exact_ns(struct os *os)
 {
-    (void)os;
-    return clock_ns(CLOCK_MONOTONIC);
+    return clock_ns(CLOCK_MONOTONIC) + (os ? os->mono_shift_ns : 0);
+}
+void os_linux_shift_clocks(struct os *os, int64_t wall_ms, int64_t mono_ms)
+{
+    os->wall_shift_ms += wall_ms;
+    os->mono_shift_ns += mono_ms * 1000000;
+    os->mono_ns = os_exact_ns(os);
 }
 void os_entropy(struct os *os, void *p, size_t n)
 {
@@ -463,7 +469,7 @@ static bool visit(struct os *to)
     if (!to->visit || pthread_mutex_trylock(&to->turn)) return false;
     int64_t due = INT64_MAX;
     to->visited = true;
-    to->mono_ns = clock_ns(CLOCK_MONOTONIC);
+    to->mono_ns = os_exact_ns(to);
     for (int i = 0; i < VISIT_TURNS && drain_inbox(to, to->visit_owner); i++) {
         due = to->visit(to->visit_owner);
         flush(to, false);
@@ -479,6 +485,7 @@ static bool visit(struct os *to)
 static void job_done(struct os_msg *m, void *owner)
 {
     struct os_job *j = CONTAINER_OF(m, struct os_job, msg);
+    j->home->jobs_n--;
     j->done(j, owner);
 }
 static struct os_job *take_job(struct os_queue *q)
@@ -517,6 +524,7 @@ void os_submit(struct os *os, struct os_job *j)
 {
     struct os_pool *p = os->pool;
     struct os_queue *q = j->durability ? &p->durability : &p->rest;
+    os->jobs_n++;
     j->home = os;
     j->next = NULL;
     pthread_mutex_lock(&p->lock);
@@ -876,7 +884,7 @@ static int sleep_until(struct os *os, int64_t deadline_ns)
 {
     int timeout = -1;
     if (deadline_ns != INT64_MAX) {
-        int64_t left = deadline_ns - clock_ns(CLOCK_MONOTONIC);
+        int64_t left = deadline_ns - os_exact_ns(os);
         timeout = left <= 0 ? 0 : (int)min_i64((left + 999999) / 1000000, 1 << 30);
     }
     os->deadline_ns = deadline_ns;
@@ -906,20 +914,20 @@ void os_turn(struct os *os, int64_t deadline_ns, void *owner)
     os->skipped_poll =
         !os->skipped_poll && !os->rest && atomic_load_explicit(&os->inbox, memory_order_relaxed);
     if (os->skipped_poll) {
-        os->mono_ns = clock_ns(CLOCK_MONOTONIC);
+        os->mono_ns = os_exact_ns(os);
         drain_inbox(os, owner);
         return;
     }
     if (os->unheard) {
         watch_unheard(os);
-        deadline_ns = min_i64(deadline_ns, clock_ns(CLOCK_MONOTONIC) + UNHEARD_NS);
+        deadline_ns = min_i64(deadline_ns, os_exact_ns(os) + UNHEARD_NS);
     }
     if (os->events_i == os->events_n) {
         os->events_i = 0;
         os->events_n = 0;
         os->events_n = sleep_until(os, deadline_ns);
     }
-    os->mono_ns = clock_ns(CLOCK_MONOTONIC);
+    os->mono_ns = os_exact_ns(os);
     os->cut = false;
     while (os->events_i < os->events_n && !os->cut) {
         struct epoll_event *e = &os->events[os->events_i++];
@@ -944,9 +952,14 @@ struct os *os_linux_new(struct os_pool *pool)
         fprintf(stderr, "moldau: cannot create an event loop: %s\n", strerror(errno));
         exit(1);
     }
-    os->mono_ns = clock_ns(CLOCK_MONOTONIC);
+    os->mono_ns = os_exact_ns(os);
     pthread_mutex_init(&os->turn, NULL);
     return os;
+}
+bool os_linux_busy(struct os *os)
+{
+    os_flush_posts(os);
+    return os->jobs_n || mail_waits(os);
 }
 void os_linux_free(struct os *os)
 {
@@ -973,6 +986,15 @@ struct os_thread *os_thread_start(void (*run)(void *arg), void *arg)
     t->run = run;
     t->arg = arg;
     t->t = start_thread(thread_main, t);
+    return t;
+}
+struct os_thread *os_thread_start_masked(void (*run)(void *arg), void *arg)
+{
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    struct os_thread *t = os_thread_start(run, arg);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
     return t;
 }
 void os_thread_join(struct os_thread *t)

@@ -190,6 +190,10 @@ struct os_pool *os_linux_pool_new(int threads);
 void os_linux_pool_free(struct os_pool *p);
 struct os *os_linux_new(struct os_pool *pool);
 void os_linux_free(struct os *os);
+/* Whether a job or a message is still on its way to this loop. */
+bool os_linux_busy(struct os *os);
+/* Moves this loop's clocks away from the system's. mono_ms must not be negative. */
+void os_linux_shift_clocks(struct os *os, int64_t wall_ms, int64_t mono_ms);
 /* os_listen for who has no loop: the listening handle. */
 int os_listen_plain(const char *host, uint16_t port, uint16_t *port_out) MUST_USE;
 /* A port of 127.0.0.1 that nobody listens on now; 0: there is none. */
@@ -197,6 +201,8 @@ uint16_t os_free_port(void);
 /* Threads, for those who run loops. */
 struct os_thread;
 struct os_thread *os_thread_start(void (*run)(void *arg), void *arg);
+/* The same with all signals blocked: in a library, signals belong to the host program. */
+struct os_thread *os_thread_start_masked(void (*run)(void *arg), void *arg);
 void os_thread_join(struct os_thread *t);
 int os_cpu_count(void);
 /* So many files the logs may keep open; the rest of the process's limit is for connections, and some for what

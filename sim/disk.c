@@ -462,13 +462,6 @@ int os_lock(struct os *os, int fd)
     f->locked = true;
     return 0;
 }
-void os_readahead(struct os *os, int fd, int64_t off, int64_t n)
-{
-    (void)os;
-    (void)fd;
-    (void)off;
-    (void)n;
-}
 int os_disk_usage(struct os *os, const char *path, int64_t *total, int64_t *usable)
 {
     (void)os;

@@ -1,4 +1,4 @@
-/* Intrusive doubly linked list. A node that is in no list points to itself (list_node_init). */
+/* Intrusive doubly linked list. A node that is in no list points to itself (list_init). */
 #ifndef MOLDAU_LIST_H
 #define MOLDAU_LIST_H
 

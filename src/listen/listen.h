@@ -10,7 +10,7 @@
  *
  * Order: of one partition, of one key, or none. A record waits until the one before it in its order is DONE,
  * however often that is tried. A partition is committed up to its first record that is not DONE; what is DONE
- * beyond goes into the commit's metadata (listen_done.h), so that whoever has the partition next repeats none
+ * beyond goes into the commit's metadata (done.h), so that whoever has the partition next repeats none
  * of it. */
 #ifndef MOLDAU_LISTEN_H
 #define MOLDAU_LISTEN_H

@@ -51,7 +51,7 @@ static void put_partition(const struct image *im, struct ctl_now *now, struct uu
         if (elect_active(im, replicas[i])) isr[r.isr_n++] = replicas[i];
         dirs[i] = placement_dir(im, now, replicas[i]);
     }
-    ASSERT(r.isr_n > 0); /* placement_next and check_isr see to it */
+    ASSERT(r.isr_n > 0); /* no assignment without an active broker gets here */
     r.partition_id = index;
     r.topic_id = topic;
     r.replicas = replicas;

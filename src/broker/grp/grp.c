@@ -28,14 +28,6 @@ void grp_effects_fini(struct grp_effects *e)
     *e = (struct grp_effects){0};
 }
 
-void grp_effects_clear(struct grp_effects *e)
-{
-    e->notes_n = e->replies_n = e->records_n = e->appends_n = 0;
-    e->deadline_ms = INT64_MAX;
-    arena_fini(&e->arena);
-    arena_init(&e->arena);
-}
-
 void grp_reply(struct grp_ctx *c, struct grp_waiter *w, const void *response)
 {
     struct grp_effects *e = c->e;

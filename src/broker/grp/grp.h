@@ -198,8 +198,6 @@ struct grp_effects {
 
 void grp_effects_init(struct grp_effects *e);
 void grp_effects_fini(struct grp_effects *e);
-/* Forget what an earlier step gave; the next step then starts afresh. */
-void grp_effects_clear(struct grp_effects *e);
 
 struct grp_shard {
     struct grp_config config;

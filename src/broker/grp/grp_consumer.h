@@ -14,8 +14,9 @@
  *
  * Invariants
  * 1. k->owners has exactly the partitions that members are assigned or have to give up: each has one owner.
- * 2. A change of state is marked dirty and logged in the same step (log_changes); its answer, and every later
- * one of the group, waits for that append. If it fails the whole state is logged again with the next change.
+ * 2. A change of state is marked dirty and logged in the same step (grp_consumer_log); its answer, and every
+ * later one of the group, waits for that append. If it fails the whole state is logged again with the next
+ * change.
  */
 #ifndef MOLDAU_GRP_CONSUMER_H
 #define MOLDAU_GRP_CONSUMER_H

@@ -30,7 +30,7 @@ struct replica {
     bool voter;
     enum { UNDECIDED, GRANTED, REJECTED } vote; /* for this node, in the election of now */
     bool knows;                                 /* that this leader resigns */
-    bool fetched;                               /* since check_ms was set */
+    bool fetched;                               /* since the last quorum check */
     int64_t log_end;                            /* on its disk; -1: not known */
     int64_t fetch_ms, caught_up_ms;             /* -1: never */
     int64_t leader_end;                         /* at its last fetch */

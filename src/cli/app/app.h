@@ -1,4 +1,4 @@
-/* Client programs that people run, read and copy: `moldau app NAME`. They work against any Kafka cluster. */
+/* Sample client programs: `moldau app NAME`. They work against any Kafka cluster. */
 #ifndef MOLDAU_APP_H
 #define MOLDAU_APP_H
 

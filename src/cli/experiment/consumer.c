@@ -113,14 +113,3 @@ struct consumer *consumer_new(struct shard *s, const struct consumer_conf *conf,
     fetch_init(c);
     return c;
 }
-
-void consumer_free(struct consumer *c)
-{
-    timer_cancel(c->shard, &c->again);
-    timer_cancel(c->shard, &c->idle);
-    group_fini(c);
-    fetch_fini(c);
-    client_free(c->client);
-    free(c->places);
-    free(c);
-}

@@ -50,8 +50,6 @@ struct consumer_events {
 
 struct consumer *consumer_new(struct shard *s, const struct consumer_conf *conf,
                               const struct consumer_events *events);
-/* Without a word to the group: as a process that is killed. */
-void consumer_free(struct consumer *c);
 /* Only while none is under way. */
 void consumer_poll(struct consumer *c);
 /* offsets: by partition, the next to be read; -1: none. committed is called once. */

@@ -80,7 +80,6 @@ void consumer_fail(struct consumer *c, int code);
 
 /* ---- group.c ---- */
 void group_init(struct consumer *c);
-void group_fini(struct consumer *c);
 /* Begins to join; consumer_go is called when the member is in a generation with its partitions. */
 void group_join(struct consumer *c);
 /* Tells the group that it goes, and waits for no answer but in consumer_close. */
@@ -90,7 +89,6 @@ void group_lost(struct consumer *c, bool forget_id);
 
 /* ---- fetch.c ---- */
 void fetch_init(struct consumer *c);
-void fetch_fini(struct consumer *c);
 /* The next thing that a poll lacks: partitions, positions, records. False: nothing, records are there. */
 bool fetch_need(struct consumer *c);
 /* Partitions were given or taken: what was fetched of the others goes. */

@@ -305,15 +305,3 @@ void fetch_init(struct consumer *c)
     kp_offset_commit_request_init(&c->commit_req);
     c->commit_req.group_id = slice_cstr(c->conf.group);
 }
-void fetch_fini(struct consumer *c)
-{
-    fetch_forget(c);
-    client_call_fini(&c->metadata);
-    client_call_fini(&c->lookup);
-    client_call_fini(&c->offsets);
-    client_call_fini(&c->fetch);
-    client_call_fini(&c->commit);
-    arena_fini(&c->fetch_arena);
-    arena_fini(&c->commit_arena);
-    arena_fini(&c->records_arena);
-}

@@ -293,12 +293,3 @@ void group_init(struct consumer *c)
     c->leave_req.members = &c->leaver;
     c->leave_req.members_n = 1;
 }
-void group_fini(struct consumer *c)
-{
-    timer_cancel(c->shard, &c->beat);
-    client_call_fini(&c->join);
-    client_call_fini(&c->sync);
-    client_call_fini(&c->heartbeat);
-    client_call_fini(&c->leave);
-    arena_fini(&c->group_arena);
-}

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define EXIT_DEAD 65 /* EX_DATAERR of sysexits.h */
+#define EXIT_DEAD 65 /* EX_DATAERR of <sysexits.h> */
 #define HEADERS_MAX 256
 
 extern char **environ;

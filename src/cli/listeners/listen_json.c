@@ -4,10 +4,11 @@
  *    "timestampType":"CreateTime","attempt":1}
  *   ok | retry | dead   [ID]   [REASON]
  *
- * What is no UTF-8 comes as base64, under key_base64, value_base64, or as {"base64": ..} in a header. Answers
- * may come in any order; without an ID, an answer is for the only record that is open. One that belongs to no
- * open record ends the worker: nobody knows what it means by it. So does a record whose time is over. A
- * worker that ends is started anew, at once if it had answered since it was started, else after a pause. */
+ * Invalid UTF-8 is sent as base64, under "key_base64", "value_base64", or as {"base64": ..} in a header.
+ * Answers may come in any order; without an ID, an answer is for the only record that is open. One that
+ * belongs to no open record ends the worker: nobody knows what it means by it. So does a record whose time is
+ * over. A worker that ends is started anew, at once if it had answered since it was started, else after a
+ * pause. */
 #include "listeners/listen_int.h"
 #include "cli/rk_tool.h"
 #include "os/blocking.h"

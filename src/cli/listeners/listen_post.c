@@ -6,7 +6,7 @@
  *   any other, no connection, no answer in time or in HTTP -> tried again, in its place in the order, and not
  *                                                             before the time that Retry-After says
  *
- *   begin --> curl_multi --(sockets: fds, ready; its timer: due_ms, ready)--> finish_all --> task_done
+ *   begin --> libcurl --(sockets: fds, ready; its timer: due_ms, ready)--> finish_all --> task_done
  *
  * libcurl keeps connections and does all of HTTP. It tells the sockets it waits for by on_socket, and the
  * time by on_timer; in these callbacks nothing else happens. */

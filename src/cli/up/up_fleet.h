@@ -12,7 +12,7 @@
 
 /* A cluster of the state, and the processes that are for it:
  *
- *   fleet_go_on -> files written -> supervisor started -> job: start, restart -> … -> nothing is left:
+ *   go_on -> files written -> supervisor started -> job: start, restart -> … -> nothing is left:
  * msk_done
  *        ^------------------------- a process ends, a request changes something ------------------'
  */

@@ -359,11 +359,6 @@ int os_lock(struct os *os, int fd)
     if (fcntl(fd, F_SETLK, &fl) < 0) return errno == EACCES || errno == EAGAIN ? ERR_BUSY : ERR_IO;
     return 0;
 }
-void os_readahead(struct os *os, int fd, int64_t off, int64_t n)
-{
-    (void)os;
-    (void)!readahead(fd, off, (size_t)n);
-}
 int os_disk_usage(struct os *os, const char *path, int64_t *total, int64_t *usable)
 {
     (void)os;

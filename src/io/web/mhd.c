@@ -1,7 +1,7 @@
 #include "web/mhd.h"
 #include "os/library.h"
 
-#define LIBRARY "libmicrohttpd.so.12" /* the interface of microhttpd.h, since 0.9.37 */
+#define LIBRARY "libmicrohttpd.so.12" /* the interface of <microhttpd.h>, since 0.9.37 */
 
 int mhd_load(struct mhd *m, struct strbuf *why)
 {

@@ -104,8 +104,6 @@ const struct conf_def *conf_def_prefixed(struct slice name);
 const struct conf_def *conf_def_topic(struct slice name);
 const struct conf_def *conf_def_group(struct slice name);
 const struct conf_def *conf_def_client_metrics(struct slice name);
-/* Any of the above, in that order. */
-const struct conf_def *conf_def_find(struct slice name);
 /* The broker setting with the most similar name, NULL when nothing is near. */
 const struct conf_def *conf_def_nearest(struct slice name);
 static inline bool conf_def_sensitive(const struct conf_def *d)

@@ -115,11 +115,6 @@ const struct conf_def *conf_def_client_metrics(struct slice name)
 {
     return find_between(name, CONF_PERGROUP_END, CONF_COUNT);
 }
-const struct conf_def *conf_def_find(struct slice name)
-{
-    return find_between(name, 0, CONF_COUNT);
-}
-
 const struct conf_def *conf_def_prefixed(struct slice name)
 {
     static const char prefix[] = "listener.name.";

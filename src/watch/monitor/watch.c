@@ -410,10 +410,6 @@ int watch_cluster(const struct watch *w)
 {
     return w->cluster;
 }
-struct client *watch_client(const struct watch *w)
-{
-    return w->client;
-}
 bool watch_ready(const struct watch *w)
 {
     return w->ends_known &&

@@ -60,7 +60,6 @@ int watch_new(struct shard *s, struct lag_store *store, const struct watch_conf 
 void watch_free(struct watch *w);
 
 int watch_cluster(const struct watch *w); /* its index in the store */
-struct client *watch_client(const struct watch *w);
 /* All topics and log ends are known, and all commits that were there at the start have been read. */
 bool watch_ready(const struct watch *w);
 /* Nothing was ever heard of it, and somebody has tried: there is no use in waiting. */

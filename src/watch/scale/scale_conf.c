@@ -378,10 +378,3 @@ int scale_conf_read(struct scale_conf *c, const char *path, struct slice text, s
                       path);
     return why->n ? ERR_INVALID_CONFIG : 0;
 }
-void scale_conf_fini(struct scale_conf *c)
-{
-    for (int i = 0; i < c->scalers_n; i++)
-        if (c->scalers[i].scaler.pattern)
-            lag_pattern_free((struct lag_pattern *)(uintptr_t)c->scalers[i].scaler.pattern);
-    arena_fini(&c->arena);
-}

@@ -18,9 +18,8 @@ struct scale_conf {
     } * scalers;
     int scalers_n;
 };
-/* ERR_INVALID_CONFIG with "PATH:LINE: sentence" in why; either way scale_conf_fini frees it. */
+/* ERR_INVALID_CONFIG with "PATH:LINE: sentence" in why. c lasts as long as the process. */
 int scale_conf_read(struct scale_conf *c, const char *path, struct slice text, struct strbuf *why) MUST_USE;
-void scale_conf_fini(struct scale_conf *c);
 /* KEDA's defaults, and those of the others. */
 void scale_conf_defaults(struct scale_one *s, const char *name);
 

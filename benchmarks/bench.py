@@ -27,6 +27,7 @@ from wire import Wire, batch, text
 
 import clusters
 import listeners
+from warm import warm_up
 CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "offsets"]
 CASE_NAMES += listeners.CASE_NAMES + clusters.CASE_NAMES
 USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
@@ -150,6 +151,10 @@ class System:
             return None
         return json.loads(p.stdout)
 
+    def warm(self, mode, **keys):
+        most = {"limit": 1000} if mode == "produce" else {}
+        warm_up(lambda: self.load(mode, seconds=3, **most, **keys)["mb_s"])
+
     def program(self, path, **keys):
         p = subprocess.run([path, "127.0.0.1:%d" % self.port] + ["%s=%s" % kv for kv in keys.items()], capture_output=True,
                            text=True, timeout=3600)
@@ -247,7 +252,7 @@ def produce():
         s = kafka if name == "kafka" else System(name)
         s.topic(topic)
         if name == "kafka" and not resident.get(name):
-            s.load("produce", topic=topic, batch=16384, seconds=5)  # the JIT warms up
+            s.warm("produce", topic=topic, batch=1024, conns=4)
         os.sync()
         # not so much that the kernel makes writers wait for the disk, which is another benchmark
         r = s.load("produce", topic=topic, acks=acks, batch=size[0], conns=size[1], seconds=1 if QUICK else 3, limit=2000) or {}
@@ -291,7 +296,7 @@ def latency():
         s = System(name)
         s.topic("t")
         if name == "kafka":
-            s.load("produce", topic="t", batch=16384, seconds=5)
+            s.warm("produce", topic="t", batch=16384)
         os.sync()  # what the case before left to be written would be measured too
         got[name] = s.load("rate", topic="t", batch=16384, mb=20, seconds=SECONDS * 2)
         s.stop()
@@ -306,7 +311,7 @@ def fetch():
         s.topic("t")
         s.load("produce", topic="t", batch=16384, seconds=2, conns=8)
         if name == "kafka":
-            s.load("fetch", topic="t", batch=16384, seconds=3)
+            s.warm("fetch", topic="t", batch=16384)
         got[name] = s.load("fetch", topic="t", batch=16384, seconds=SECONDS)
         s.stop()
     table("fetch of cached data, 1 MB", "", [
@@ -574,7 +579,7 @@ def transactions():
     for name in systems(floor=False):
         s = System(name)
         s.create({"t": 100})
-        s.program(TXNS, producers=10, partitions=10, pid=s.pid, seconds=1 if QUICK else 10)  # the JIT warms up
+        warm_up(lambda: s.program(TXNS, producers=10, partitions=10, pid=s.pid, seconds=3 if name == "kafka" else 1)["txns_s"])
         for size in sizes:
             got[name, size] = s.program(TXNS, partitions=size[0], producers=size[1], pid=s.pid, seconds=SECONDS)
         s.stop()
@@ -609,7 +614,7 @@ def offsets():
         s.create({"t": 100})
         s.program(OFFSETS, groups=groups, each=100, commits=groups)
         resident[name] = resident_mb(s.pid)
-        s.program(OFFSETS, groups=groups, seconds=1 if QUICK else 10)  # the JIT warms up
+        warm_up(lambda: s.program(OFFSETS, groups=groups, seconds=3 if name == "kafka" else 1)["commits_s"])
         got = s.program(OFFSETS, groups=groups, seconds=SECONDS, pid=s.pid)
         rate[name], cpu[name], p99[name] = got["commits_s"], got["commits_cpu_s"], got["p99_ms"]
         s.program(OFFSETS, groups=groups, each=100, commits=million // 100)
@@ -656,11 +661,11 @@ def tls():
                     time.sleep(0.01)
                 keys = {"topic": "t", "batch": 262144, "port": port}
                 if name == "kafka":
-                    s.load("produce", seconds=5, **keys)  # the JIT warms up
+                    s.warm("produce", **keys)
                 os.sync()
                 made = s.load("produce", seconds=SECONDS, limit=2000, **keys)
                 if name == "kafka":
-                    s.load("fetch", seconds=3, **keys)
+                    s.warm("fetch", **keys)
                 read = s.load("fetch", seconds=SECONDS, **keys)
             finally:
                 relay.kill()

@@ -8,6 +8,7 @@ import time
 
 from broker import MOLDAU, ROOT, sh, until
 from cluster import Cluster
+from warm import warm_up
 from writing import create, describe, in_sync
 
 LOAD = ROOT + "/build/bench/load"
@@ -70,7 +71,7 @@ def replicas(system, quick, kafka):
                 assert p.returncode == 0, p.stderr
                 return json.loads(p.stdout)
             if name == "kafka":
-                load("produce", seconds=2 if quick else 15)  # the JIT warms up
+                warm_up(lambda: load("produce", seconds=4, limit=500)["mb_s"])
             before, had = cpu_seconds(c), written_gb(c.brokers[0])
             r = load("produce", seconds=2 if quick else 10, limit=4000)
             until("followers that have it all", lambda: len({written_gb(b) for b in c.brokers}) == 1)

@@ -60,3 +60,13 @@ $(ARCHIVE): $(PORTABLE_FILES) $(wildcard README.md bin bin/* docs/* packaging/re
 	@chmod -R u=rwX,go=rX $(RELEASE)
 	@tar -czf $@.tmp -C $(B) --sort=name --owner=0 --group=0 --transform 's/^release/moldau-$(VERSION)/S' release
 	@mv $@.tmp $@
+
+# make deb: what `make install` installs, and a service.
+deb-files: $(B)/deb.stamp
+$(B)/deb.stamp: $(addprefix $(B)/,moldau moldau-tools moldau-experiment lib/$(LIB_SO) lib/$(BROKER_SO)) Makefile \
+		$(wildcard bin bin/* docs/* examples/systemd/* packaging/debian/*) | all-files lib-files
+	@rm -rf $(B)/deb $(DIST)/*.deb
+	@mkdir -p $(DIST)
+	@$(MAKE) -s install PREFIX=/usr DESTDIR=$(B)/deb/moldau
+	@packaging/debian/build.sh $(VERSION) $(B)/deb $(DIST)
+	@touch $@

@@ -14,7 +14,7 @@ from broker import sh
 INSTALLED = ["systemd", "python3-venv"]
 # Not installed, so that a package which forgets a dependency fails its test.
 AVAILABLE = ["adduser", "busybox", "ca-certificates", "libcurl4", "libgssapi-krb5-2", "libjansson4", "libmicrohttpd12", "librdkafka1",
-             "librdkafka-dev", "libsqlite3-dev", "libyaml-0-2"]
+             "librdkafka-dev", "libsnappy1v5", "libsqlite3-dev", "libyaml-0-2"]
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 
 
@@ -41,7 +41,7 @@ def root():
             """ % (" ".join(INSTALLED), " ".join(AVAILABLE)), timeout=1100, env={"DEBIAN_FRONTEND": "noninteractive", "TMPDIR": "/tmp"})
         sh("sh", "-ec", 'cd "$0"/root/srv/packages; dpkg-scanpackages . > Packages', d)
         sh("chroot", d + "/root", "sh", "-ec", "apt-get -qq update; apt-get clean", env={"TMPDIR": "/tmp"})
-    return install.once("debian", repr((release, INSTALLED, AVAILABLE)), make) + "/root"
+    return install.once("debian-root", repr((release, INSTALLED, AVAILABLE)), make) + "/root"
 
 
 def isolate(network=True):

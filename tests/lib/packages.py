@@ -18,7 +18,7 @@ EPHEMERAL = "read -r kafka < <(exec moldau server --ephemeral)\n"
 
 def built(target, pattern):
     """The path of a package. Under ./test it is up to date already."""
-    sh("make", "-s", "-C", ROOT, target, timeout=1100)
+    sh("flock", ROOT + "/packaging", "make", "-s", "-C", ROOT, target, timeout=1100)
     return max(glob.glob(ROOT + "/build/dist/" + pattern), key=os.path.getmtime)
 
 

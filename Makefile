@@ -3,7 +3,7 @@
 # make unit           the unit-test programs; make fuzz: the fuzz targets (clang)
 # make lib            build/lib: libmoldau and libmoldau-listen, shared and static, for include/moldau
 # make install PREFIX=/usr/local DESTDIR=
-# make dist deb wheel packages, in build/dist (packaging/packaging.mk)
+# make dist, deb, wheel, npm: packages, in build/dist (packaging/packaging.mk)
 V ?= release
 CC ?= gcc
 PREFIX ?= /usr/local
@@ -58,7 +58,7 @@ FUZZ := $(FUZZ_C:src/%.c=$(B)/fuzz/%)
 
 # What make is asked for by these names. The generator runs first, then make starts over with the list of what it wrote: once
 # for all of them, since two at a time would write the same archives.
-NAMES := all unit fuzz bench tests sim lib portable wheel dist deb
+NAMES := all unit fuzz bench tests sim lib portable wheel dist deb npm
 .PHONY: $(NAMES) $(NAMES:%=%-files) named install clean
 $(NAMES): named
 	@:

@@ -70,3 +70,11 @@ $(B)/deb.stamp: $(addprefix $(B)/,moldau moldau-tools moldau-experiment lib/$(LI
 	@$(MAKE) -s install PREFIX=/usr DESTDIR=$(B)/deb/moldau
 	@packaging/debian/build.sh $(VERSION) $(B)/deb $(DIST)
 	@touch $@
+
+# make npm: the files that package.json lists. Packed with tar, so that a build machine needs no Node.js.
+npm-files: $(DIST)/moldau-$(VERSION).tgz
+$(DIST)/moldau-$(VERSION).tgz: package.json $(PORTABLE_FILES) $(wildcard packaging/node/*)
+	@echo "  PACK  $@"
+	@mkdir -p $(@D)
+	@tar -czf $@.tmp --owner=0 --group=0 --transform 's|.*/README|README|;s|^|package/|' $^
+	@mv $@.tmp $@

@@ -1,0 +1,3 @@
+module moldau/kafkatest
+
+go 1.19

@@ -1,0 +1,127 @@
+package moldau.junit;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.BufferedReader;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.extension.AfterAllCallback;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.BeforeAllCallback;
+import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ExtensionContext;
+
+/**
+ * A real Kafka broker for tests. With {@code @RegisterExtension}, a static field gets one broker for its
+ * class and an instance field a new one for each test. It runs the command that the environment variable
+ * MOLDAU names, or else moldau from the PATH.
+ */
+public final class KafkaExtension implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback {
+    private static final int START_SECONDS = 60;
+
+    private final List<String> command =
+            new ArrayList<>(List.of(System.getenv().getOrDefault("MOLDAU", "moldau"), "server", "--ephemeral"));
+    private ByteArrayOutputStream log = new ByteArrayOutputStream();
+    private Process process;
+    private String address;
+    private final List<ExtensionContext> users = new ArrayList<>(); // the classes and tests that have begun and not ended
+
+    /** Asks for a cluster of this many brokers. */
+    public KafkaExtension brokers(int count) {
+        command.add("--brokers=" + count);
+        return this;
+    }
+
+    /** Sets a broker setting, such as "num.partitions". */
+    public KafkaExtension setting(String name, Object value) {
+        command.add("--override=" + name + "=" + value);
+        return this;
+    }
+
+    /** Returns "host:port", with commas between several. */
+    public synchronized String bootstrapServers() {
+        if (address == null) {
+            throw new IllegalStateException("the broker is not running; does the field have @RegisterExtension?");
+        }
+        return address;
+    }
+
+    /** Returns everything that the brokers have logged. */
+    public synchronized String log() {
+        return log.toString(UTF_8);
+    }
+
+    @Override
+    public void beforeAll(ExtensionContext context) throws Exception {
+        beforeEach(context);
+    }
+
+    @Override
+    public void afterAll(ExtensionContext context) throws InterruptedException {
+        afterEach(context);
+    }
+
+    @Override
+    public synchronized void beforeEach(ExtensionContext context) throws Exception {
+        if (users.isEmpty()) {
+            start();
+        }
+        users.add(context);
+    }
+
+    // JUnit also calls this when another extension failed before beforeEach was reached.
+    @Override
+    public synchronized void afterEach(ExtensionContext context) throws InterruptedException {
+        if (users.remove(context) && users.isEmpty()) {
+            stop();
+        }
+    }
+
+    private void start() throws Exception {
+        try {
+            process = new ProcessBuilder(command).start();
+        } catch (IOException e) {
+            throw new IOException("cannot run moldau; put it on the PATH or set MOLDAU to its path", e);
+        }
+        var errors = process.getErrorStream();
+        var output = new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8));
+        var text = new ByteArrayOutputStream();
+        log = text;
+        Future<Long> logged = inBackground(() -> errors.transferTo(text));
+        try {
+            address = inBackground(output::readLine).get(START_SECONDS, TimeUnit.SECONDS);
+            if (address == null) {
+                logged.get(START_SECONDS, TimeUnit.SECONDS);
+                throw new IOException("the broker did not start: " + log().strip());
+            }
+        } catch (TimeoutException e) {
+            throw new IOException("the broker did not start within " + START_SECONDS + " seconds: " + log().strip(), e);
+        } finally {
+            if (address == null) {
+                stop();
+            }
+        }
+    }
+
+    private void stop() throws InterruptedException {
+        address = null;
+        process.destroy();
+        process.waitFor();
+    }
+
+    private static <T> Future<T> inBackground(Callable<T> work) {
+        var task = new FutureTask<>(work);
+        var thread = new Thread(task, "moldau");
+        thread.setDaemon(true);
+        thread.start();
+        return task;
+    }
+}

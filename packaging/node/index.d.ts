@@ -1,0 +1,20 @@
+export type Settings = Record<string, string | number | boolean>;
+
+export interface Kafka {
+  /** "host:port", with commas between several. */
+  readonly bootstrapServers: string;
+  /** The same addresses as a list. */
+  readonly brokers: string[];
+  /** Everything that the brokers have logged. */
+  readonly log: string;
+  /** Creates a topic and resolves to its name. */
+  createTopic(name: string, options?: { partitions?: number; config?: Settings }): Promise<string>;
+  /** Stops the brokers and removes their data. A second call does nothing. */
+  stop(): Promise<void>;
+}
+
+/** Starts an empty broker or cluster. It runs until stop() or the exit of this process. */
+export function startKafka(options?: { brokers?: number; settings?: Settings; timeoutMs?: number }): Promise<Kafka>;
+
+/** The path of the command moldau. */
+export const command: string;

@@ -57,7 +57,7 @@ static void fill(struct introduction *x)
         for (size_t k = 0; k < conf->advertised_n; k++)
             if (strcmp(conf->advertised[k].name, l->name) == 0) l = &conf->advertised[k];
         q->listeners[q->listeners_n++] = (struct kp_controller_registration_request_listener){
-            slice_cstr(l->name), slice_cstr(*l->host ? l->host : "localhost"), (uint16_t)l->port,
+            slice_cstr(l->name), slice_cstr(conf_controller_host(conf, l)), (uint16_t)l->port,
             (int16_t)l->security};
     }
     q->features = arena_zalloc(&x->arena, n + 1, sizeof *q->features);

@@ -107,7 +107,7 @@ static void put_voter(struct describing_quorum *d, struct slice record, const st
     if (!found && l)
         d->node.listeners[d->node.listeners_n++] = (struct kp_describe_quorum_response_listener){
             arena_slice_dup(a, slice_cstr(l->name)),
-            arena_slice_dup(a, slice_cstr(*l->host ? l->host : "localhost")), (uint16_t)l->port};
+            arena_slice_dup(a, slice_cstr(conf_controller_host(conf, l))), (uint16_t)l->port};
 }
 
 static void quorum_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)

@@ -292,7 +292,7 @@ static struct raft_voter self(const struct broker *b, struct arena *a)
     struct raft_voter v = {.key = {b->node->id, b->node->meta_dir_id}, .version_max = 1};
     if (!b->conf.is_controller || !l) return v;
     struct raft_endpoint *e = arena_zalloc(a, 1, sizeof *e);
-    *e = (struct raft_endpoint){slice_cstr(l->name), slice_cstr(*l->host ? l->host : "localhost"),
+    *e = (struct raft_endpoint){slice_cstr(l->name), slice_cstr(conf_controller_host(&b->conf, l)),
                                 (uint16_t)l->port};
     v.endpoints = e;
     v.endpoints_n = 1;

@@ -128,7 +128,7 @@ void ctl_register_controller(const struct image *im, const struct ctl_now *now, 
         for (size_t k = 0; k < conf->advertised_n; k++)
             if (strcmp(conf->advertised[k].name, l->name) == 0) l = &conf->advertised[k];
         r.end_points[r.end_points_n++] = (struct kp_register_controller_record_controller_endpoint){
-            slice_cstr(l->name), slice_cstr(*l->host ? l->host : "localhost"), (uint16_t)l->port,
+            slice_cstr(l->name), slice_cstr(conf_controller_host(conf, l)), (uint16_t)l->port,
             (int16_t)l->security};
     }
     r.features = xcalloc(n + 1, sizeof *r.features);

@@ -360,6 +360,14 @@ const struct slice *conf_log_dirs(const struct conf *c, size_t *n)
     return conf_list(c, conf_has(c, CONF_LOG_DIRS) ? CONF_LOG_DIRS : CONF_LOG_DIR, n);
 }
 
+const char *conf_controller_host(const struct conf *c, const struct conf_listener *l)
+{
+    bool wildcard = !*l->host || strcmp(l->host, "0.0.0.0") == 0 || strcmp(l->host, "::") == 0;
+    for (size_t i = 0; wildcard && i < c->voters_n; i++)
+        if (c->voters[i].node_id == conf_i64(c, CONF_NODE_ID) && *c->voters[i].host) return c->voters[i].host;
+    return *l->host ? l->host : "localhost";
+}
+
 const struct conf_listener *conf_controller_listener(const struct conf *c)
 {
     const struct conf_listener *l = NULL;

@@ -213,6 +213,9 @@ int conf_security_of(const struct conf *c, const char *name, bool controller,
 /* The address at which this node's controller can be found: the advertised one where there is one. NULL: it
  * has no listener for controllers. */
 const struct conf_listener *conf_controller_listener(const struct conf *c);
+/* The host that other nodes are told for a controller listener. If the listener is bound to every interface,
+ * this is the host that controller.quorum.voters gives for this node. */
+const char *conf_controller_host(const struct conf *c, const struct conf_listener *l);
 
 /* The value in force. The getters assert the setting's type and that it has a value; conf_has tells. */
 bool conf_has(const struct conf *c, enum conf_id id);

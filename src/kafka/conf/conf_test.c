@@ -665,6 +665,25 @@ TEST(lists_append_and_subtract)
     strbuf_fini(&err);
 }
 
+TEST(a_controller_on_every_interface_goes_by_its_name_among_the_voters)
+{
+    static const char *const cases[][2] = {{"listeners=C://:9093", "two"},
+                                           {"listeners=C://0.0.0.0:9093", "two"},
+                                           {"listeners=C://[::]:9093", "two"},
+                                           {"listeners=C://own:9093", "own"}};
+    for (size_t i = 0; i < NELEMS(cases); i++) {
+        struct fixture f;
+        setup(&f);
+        CHECK_INT(load(&f, "process.roles=controller\nnode.id=2\ncontroller.listener.names=C\n"
+                           "controller.quorum.voters=1@one:9093,2@two:9093\n"),
+                  0);
+        CHECK_INT(load(&f, cases[i][0]), 0);
+        CHECK_INT(finish(&f), 0);
+        CHECK_STR(conf_controller_host(&f.c, conf_controller_listener(&f.c)), cases[i][1]);
+        teardown(&f);
+    }
+}
+
 TEST(settings_without_effect_are_named)
 {
     struct fixture f;

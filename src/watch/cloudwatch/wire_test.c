@@ -85,3 +85,11 @@ TEST(an_answer_is_json_or_xml)
     json_decref(body);
     strbuf_fini(&out);
 }
+TEST(an_error_has_the_full_name_of_its_shape)
+{
+    const struct wire_call c = {.operation = "X"};
+    struct strbuf out = {0};
+    wire_write_error(&c, "InvalidParameterValue", false, "no", &out);
+    CHECK(strstr(out.s, "\"__type\":\"com.amazonaws.cloudwatch#InvalidParameterValueException\""));
+    strbuf_fini(&out);
+}

@@ -23,7 +23,7 @@ class Codec:
 
     def read_one(self, r, f):
         if f.struct is not None:
-            return self.read(r, f.struct)
+            return None if f.pointer and r.take("b") < 0 else self.read(r, f.struct)
         if f.type in FORMS:
             return r.take(FORMS[f.type][1:])
         if f.type == "uuid":
@@ -92,7 +92,7 @@ class Codec:
 class Asker(Wire):
     """One connection that asks anything: names of fields as in proto/api."""
 
-    def call(self, key, version, **fields):
+    def call(self, key, version, /, **fields):
         request, response = Codec(key, "request", version), Codec(key, "response", version)
         body = request.write(request.filled(fields))
         r = self.ask(key, version, (b"\0" if request.flexible else b"") + body)

@@ -59,11 +59,11 @@ FUZZ := $(FUZZ_C:src/%.c=$(B)/fuzz/%)
 # What make is asked for by these names. The generator runs first, then make starts over with the list of what it wrote: once
 # for all of them, since two at a time would write the same archives.
 NAMES := all unit fuzz bench tests sim lib portable wheel dist deb npm
-.PHONY: $(NAMES) $(NAMES:%=%-files) named install clean
+.PHONY: $(NAMES) $(NAMES:%=%-files) named install install-help clean
 $(NAMES): named
 	@:
 named: $(GEN_STAMP)
-	@$(MAKE) --no-print-directory $(patsubst %,%-files,$(sort $(filter $(NAMES),$(or $(MAKECMDGOALS),all)) $(if $(filter install,$(MAKECMDGOALS)),all lib)))
+	@$(MAKE) --no-print-directory $(patsubst %,%-files,$(sort $(filter $(NAMES),$(or $(MAKECMDGOALS),all)) $(if $(filter install install-help,$(MAKECMDGOALS)),all lib)))
 all-files: $(B)/moldau $(B)/moldau-tools $(B)/moldau-experiment
 unit-files: $(UNIT)
 fuzz-files: $(FUZZ) $(patsubst %.c,$(B)/o/%.checked,$(filter $(UNFUZZED),$(filter-out $(TEST_C),$(ALL_C))))
@@ -201,7 +201,22 @@ $(B)/lib/libmoldau.a: $(BROKER_O)
 BROKER_PC = printf 'prefix=%s\nlibdir=$${prefix}/lib\nincludedir=$${prefix}/include\n\nName: moldau\nDescription: a Kafka broker inside a program\nVersion: %s\nLibs: -L$${libdir} -lmoldau\nLibs.private: $(BROKER_LIBS) -pthread\nCflags: -I$${includedir}\n' '$(PREFIX)' '$(VERSION)'
 lib-files: $(B)/lib/$(BROKER_SO) $(B)/lib/libmoldau.a
 
-install: all lib
+# Manual pages and completion. Under /usr, Debian's zsh looks in a directory of its own.
+SHARE = $(DESTDIR)$(PREFIX)/share
+ZSH_DIR ?= zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)
+install-help: all
+	install -d $(addprefix $(SHARE)/,man/man1 bash-completion/completions $(ZSH_DIR) fish/vendor_completions.d)
+	umask 022; $(B)/moldau man --dir $(SHARE)/man/man1
+	umask 022; $(B)/moldau completion bash > $(SHARE)/bash-completion/completions/moldau
+	umask 022; $(B)/moldau completion zsh > $(SHARE)/$(ZSH_DIR)/_moldau
+	umask 022; $(B)/moldau completion fish > $(SHARE)/fish/vendor_completions.d/moldau.fish
+	set -e; for c in $(patsubst bin/kafka-%.sh,%,$(wildcard bin/kafka-*.sh)); do \
+		ln -sf moldau-$$c.1 $(SHARE)/man/man1/kafka-$$c.sh.1; \
+		ln -sf moldau $(SHARE)/bash-completion/completions/kafka-$$c.sh; \
+		ln -sf moldau.fish $(SHARE)/fish/vendor_completions.d/kafka-$$c.sh.fish; \
+	done
+
+install: all lib install-help
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/libexec
 	install -m 755 $(B)/moldau $(DESTDIR)$(PREFIX)/bin/moldau
 	install -m 755 $(B)/moldau-tools $(DESTDIR)$(PREFIX)/libexec/moldau-tools

@@ -38,6 +38,19 @@
     X("acl", acl_main, "explain why access is allowed or denied")                                            \
     X("delegation-tokens", delegation_tokens_main, "create, renew, expire and list delegation tokens")       \
     X("settings", settings_main, "print the reference of all settings")                                      \
-    X("broker-api-versions", broker_api_versions_main, "show the API versions that the brokers support")
+    X("broker-api-versions", broker_api_versions_main, "show the API versions that the brokers support")     \
+    X("completion", completion_main, "print a completion script for bash, zsh or fish")                      \
+    X("man", man_main, "print a manual page")
+
+#define X(name, entry, what) int entry(int argc, char **argv);
+TOOL_COMMANDS(X)
+#undef X
+
+/* The commands that are also called kafka-COMMAND.sh. */
+#define KAFKA_SCRIPTS                                                                                        \
+    "topics", "console-producer", "console-consumer", "consumer-groups", "configs", "get-offsets",           \
+        "log-dirs", "delete-records", "acls", "dump-log", "storage", "broker-api-versions", "groups",        \
+        "transactions", "features", "delegation-tokens", "cluster", "metadata-quorum", "leader-election",    \
+        "reassign-partitions"
 
 #endif

@@ -1,4 +1,5 @@
 #include "up/up_int.h"
+#include "cli/commands.h"
 #include "os/blocking.h"
 #include "os/child.h"
 
@@ -36,12 +37,7 @@ void up_put_text(const char *dir, const char *name, const char *fmt, ...)
 
 void up_put_tools(const char *dir, const char *self)
 {
-    static const char *const tools[] = {
-        "topics",  "console-producer", "console-consumer", "consumer-groups",
-        "configs", "get-offsets",      "log-dirs",         "delete-records",
-        "acls",    "dump-log",         "storage",          "broker-api-versions",
-        "groups",  "transactions",     "features",         "delegation-tokens",
-        "cluster", "metadata-quorum",  "leader-election",  "reassign-partitions"};
+    static const char *const tools[] = {KAFKA_SCRIPTS};
     char path[4200];
     snprintf(path, sizeof path, "%s/bin", dir);
     if (os_mkdir_p(NULL, path)) up_fail(path);

@@ -1,0 +1,58 @@
+#include "cli/usage.h"
+#include "base/text.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+void usage_error(const char *fmt, ...)
+{
+    va_list ap;
+    fflush(stdout);
+    va_start(ap, fmt);
+    vfprintf(stderr, fmt, ap);
+    va_end(ap);
+    fprintf(stderr, "\nUse --help to list the options.\n");
+    exit(2);
+}
+
+static struct cli_option *usage_match(struct cli_option *o, const char *word)
+{
+    const char *name = word + (word[1] == '-' ? 2 : 1);
+    size_t n = strcspn(name, "=");
+    struct cli_option *found = NULL;
+    int matches = 0;
+    for (; n && o->name; o++) {
+        if (strncmp(o->name, name, n) != 0) continue;
+        if (!o->name[n]) return o;
+        found = o;
+        matches++;
+    }
+    if (matches != 1)
+        usage_error("%.*s is %s option", (int)n, name, matches ? "an ambiguous" : "not a recognized");
+    return found;
+}
+
+void usage_parse(int argc, char **argv, const char *usage, struct cli_option *options, char ***rest,
+                 int *rest_n)
+{
+    if (rest) {
+        *rest = xcalloc((size_t)argc + 1, sizeof **rest);
+        *rest_n = 0;
+    }
+    for (int i = 0; i < argc; i++) {
+        char *word = argv[i];
+        if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "--version") == 0)
+            cli_parse(1, &word, usage, options, NULL, NULL); /* exits */
+        if (word[0] != '-' || !word[1]) {
+            if (!rest) usage_error("Unexpected argument %s", word);
+            (*rest)[(*rest_n)++] = word;
+            continue;
+        }
+        struct cli_option *o = usage_match(options, word);
+        const char *eq = strchr(word, '=');
+        if (eq && !o->takes_value) usage_error("Option %s takes no argument", o->name);
+        if (!eq && o->takes_value && i + 1 == argc) usage_error("Option %s requires an argument", o->name);
+        o->values = xrealloc(o->values, (size_t)(o->n + 1) * sizeof *o->values);
+        o->values[o->n++] = eq ? eq + 1 : o->takes_value ? argv[++i] : NULL;
+    }
+}

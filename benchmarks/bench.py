@@ -28,7 +28,7 @@ from wire import Wire, batch, text
 import clusters
 import listeners
 from warm import warm_up
-CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "offsets"]
+CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "offsets"]
 CASE_NAMES += listeners.CASE_NAMES + clusters.CASE_NAMES
 USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
 for a in sys.argv[1:]:
@@ -362,6 +362,26 @@ def tools():
         got[name] = sorted(times)[len(times) // 2]
         s.stop()
     table("kafka-topics.sh --describe", "ms", [("", got)], systems(False))
+
+
+def perf():
+    """moldau's performance tools and Java's, both against a moldau broker and with the same batch size. The throughput is what each
+    tool reports; the CPU time includes its start. Wanted: at least Java's throughput at half its CPU time."""
+    rows = {}
+    for size, records in (100, scaled(2000000)), (1000, scaled(500000)):
+        for name in systems(floor=False):
+            s = System("moldau", group_initial_rebalance_delay_ms=0, offsets_topic_num_partitions=1)
+            s.create({"t": PARTITIONS})
+            for role, args in ("producer", "--record-size %d --throughput -1 --command-property acks=1 batch.size=262144" % size), ("consumer", ""):
+                before = sum(os.times()[2:4])
+                last = subprocess.run([ROOT + ("/build/moldau" if name == "moldau" else "/tests/peer/kafka-peer"), role + "-perf-test", "--topic", "t",
+                                       "--bootstrap-server", "127.0.0.1:%d" % s.port, "--num-records", str(records), *args.split()],
+                                      capture_output=True, text=True, check=True).stdout.splitlines()[-1]
+                mb_s = last.split("(")[1].split()[0] if role == "producer" else last.split(", ")[3]
+                for unit, value in ("MB/s", float(mb_s)), ("CPU seconds", sum(os.times()[2:4]) - before):
+                    rows.setdefault("%s, %d-byte records: %s" % (role, size, unit), {})[name] = value
+            s.stop()
+    table("producer-perf-test and consumer-perf-test", "of the tool", list(rows.items()), systems(False))
 
 
 # ---- storage ----

@@ -39,6 +39,11 @@
     X("delegation-tokens", delegation_tokens_main, "create, renew, expire and list delegation tokens")       \
     X("settings", settings_main, "print the reference of all settings")                                      \
     X("broker-api-versions", broker_api_versions_main, "show the API versions that the brokers support")     \
+    X("producer-perf-test", producer_perf_main, "measure a producer's throughput and latency")               \
+    X("consumer-perf-test", consumer_perf_main, "measure a consumer's throughput")                           \
+    X("e2e-latency", e2e_latency_main, "measure the time from producer to consumer")                         \
+    X("verifiable-producer", verifiable_producer_main, "send numbers and print each result as JSON")         \
+    X("verifiable-consumer", verifiable_consumer_main, "print a group member's events as JSON")              \
     X("completion", completion_main, "print a completion script for bash, zsh or fish")                      \
     X("man", man_main, "print a manual page")
 
@@ -51,6 +56,7 @@ TOOL_COMMANDS(X)
     "topics", "console-producer", "console-consumer", "consumer-groups", "configs", "get-offsets",           \
         "log-dirs", "delete-records", "acls", "dump-log", "storage", "broker-api-versions", "groups",        \
         "transactions", "features", "delegation-tokens", "cluster", "metadata-quorum", "leader-election",    \
-        "reassign-partitions"
+        "reassign-partitions", "producer-perf-test", "consumer-perf-test", "e2e-latency",                    \
+        "verifiable-producer", "verifiable-consumer"
 
 #endif

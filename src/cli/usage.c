@@ -56,3 +56,49 @@ void usage_parse(int argc, char **argv, const char *usage, struct cli_option *op
         o->values[o->n++] = eq ? eq + 1 : o->takes_value ? argv[++i] : NULL;
     }
 }
+
+const char *usage_required(const struct cli_option *options, const char *name)
+{
+    const char *value = cli_value(options, name);
+    if (!value) usage_error("Missing required argument \"[%s]\"", name);
+    return value;
+}
+
+const char *usage_value(const struct cli_option *options, const char *name, const char *otherwise)
+{
+    return cli_given(options, name) ? cli_value(options, name) : otherwise;
+}
+
+int64_t usage_number(const struct cli_option *options, const char *name, int64_t otherwise, int64_t min,
+                     int64_t max)
+{
+    const char *text = cli_value(options, name);
+    int64_t n = otherwise;
+    if (text && (!text_i64(slice_cstr(text), &n) || n < min || n > max))
+        usage_error("--%s takes a whole number from %lld to %lld, not '%s'", name, (long long)min,
+                    (long long)max, text);
+    return n;
+}
+
+const char *usage_choice(const struct cli_option *options, bool required, const char *const *names)
+{
+    const char *given = NULL;
+    for (const char *const *p = names; *p; p++) {
+        if (!cli_given(options, *p)) continue;
+        if (given) usage_error("Option \"[%s]\" can't be used with option \"[%s]\"", given, *p);
+        given = *p;
+    }
+    if (given || !required) return given;
+    fprintf(stderr, "Exactly one of the following arguments is required: ");
+    for (; names[1]; names++) fprintf(stderr, "[%s], ", *names);
+    usage_error("[%s]", *names);
+}
+
+const char *usage_renamed(const struct cli_option *options, const char *old, const char *name)
+{
+    (void)USAGE_AT_MOST_ONE(options, old, name);
+    if (!cli_given(options, old)) return name;
+    printf("Option --%s has been deprecated and will be removed in a future version. Use --%s instead.\n",
+           old, name);
+    return old;
+}

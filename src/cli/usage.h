@@ -19,4 +19,15 @@ void usage_parse(int argc, char **argv, const char *usage, struct cli_option *op
                  int *rest_n);
 _Noreturn void usage_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
 
+const char *usage_required(const struct cli_option *options, const char *name);
+const char *usage_value(const struct cli_option *options, const char *name, const char *otherwise);
+int64_t usage_number(const struct cli_option *options, const char *name, int64_t otherwise, int64_t min,
+                     int64_t max);
+/* Returns the name of the one option that was given, or NULL. names ends with NULL. */
+const char *usage_choice(const struct cli_option *options, bool required, const char *const *names);
+#define USAGE_EXACTLY_ONE(o, ...) usage_choice(o, true, (const char *const[]){__VA_ARGS__, NULL})
+#define USAGE_AT_MOST_ONE(o, ...) usage_choice(o, false, (const char *const[]){__VA_ARGS__, NULL})
+/* Returns the name to read a renamed option by, and prints Kafka's notice if that is the old one. */
+const char *usage_renamed(const struct cli_option *options, const char *old, const char *name);
+
 #endif

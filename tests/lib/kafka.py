@@ -65,7 +65,8 @@ class Kafka:
 class Tools:
     """Apache Kafka's tools, all in one Java process: what they say and their exit codes, as sh() gives them."""
     MAIN = {"cluster": "ClusterTool", "metadata-quorum": "MetadataQuorumCommand", "leader-election": "LeaderElectionCommand",
-            "reassign-partitions": "reassign.ReassignPartitionsCommand", "broker-api-versions": "BrokerApiVersionsCommand"}
+            "reassign-partitions": "reassign.ReassignPartitionsCommand", "broker-api-versions": "BrokerApiVersionsCommand",
+            "producer-perf-test": "ProducerPerformance", "consumer-perf-test": "ConsumerPerformance", "e2e-latency": "EndToEndLatency"}
 
     def __init__(self):
         sh(PEER, "install", timeout=900)

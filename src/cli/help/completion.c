@@ -116,7 +116,7 @@ static void completion_offer_values(struct completion *c, const char *option)
         if (comma) c->stem = comma + 1;
         completion_offer_live(c, false);
     }
-    if (is_one_of(option, "groups,--group")) completion_offer_live(c, true);
+    if (is_one_of(option, "groups,--group,--group-id")) completion_offer_live(c, true);
     for (size_t i = 0; i < NELEMS(choices); i++)
         if (strcmp(option, choices[i][0]) == 0) completion_offer_list(c, choices[i][1]);
 }

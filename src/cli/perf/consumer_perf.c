@@ -1,0 +1,160 @@
+/* moldau consumer-perf-test: kafka-consumer-perf-test.sh of Apache Kafka 4.3. */
+#include "perf/perf.h"
+#include "cli/java_date.h"
+#include "listen/ahead.h"
+#include "os/blocking.h"
+
+#include <stdio.h>
+
+/* Totals since the start, at one moment. */
+struct consumed {
+    int64_t at_ms, records, bytes, join_ms;
+};
+struct consumer_perf {
+    struct perf_client client;
+    int64_t records_n, timeout_ms, report_ms;
+    const char *date_format;
+    bool detailed;
+    struct consumed now;
+    int64_t joining_since_ms;
+};
+
+static void consumer_perf_rebalanced_cb(struct perf_client *c, bool assigned,
+                                        const rd_kafka_topic_partition_list_t *partitions)
+{
+    struct consumer_perf *p = CONTAINER_OF(c, struct consumer_perf, client);
+    (void)partitions;
+    if (assigned && p->joining_since_ms) p->now.join_ms += os_now_mono_ms() - p->joining_since_ms;
+    p->joining_since_ms = assigned ? 0 : os_now_mono_ms();
+}
+
+static void consumer_perf_print(const struct consumer_perf *p, const struct consumed *since)
+{
+    int64_t ms = p->now.at_ms - since->at_ms, join_ms = min_i64(p->now.join_ms - since->join_ms, ms),
+            wall_ms = os_now_wall_ms();
+    double mb = (double)(p->now.bytes - since->bytes) / PERF_MB,
+           records = (double)(p->now.records - since->records);
+    java_date_print(p->date_format, p->detailed ? wall_ms : wall_ms - ms);
+    printf(", ");
+    if (p->detailed) printf("0"); /* the thread id */
+    else java_date_print(p->date_format, wall_ms);
+    printf(", %.4f, %.4f, %lld, %.4f, %lld, %lld, %.4f, %.4f\n", (double)p->now.bytes / PERF_MB,
+           perf_rate(mb, ms), (long long)p->now.records, perf_rate(records, ms), (long long)join_ms,
+           (long long)(ms - join_ms), perf_rate(mb, ms - join_ms), perf_rate(records, ms - join_ms));
+}
+
+static void consumer_perf_run(struct consumer_perf *p)
+{
+    struct perf_client *c = &p->client;
+    struct consumed start = {.at_ms = os_now_mono_ms()}, reported = start;
+    int64_t received_ms = start.at_ms;
+    struct ahead ahead;
+    ahead_init(&ahead, rd_kafka_conf(c->rk));
+    p->now = start;
+    p->joining_since_ms = start.at_ms;
+    while (perf_running(c) && p->now.records < p->records_n && p->now.at_ms - received_ms <= p->timeout_ms) {
+        rd_kafka_message_t *m = perf_poll(c, 0); /* cheaper, since it reads no clock */
+        if (!m) m = perf_poll(c, PERF_POLL_MS);
+        p->now.at_ms = os_now_mono_rough_ms();
+        if (!m) continue;
+        received_ms = p->now.at_ms;
+        p->now.records++;
+        p->now.bytes += (int64_t)(m->len + m->key_len);
+        ahead_polled(&ahead, c->rk, m);
+        rd_kafka_message_destroy(m);
+        if (p->now.at_ms - reported.at_ms < p->report_ms) continue;
+        if (p->detailed) consumer_perf_print(p, &reported);
+        reported = p->now;
+        rd_kafka_poll(c->rk, 0);
+    }
+    p->now.at_ms = os_now_mono_ms();
+    if (perf_running(c) && p->now.records < p->records_n)
+        printf("WARNING: Exiting before consuming the expected number of records: timeout (%lld ms) "
+               "exceeded. You can use the --timeout option to increase the timeout.\n",
+               (long long)p->timeout_ms);
+    if (!p->detailed) consumer_perf_print(p, &start);
+    if (c->keeps_metrics) perf_print_metrics(c, p->now.at_ms - start.at_ms);
+}
+
+static void consumer_perf_options(struct consumer_perf *p, const struct cli_option *o)
+{
+    struct strbuf date = {0};
+    (void)USAGE_EXACTLY_ONE(o, "topic", "include");
+    (void)USAGE_AT_MOST_ONE(o, "consumer.config", "command-config");
+    (void)usage_number(o, "fetch-size", 0, 0, INT32_MAX);
+    (void)usage_number(o, "socket-buffer-size", 0, -1, INT32_MAX);
+    p->records_n = usage_number(o, USAGE_EXACTLY_ONE(o, "messages", "num-records"), 0, 0, INT64_MAX);
+    p->timeout_ms = usage_number(o, "timeout", 10000, 0, INT64_MAX);
+    p->report_ms = usage_number(o, "reporting-interval", 5000, 1, INT64_MAX);
+    p->detailed = cli_given(o, "show-detailed-stats");
+    p->client.keeps_metrics = cli_given(o, "print-metrics");
+    p->date_format = usage_value(o, "date-format", "yyyy-MM-dd HH:mm:ss:SSS");
+    if (!java_date_add(&date, p->date_format, 0))
+        usage_error("The date format '%s' is not supported.", p->date_format);
+    strbuf_fini(&date);
+    if (cli_given(o, "messages")) printf("Warning: --messages is deprecated. Use --num-records instead.\n");
+    if (cli_given(o, "consumer.config"))
+        printf("Warning: --consumer.config is deprecated. Use --command-config instead.\n");
+}
+
+static void consumer_perf_properties(struct perf_client *c, const struct cli_option *o)
+{
+    char group[32];
+    uint32_t unique;
+    os_entropy(NULL, &unique, sizeof unique);
+    snprintf(group, sizeof group, "perf-consumer-%u", unique);
+    perf_load_file(c, o, "consumer.config");
+    perf_load_file(c, o, "command-config");
+    perf_load_values(c, o, "command-property");
+    properties_set(&c->props, "bootstrap.servers", perf_bootstrap(o));
+    properties_set(&c->props, "group.id", usage_value(o, "group", group));
+    properties_set(&c->props, "receive.buffer.bytes", usage_value(o, "socket-buffer-size", "2097152"));
+    properties_set(&c->props, "max.partition.fetch.bytes", usage_value(o, "fetch-size", "1048576"));
+    properties_set(&c->props, "auto.offset.reset", cli_given(o, "from-latest") ? "latest" : "earliest");
+    perf_default(c, "client.id", "perf-consumer-client");
+    if (cli_given(o, "include") && properties_flag(&c->props, "exclude.internal.topics", true))
+        perf_default(c, "topic.blacklist",
+                     "^__consumer_offsets$,^__transaction_state$,^__share_group_state$");
+}
+
+int consumer_perf_main(int argc, char **argv)
+{
+    struct cli_option o[] = {
+        PERF_BOOTSTRAP_OPTIONS,
+        USAGE_VALUE("topic", "the topic to consume from"),
+        USAGE_VALUE("include", "a regular expression of topics to consume from"),
+        USAGE_VALUE("num-records", "REQUIRED: the number of records"),
+        USAGE_VALUE("messages", "the older name of --num-records"),
+        USAGE_VALUE("group", "the consumer group (default: a new one)"),
+        USAGE_FLAG("from-latest", "start at the end if the group has no offset yet"),
+        USAGE_VALUE("fetch-size", "maximum bytes per partition and request (default: 1048576)"),
+        USAGE_VALUE("socket-buffer-size", "the socket's receive buffer (default: 2097152)"),
+        USAGE_VALUE("timeout", "stop if no record arrives for this many milliseconds (default: 10000)"),
+        USAGE_VALUE("command-property", "a consumer property, as name=value"),
+        USAGE_VALUE("consumer.config", "the older name of --command-config"),
+        USAGE_FLAG("show-detailed-stats", "print a line for each interval instead of a summary"),
+        USAGE_VALUE("reporting-interval", "that interval in milliseconds (default: 5000)"),
+        USAGE_VALUE("date-format", "a SimpleDateFormat pattern (default: yyyy-MM-dd HH:mm:ss:SSS)"),
+        USAGE_FLAG("hide-header", "omit the column names"),
+        USAGE_FLAG("print-metrics", "print the client's metrics at the end"),
+        USAGE_VALUE("threads", "accepted but ignored, as in Kafka 3"),
+        USAGE_VALUE("num-fetch-threads", "accepted but ignored, as in Kafka 3"),
+        {0},
+    };
+    struct consumer_perf p = {.client.rebalanced_cb = consumer_perf_rebalanced_cb};
+    struct strbuf pattern = {0};
+    usage_parse(argc, argv, "moldau consumer-perf-test: measure a consumer's throughput", o, NULL, NULL);
+    consumer_perf_options(&p, o);
+    consumer_perf_properties(&p.client, o);
+    perf_open(&p.client, RD_KAFKA_CONSUMER);
+    if (!cli_given(o, "hide-header"))
+        printf("%s, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, "
+               "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",
+               p.detailed ? "time, threadId" : "start.time, end.time");
+    strbuf_printf(&pattern, "^(%s)$", usage_value(o, "include", ""));
+    perf_subscribe(&p.client, usage_value(o, "topic", pattern.s));
+    consumer_perf_run(&p);
+    strbuf_fini(&pattern);
+    cli_options_free(o);
+    return perf_close(&p.client);
+}

@@ -4,6 +4,7 @@
 # make lib            build/lib: libmoldau and libmoldau-listen, shared and static, for include/moldau
 # make install PREFIX=/usr/local DESTDIR=
 # make dist, deb, wheel, npm: packages, in build/dist (packaging/packaging.mk)
+MAKEFLAGS += --no-builtin-rules
 V ?= release
 CC ?= gcc
 PREFIX ?= /usr/local
@@ -159,7 +160,9 @@ $(B)/o/src/cli/app/pages.o: $(wildcard src/cli/app/page/*)
 $(B)/o/src/cli/experiment/scenarios.o: $(wildcard src/cli/experiment/scenarios/* src/cli/experiment/page/*)
 $(B)/gen/%.o: $(B)/gen/%.c
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
--include $(shell find $(B) -name '*.d' 2>/dev/null)
+DEPENDS := $(shell find $(B)/o $(B)/gen -name '*.d' 2>/dev/null)
+$(DEPENDS): ;
+-include $(DEPENDS)
 
 # libmoldau-listen: what listeners need, compiled for sharing; nothing but the public header's names can be seen. The
 # static one is one object, so that its inner names meet nobody's.

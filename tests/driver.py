@@ -110,8 +110,8 @@ def run(cmd, seconds, env=None):
 
 
 def make(*targets):
-    for t in targets:
-        args = ["make", "-s", "-j%d" % CORES] + t
+    for t in dict.fromkeys(map(tuple, targets)):
+        args = ["make", "-s", "-j%d" % CORES, *t]
         if subprocess.call(args, cwd=ROOT, stdout=subprocess.DEVNULL) != 0:
             print("FAIL " + " ".join(args))
             print("0 passed, 1 failed")

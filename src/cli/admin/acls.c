@@ -2,6 +2,7 @@
  * in the order of a hash table. moldau acl explain says what the entries of a cluster decide, and which one.
  */
 #include "admin/acls_int.h"
+#include "cli/report.h"
 #include "kp/create_acls.h"
 #include "kp/delete_acls.h"
 
@@ -55,6 +56,7 @@ struct command {
     int resources_n;
     int pattern;
     struct admin a;
+    json_t *json;
 };
 
 const struct acl_kind acl_kinds[6] = {
@@ -353,6 +355,15 @@ static int list_for(struct command *c, const char *principal)
         for (int32_t k = 0; k < resp.resources_n; k++) {
             listed *l = &resp.resources[k];
             if (l->acls_n) qsort(l->acls, (size_t)l->acls_n, sizeof *l->acls, cmp_description);
+            for (int32_t e = 0; c->json && e < l->acls_n; e++)
+                report_add(c->json, "{s:s?, s:o, s:s?, s:o, s:o, s:s?, s:s?}", "resource_type",
+                           acl_resource_name(l->resource_type), "resource_name",
+                           report_text(l->resource_name), "pattern_type", acl_pattern_name(l->pattern_type),
+                           "principal", report_text(l->acls[e].principal), "host",
+                           report_text(l->acls[e].host), "operation",
+                           acl_operation_name(l->acls[e].operation), "permission",
+                           acl_permission_name(l->acls[e].permission_type));
+            if (c->json) continue;
             printf("Current ACLs for resource ");
             print_resource(l->resource_type, l->resource_name, l->pattern_type);
             printf(":\n");
@@ -369,7 +380,7 @@ static int list(struct command *c)
     const struct cli_option *p = option(c, "principal");
     int rc = p->n ? 0 : list_for(c, NULL);
     for (int i = 0; i < p->n && rc == 0; i++) {
-        printf("ACLs for principal `%s`\n", p->values[i]);
+        if (!c->json) printf("ACLs for principal `%s`\n", p->values[i]);
         rc = list_for(c, p->values[i]);
     }
     return rc;
@@ -459,6 +470,7 @@ int acls_main(int argc, char **argv)
         {"consumer", false, "consumer permissions: Read, Describe on the topic, Read on the group", NULL, 0},
         {"principal", true, "list the ACLs of this principal", NULL, 0},
         {"force", false, "do not ask before ACLs are removed", NULL, 0},
+        REPORT_OPTION,
         {NULL, false, NULL, NULL, 0},
     };
     struct command c = {.o = o, .pattern = ACL_LITERAL};
@@ -476,13 +488,16 @@ int acls_main(int argc, char **argv)
     check_options(&c);
     unsigned operations = read_operations(&c);
     if (!cli_given(o, "list") && !has_role(&c)) check_operations(&c, operations);
+    c.json = report_begin(cli_value(o, "output"), cli_given(o, "list"));
     int rc = admin_open(&c.a, o, bootstrap, NULL);
     if (rc == 0) rc = check_principals(&c);
     if (rc == 0)
         rc = cli_given(o, "add")      ? add(&c, operations)
              : cli_given(o, "remove") ? remove_some(&c, operations)
                                       : list(&c);
-    if (rc) printf("Error while executing ACL command: %s\n", strbuf_cstr(&c.a.why));
+    if (rc)
+        fprintf(c.json ? stderr : stdout, "Error while executing ACL command: %s\n", strbuf_cstr(&c.a.why));
+    report_end(c.json, "acls", rc);
     admin_close(&c.a);
     free(c.resources);
     cli_options_free(o);

@@ -1,5 +1,6 @@
 /* moldau broker-api-versions: what kafka-broker-api-versions.sh of Apache Kafka 4.3 prints: for every broker
  * the versions it offers of each API and the newest one that this client can use too. */
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "base/hash.h"
 
@@ -59,6 +60,22 @@ static void print_versions(const struct kp_metadata_response_broker *b,
     printf("\n)\n");
 }
 
+static void report_versions(json_t *rows, struct admin *a, const struct kp_metadata_response_broker *b)
+{
+    const struct kp_api_versions_response *r;
+    json_t *apis = json_array();
+    int rc = caller_api_versions(&a->c, b->node_id, &r, &a->why);
+    for (int32_t i = 0; rc == 0 && i < r->api_keys_n; i++) {
+        const struct kp_api_versions_response_version *v = &r->api_keys[i];
+        const struct kp_api *api = kp_api_find(v->api_key);
+        report_add(apis, "{s:i, s:s?, s:i, s:i}", "key", v->api_key, "name", api ? api->name : NULL,
+                   "min_version", v->min_version, "max_version", v->max_version);
+    }
+    report_add(rows, "{s:i, s:o, s:i, s:o, s:o, s:o}", "id", b->node_id, "host", report_text(b->host), "port",
+               b->port, "rack", report_text(b->rack), "error",
+               report_text(slice_cstr(rc ? strbuf_cstr(&a->why) : NULL)), "apis", apis);
+}
+
 /* Into the order of a HashMap<Node, …>. */
 static void sort_brokers(struct kp_metadata_response *m)
 {
@@ -84,6 +101,7 @@ int broker_api_versions_main(int argc, char **argv)
     struct cli_option o[] = {
         {"bootstrap-server", true, "the cluster: host:port,host:port", NULL, 0},
         {"command-config", true, "client properties file", NULL, 0},
+        REPORT_OPTION,
         {NULL, false, NULL, NULL, 0},
     };
     struct admin a;
@@ -91,6 +109,7 @@ int broker_api_versions_main(int argc, char **argv)
     cli_parse(argc, argv, "moldau broker-api-versions: show the API versions that the brokers support", o,
               NULL, NULL);
     const char *bootstrap = cli_bootstrap(o);
+    json_t *json = report_begin(cli_value(o, "output"), true);
     int rc = admin_open(&a, o, bootstrap, NULL);
     if (rc == 0) rc = caller_metadata(&a.c, NULL, 0, &meta, &a.why);
     if (rc) fprintf(stderr, "Request METADATA failed on brokers [%s]: %s\n", bootstrap, strbuf_cstr(&a.why));
@@ -99,6 +118,10 @@ int broker_api_versions_main(int argc, char **argv)
         const struct kp_api_versions_response *r;
         const struct kp_metadata_response_broker *b = &meta.brokers[i];
         strbuf_reset(&a.why);
+        if (json) {
+            report_versions(json, &a, b);
+            continue;
+        }
         if (caller_api_versions(&a.c, b->node_id, &r, &a.why) == 0) {
             print_versions(b, r);
             continue;
@@ -107,6 +130,7 @@ int broker_api_versions_main(int argc, char **argv)
         printf("%.*s isFenced: false) -> ERROR: %s\n", b->rack.p ? (int)b->rack.n : 4,
                b->rack.p ? (const char *)b->rack.p : "null", strbuf_cstr(&a.why));
     }
+    report_end(json, "brokers", rc);
     admin_close(&a);
     for (int i = 0; o[i].name; i++) free(o[i].values);
     return rc ? 1 : 0;

@@ -1,6 +1,7 @@
 /* moldau cluster: what kafka-cluster.sh of Apache Kafka 4.3 does: tells a cluster's id and where its nodes
  * are, and has it forget a broker that is gone. */
 #include "cli/args.h"
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "kp/describe_cluster.h"
 #include "kp/unregister_broker.h"
@@ -11,12 +12,18 @@
 #define PROGRAM "kafka-cluster"
 #define TEXT(s) (int)(s).n, (const char *)(s).p
 
+static bool wants_json(const struct arg_command *c)
+{
+    return strcmp(c->name, "unregister") != 0 && report_wanted(args_value(c, "output"), true);
+}
+
 static int cluster_id(struct admin *a, const struct arg_command *c)
 {
     struct kp_describe_cluster_response r;
-    (void)c;
+
     if (admin_cluster(a, false, &r)) return admin_uncaught(a);
-    if (r.cluster_id.n) printf("Cluster ID: %.*s\n", TEXT(r.cluster_id));
+    if (wants_json(c)) report_print("{s:o}", "cluster_id", report_text(r.cluster_id));
+    else if (r.cluster_id.n) printf("Cluster ID: %.*s\n", TEXT(r.cluster_id));
     else printf("No cluster ID found. The Kafka version is probably too old.\n");
     return 0;
 }
@@ -41,6 +48,19 @@ static int unregister(struct admin *a, const struct arg_command *c)
     return 0;
 }
 
+static int report_endpoints(const struct admin *a, const struct kp_describe_cluster_response *r)
+{
+    json_t *rows = json_array();
+    for (int32_t i = 0; i < r->brokers_n; i++) {
+        const struct kp_describe_cluster_response_broker *b = &r->brokers[i];
+        report_add(rows, "{s:i, s:o, s:i, s:o, s:b, s:s}", "id", b->broker_id, "host", report_text(b->host),
+                   "port", b->port, "rack", report_text(b->rack), "fenced", b->is_fenced, "type",
+                   a->controllers ? "controller" : "broker");
+    }
+    report_end(rows, "nodes", 0);
+    return 0;
+}
+
 static int list_endpoints(struct admin *a, const struct arg_command *c)
 {
     struct kp_describe_cluster_response r;
@@ -52,6 +72,7 @@ static int list_endpoints(struct admin *a, const struct arg_command *c)
         return 1;
     }
     int rc = admin_cluster(a, fenced, &r);
+    if (wants_json(c)) return rc ? admin_uncaught(a) : report_endpoints(a, &r);
     if (rc == ERR_UNSUPPORTED_VERSION) {
         printf("%s\n", strbuf_cstr(&a->why));
         return 0;
@@ -105,7 +126,7 @@ static int list_endpoints(struct admin *a, const struct arg_command *c)
 
 int cluster_main(int argc, char **argv)
 {
-    struct arg id_args[] = {TO, CONFIG, {0}};
+    struct arg id_args[] = {TO, CONFIG, REPORT_OPTION, {0}};
     struct arg unregister_args[] = {TO,
                                     CONFIG,
                                     {.name = "id",
@@ -115,7 +136,7 @@ int cluster_main(int argc, char **argv)
                                      .help = "the broker to unregister"},
                                     {0}};
     struct arg list_args[] = {
-        TO, CONFIG, {.name = "include-fenced-brokers", .help = "include fenced brokers"}, {0}};
+        TO, CONFIG, {.name = "include-fenced-brokers", .help = "include fenced brokers"}, REPORT_OPTION, {0}};
     const struct arg_command commands[] = {
         {"cluster-id", "usage: kafka-cluster cluster-id" USAGE_CONFIG "\n" USAGE_TO, "show the cluster id",
          id_args},
@@ -136,8 +157,9 @@ int cluster_main(int argc, char **argv)
     if (args_given(c, "config")) {
         if (args_given(c, "command-config"))
             cli_die("--config and --command-config cannot be specified together.");
-        printf("Option --config has been deprecated and will be removed in a future version. Use "
-               "--command-config instead.\n");
+        fprintf(wants_json(c) ? stderr : stdout,
+                "Option --config has been deprecated and will be removed in a future version. Use "
+                "--command-config instead.\n");
     }
     int rc = admin_open_args(&a, c) ? admin_uncaught(&a) : run[c - commands](&a, c);
     admin_close(&a);

@@ -1,5 +1,6 @@
 /* moldau configs: what kafka-configs.sh of Apache Kafka 4.3 does, with its options and its text. */
 #include "admin/configs_int.h"
+#include "cli/report.h"
 #include "conf/conf.h"
 #include "kp/describe_configs.h"
 #include "kp/incremental_alter_configs.h"
@@ -37,6 +38,7 @@ struct configs {
     int quota_of_n, names_n;
     struct change *changes;
     int changes_n;
+    json_t *json;
 };
 
 static _Noreturn void die(const char *why)
@@ -75,6 +77,17 @@ static void print_pair(struct slice name, struct slice value)
     printf("%.*s=%.*s", SHOWN(name), SHOWN(value));
 }
 
+static void report_config(json_t *rows, const struct kp_describe_configs_response_resource_result *e)
+{
+    json_t *synonyms = json_array();
+    for (int32_t k = 0; k < e->synonyms_n; k++)
+        report_add(synonyms, "{s:o, s:o, s:s}", "name", report_text(e->synonyms[k].name), "value",
+                   report_text(e->synonyms[k].value), "source", config_source_name(e->synonyms[k].source));
+    report_add(rows, "{s:o, s:o, s:s, s:b, s:o}", "name", report_text(e->name), "value",
+               report_text(e->value), "source", config_source_name(e->config_source), "sensitive",
+               e->is_sensitive, "synonyms", synonyms);
+}
+
 static int describe_one(struct configs *c, const char *name)
 {
     struct kp_describe_configs_request req;
@@ -87,7 +100,11 @@ static int describe_one(struct configs *c, const char *name)
     req.resources = &r;
     req.resources_n = 1;
     req.include_synonyms = true;
-    if (is_default) printf("Default configs for %s in the cluster are:\n", c->entity->type);
+    json_t *rows = c->json ? json_array() : NULL;
+    if (rows)
+        report_add(c->json, "{s:s, s:o, s:o}", "type", c->entity->type, "name",
+                   report_text(slice_cstr(is_default ? NULL : name)), "configs", rows);
+    else if (is_default) printf("Default configs for %s in the cluster are:\n", c->entity->type);
     else printf("%s configs for %s %s are:\n", all ? "All" : "Dynamic", c->entity->one, name);
     int rc = node_of(c, name, "describeConfigs", &node);
     if (rc == 0) rc = caller_call(&c->a.c, node, KP_API_DESCRIBE_CONFIGS, -1, &req, &resp, &c->a.why);
@@ -104,6 +121,10 @@ static int describe_one(struct configs *c, const char *name)
         const struct kp_describe_configs_response_resource_result *e = &resp.results[0].configs[i];
         if (!all && e->config_source != (is_default ? CONF_SOURCE_DYNAMIC_DEFAULT : c->entity->source))
             continue;
+        if (rows) {
+            report_config(rows, e);
+            continue;
+        }
         printf("  ");
         print_pair(e->name, e->value);
         printf(" sensitive=%s synonyms={", e->is_sensitive ? "true" : "false");
@@ -188,7 +209,8 @@ static int describe(struct configs *c)
         bool found = false;
         for (int32_t i = 0; i < n; i++) found |= slice_eq_cstr(names[i], c->name);
         if (found) return describe_one(c, c->name);
-        printf("The %s '%s' doesn't exist and doesn't have dynamic config.\n", c->entity->one, c->name);
+        if (!c->json)
+            printf("The %s '%s' doesn't exist and doesn't have dynamic config.\n", c->entity->one, c->name);
         return 0;
     }
     for (int32_t i = 0; rc == 0 && i < n; i++)
@@ -234,9 +256,13 @@ static bool is_credential(const char *name)
 }
 static int describe_quotas(struct configs *c)
 {
-    int rc = configs_quotas_describe(&c->a, c->quota_of, c->quota_of_n);
+    json_t *users = c->json ? json_array() : NULL;
+    int rc = configs_quotas_describe(&c->a, c->quota_of, c->quota_of_n, c->json);
     bool credentials = c->quota_of_n == 1 && c->entity == &entities[USERS] && !(c->name && !*c->name);
-    return rc == 0 && credentials ? configs_users_describe(&c->a, c->name) : rc;
+    if (rc == 0 && credentials) rc = configs_users_describe(&c->a, c->name, users);
+    if (rc == 0 && users) report_print("{s:O, s:O}", "quotas", c->json, "credentials", users);
+    json_decref(users);
+    return rc;
 }
 static int alter_quotas(struct configs *c)
 {
@@ -556,11 +582,13 @@ int configs_main(int argc, char **argv)
         {"add-config-file", true, "a properties file of settings to add", NULL, 0},
         {"delete-config", true, "k,k: the settings to remove", NULL, 0},
         {"force", false, "accepted but ignored", NULL, 0},
+        REPORT_OPTION,
         {NULL, false, NULL, NULL, 0},
     };
     struct configs c = {.o = o};
     cli_parse(argc, argv, "moldau configs: describe and change settings", o, NULL, NULL);
     check_options(&c, argc, argv);
+    c.json = report_begin(cli_value(o, "output"), cli_given(o, "describe"));
     const char *bootstrap = cli_value(o, "bootstrap-controller");
     int rc = admin_open(&c.a, o, bootstrap ? bootstrap : cli_bootstrap(o), NULL);
     bool told = cli_given(o, "describe"), quotas = c.quota_of_n > 0;
@@ -583,6 +611,8 @@ int configs_main(int argc, char **argv)
         free(c.changes[i].value);
     }
     free(c.changes);
+    if (quotas) json_decref(c.json);
+    else report_end(c.json, "entities", rc);
     admin_close(&c.a);
     for (int i = 0; o[i].name; i++) free(o[i].values);
     return rc ? 1 : 0;

@@ -2,6 +2,7 @@
 #ifndef MOLDAU_CONFIGS_INT_H
 #define MOLDAU_CONFIGS_INT_H
 
+#include "cli/report.h"
 #include "cli/tools.h"
 
 struct change {
@@ -14,12 +15,12 @@ struct quota_of {
 };
 /* One of the settings that are quotas of users and clients. */
 bool configs_is_quota(const char *name);
-int configs_quotas_describe(struct admin *a, const struct quota_of *of, int n) MUST_USE;
+int configs_quotas_describe(struct admin *a, const struct quota_of *of, int n, json_t *json) MUST_USE;
 int configs_quotas_alter(struct admin *a, const struct quota_of *of, int of_n, const struct change *v,
                          int n) MUST_USE;
 
 /* The SCRAM credentials of a user; name NULL: of all. */
-int configs_users_describe(struct admin *a, const char *name) MUST_USE;
+int configs_users_describe(struct admin *a, const char *name, json_t *json) MUST_USE;
 int configs_users_alter(struct admin *a, const char *name, const struct change *v, int n) MUST_USE;
 
 #endif

@@ -87,7 +87,16 @@ static void print_one(struct arena *a, const described *e)
     puts(strbuf_cstr(&b));
     strbuf_fini(&b);
 }
-int configs_quotas_describe(struct admin *a, const struct quota_of *of, int n)
+static void report_quota(json_t *rows, const described *e)
+{
+    json_t *entity = json_object(), *values = json_object();
+    for (int32_t i = 0; i < e->entity_n; i++)
+        report_set(entity, e->entity[i].entity_type, report_text(e->entity[i].entity_name));
+    for (int32_t i = 0; i < e->values_n; i++)
+        report_set(values, e->values[i].key, json_real(e->values[i].value));
+    report_add(rows, "{s:o, s:o}", "entity", entity, "values", values);
+}
+int configs_quotas_describe(struct admin *a, const struct quota_of *of, int n, json_t *json)
 {
     struct kp_describe_client_quotas_response resp;
     int rc = ask(a, of, n, &resp);
@@ -97,7 +106,9 @@ int configs_quotas_describe(struct admin *a, const struct quota_of *of, int n)
     for (int32_t i = 0; i < resp.entries_n; i++) hashes[i] = entity_hash(&resp.entries[i]);
     java_hash_order(hashes, resp.entries_n, java_map_buckets(resp.entries_n, (uint32_t)resp.entries_n),
                     order);
-    for (int32_t i = 0; i < resp.entries_n; i++) print_one(&a->c.arena, &resp.entries[order[i]]);
+    for (int32_t i = 0; i < resp.entries_n; i++)
+        if (json) report_quota(json, &resp.entries[order[i]]);
+        else print_one(&a->c.arena, &resp.entries[order[i]]);
     return 0;
 }
 

@@ -8,7 +8,7 @@
 #define ITERATIONS 4096
 
 /* ---- describe ---- */
-int configs_users_describe(struct admin *a, const char *name)
+int configs_users_describe(struct admin *a, const char *name, json_t *json)
 {
     struct kp_describe_user_scram_credentials_request req;
     struct kp_describe_user_scram_credentials_request_user_name one = {.name = slice_cstr(name)};
@@ -22,6 +22,11 @@ int configs_users_describe(struct admin *a, const char *name)
         const struct kp_describe_user_scram_credentials_response_result *r = &resp.results[i];
         if (r->error_code == KERR_RESOURCE_NOT_FOUND) continue; /* a user without credentials */
         if (r->error_code) return admin_fail_code(a, r->error_code, r->error_message);
+        for (int32_t k = 0; json && k < r->credential_infos_n; k++)
+            report_add(json, "{s:o, s:s, s:i}", "user", report_text(r->user), "mechanism",
+                       r->credential_infos[k].mechanism == 1 ? "SCRAM-SHA-256" : "SCRAM-SHA-512",
+                       "iterations", r->credential_infos[k].iterations);
+        if (json) continue;
         printf("SCRAM credential configs for user-principal '%.*s' are ", SHOWN(r->user));
         for (int32_t k = 0; k < r->credential_infos_n; k++)
             printf("%sSCRAM-SHA-%s=iterations=%d", k ? ", " : "",

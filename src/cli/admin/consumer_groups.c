@@ -3,6 +3,7 @@
  * Tables go to standard output with a blank line before each; what is said about a group's state goes to
  * standard error, as in the reference. Unlike there, a command that failed ends with exit code 1. */
 #include "admin/group_reset.h"
+#include "cli/report.h"
 #include "kp/delete_groups.h"
 #include "kp/offset_delete.h"
 
@@ -25,6 +26,12 @@ static int failed(const struct admin *a, bool with_class)
     fflush(stdout);
     fprintf(stderr, "%s: %s\n", a->exception, strbuf_cstr(&a->why));
     return 1;
+}
+
+/* With JSON, standard output stays empty. */
+static int listing_failed(const struct admin *a, const json_t *json)
+{
+    return json ? admin_uncaught(a) : failed(a, true);
 }
 
 /* ---- list ---- */
@@ -50,7 +57,7 @@ static int32_t filter(const char *text, const char *const *names, const char *wh
     return n;
 }
 
-static int list(struct admin *a, const struct cli_option *o)
+static int list(struct admin *a, const struct cli_option *o, json_t *json)
 {
     static const char *const states[] = {
         "Dead",  "Assigning", "Stable", "Reconciling", "PreparingRebalance", "CompletingRebalance",
@@ -63,7 +70,12 @@ static int list(struct admin *a, const struct cli_option *o)
     int32_t states_n = filter(cli_value(o, "state"), states, "state", in_states),
             types_n = filter(cli_value(o, "type"), types, "types", of_types);
     int rc = group_list(a, in_states, states_n, of_types, types_n, &v, &n);
-    if (rc) return failed(a, true);
+    if (rc) return listing_failed(a, json);
+    for (int32_t i = 0; json && i < n; i++)
+        report_add(json, "{s:o, s:s, s:o}", "group", report_text(v[i].id), "type",
+                   slice_eq_cstr(v[i].type, "consumer") ? "Consumer" : "Classic", "state",
+                   report_text(v[i].state));
+    if (json) return 0;
     int w = 15;
     for (int32_t i = 0; i < n; i++) w = WIDER(w, v[i].id);
     w += 10;
@@ -266,7 +278,57 @@ static int describe_state(const struct admin *a, const struct group_state *g, bo
     return 0;
 }
 
-static int describe(struct admin *a, const struct cli_option *o)
+static json_t *report_assignment(const struct topic_part *v, int32_t n)
+{
+    json_t *list = json_array();
+    for (int32_t i = 0; i < n; i++)
+        report_add(list, "{s:o, s:i}", "topic", report_text(v[i].topic), "partition", v[i].part);
+    return list;
+}
+
+static json_t *report_members(const struct group_state *g)
+{
+    json_t *list = json_array();
+    for (int32_t i = 0; i < g->members_n; i++) {
+        const struct group_member *m = &g->members[i];
+        report_add(list, "{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "member_id", report_text(m->id),
+                   "instance_id", report_text(m->instance_id), "client_id", report_text(m->client_id), "host",
+                   report_text(m->host), "epoch", report_number(g->modern ? m->epoch : -1), "assignment",
+                   report_assignment(m->parts, m->parts_n), "target_assignment",
+                   report_assignment(m->target, m->target_n));
+    }
+    return list;
+}
+
+static int report_group(struct admin *a, const struct group_state *g, bool with_offsets, json_t *json)
+{
+    struct group_offsets committed, ends = {0};
+    int32_t n;
+    json_t *offsets = with_offsets ? json_array() : json_null();
+    report_add(json, "{s:o, s:s, s:o, s:i, s:o, s:o, s:o, s:o, s:o}", "group", report_text(g->id), "type",
+               g->modern ? "Consumer" : "Classic", "state", report_text(g->state), "coordinator",
+               g->coordinator, "assignor", report_text(g->assignor), "epoch",
+               report_number(g->modern ? g->epoch : -1), "target_epoch",
+               report_number(g->modern ? g->target_epoch : -1), "members", report_members(g), "offsets",
+               offsets);
+    if (!with_offsets) return 0;
+    int rc = group_committed(a, g->id, g->coordinator, &committed);
+    if (rc) return rc;
+    struct row *rows = rows_of(a, g, &committed, &ends, &n);
+    rc = offsets_of_partitions(a, &ends, TIME_LATEST);
+    for (int32_t i = 0; rc == 0 && i < n; i++) {
+        const struct group_offset *c = group_offset_find(&committed, rows[i].tp);
+        int64_t end = ends.v[i].answer, current = c ? c->committed : -1;
+        report_add(offsets, "{s:o, s:i, s:o, s:o, s:o, s:o, s:o}", "topic", report_text(rows[i].tp.topic),
+                   "partition", rows[i].tp.part, "current_offset", report_number(current), "leader_epoch",
+                   report_number(c ? c->leader_epoch : -1), "log_end_offset", report_number(end), "lag",
+                   report_number(current >= 0 && end >= 0 ? max_i64(end - current, 0) : -1), "member_id",
+                   rows[i].member ? report_text(rows[i].member->id) : json_null());
+    }
+    return rc;
+}
+
+static int describe(struct admin *a, const struct cli_option *o, json_t *json)
 {
     const struct cli_option *given = option(o, "group");
     int n = given->n, rc = 0,
@@ -281,18 +343,19 @@ static int describe(struct admin *a, const struct cli_option *o)
         tool_usage_error("Option [describe] does not take a value for [state]");
     struct slice *ids = arena_zalloc(&a->c.arena, (size_t)n + 1, sizeof *ids);
     for (int i = 0; i < n; i++) ids[i] = slice_cstr(given->values[i]);
-    if (cli_given(o, "all-groups") && group_list_ids(a, &ids, &n)) return failed(a, true);
+    if (cli_given(o, "all-groups") && group_list_ids(a, &ids, &n)) return listing_failed(a, json);
     qsort(ids, (size_t)n, sizeof *ids, slice_qsort_cmp);
     struct group_state *groups = arena_zalloc(&a->c.arena, (size_t)n + 1, sizeof *groups);
     for (int i = 0; i < n; i++)
-        if (group_describe(a, ids[i], &groups[i])) return failed(a, true);
+        if (group_describe(a, ids[i], &groups[i])) return listing_failed(a, json);
     for (int i = 0; i < n && rc == 0; i++) {
         if (i && slice_eq(ids[i], ids[i - 1])) continue;
-        if (cli_given(o, "members")) rc = describe_members(&groups[i], verbose);
+        if (json) rc = report_group(a, &groups[i], !kinds || cli_given(o, "offsets"), json);
+        else if (cli_given(o, "members")) rc = describe_members(&groups[i], verbose);
         else if (cli_given(o, "state")) rc = describe_state(a, &groups[i], verbose);
         else rc = describe_offsets(a, &groups[i], verbose);
     }
-    return rc ? failed(a, true) : 0;
+    return rc ? listing_failed(a, json) : 0;
 }
 
 /* ---- delete ---- */
@@ -467,10 +530,10 @@ static int validate_regex(const char *text)
     return 0;
 }
 
-static int run(struct admin *a, const struct cli_option *o)
+static int run(struct admin *a, const struct cli_option *o, json_t *json)
 {
-    if (cli_given(o, "list")) return list(a, o);
-    if (cli_given(o, "describe")) return describe(a, o);
+    if (cli_given(o, "list")) return list(a, o, json);
+    if (cli_given(o, "describe")) return describe(a, o, json);
     if (cli_given(o, "delete")) return delete (a, o);
     if (cli_given(o, "delete-offsets")) return delete_offsets(a, o);
     if (!cli_given(o, "group") && !cli_given(o, "all-groups"))
@@ -525,6 +588,7 @@ int consumer_groups_main(int argc, char **argv)
         {.name = "validate-regex",
          .takes_value = true,
          .help = "check whether a regular expression is valid"},
+        REPORT_OPTION,
         {0},
     };
     char **states = cli_optional_value(argc, argv, "state", ""),
@@ -535,6 +599,7 @@ int consumer_groups_main(int argc, char **argv)
               o, NULL, NULL);
     free(states);
     free(args);
+    json_t *json = report_begin(cli_value(o, "output"), cli_given(o, "list") || cli_given(o, "describe"));
     if (cli_given(o, "validate-regex")) return validate_regex(cli_value(o, "validate-regex"));
     int n = 0;
     for (size_t i = 0; i < NELEMS(actions); i++) n += cli_given(o, actions[i]);
@@ -547,7 +612,8 @@ int consumer_groups_main(int argc, char **argv)
         tool_usage_error("Cannot parse argument '%s' of option timeout", cli_value(o, "timeout"));
     int rc = admin_open(&a, o, cli_bootstrap(o), NULL);
     if (ms) a.c.timeout_ms = ms;
-    int code = rc ? failed(&a, true) : run(&a, o);
+    int code = rc ? listing_failed(&a, json) : run(&a, o, json);
+    report_end(json, "groups", code);
     fflush(stdout);
     admin_close(&a);
     return code;

@@ -1,4 +1,5 @@
 /* moldau delegation-tokens: what kafka-delegation-tokens.sh of Apache Kafka 4.3 does. */
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "auth/base64.h"
 #include "kp/create_delegation_token.h"
@@ -173,7 +174,33 @@ static int change(struct admin *a, bool expire, const char *text, int64_t period
     return 0;
 }
 
-static int describe(struct admin *a, const struct cli_option *o)
+static json_t *report_principal(struct slice type, struct slice name)
+{
+    struct strbuf b = {0};
+    add_principal(&b, type, name);
+    json_t *text = report_text(strbuf_slice(&b));
+    strbuf_fini(&b);
+    return text;
+}
+
+static void report_token(json_t *rows, const described *t)
+{
+    struct strbuf hmac = {0};
+    json_t *renewers = json_array();
+    base64_add(&hmac, t->hmac.p, t->hmac.n);
+    for (int32_t k = 0; k < t->renewers_n; k++)
+        report_add(renewers, "o",
+                   report_principal(t->renewers[k].principal_type, t->renewers[k].principal_name));
+    report_add(rows, "{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "id", report_text(t->token_id), "hmac",
+               strbuf_cstr(&hmac), "owner", report_principal(t->principal_type, t->principal_name),
+               "requester",
+               report_principal(t->token_requester_principal_type, t->token_requester_principal_name),
+               "renewers", renewers, "issue_time_ms", report_number(t->issue_timestamp), "expiry_time_ms",
+               report_number(t->expiry_timestamp), "max_time_ms", report_number(t->max_timestamp));
+    strbuf_fini(&hmac);
+}
+
+static int describe(struct admin *a, const struct cli_option *o, json_t *json)
 {
     struct kp_describe_delegation_token_request req;
     struct kp_describe_delegation_token_response resp;
@@ -184,8 +211,8 @@ static int describe(struct admin *a, const struct cli_option *o)
     if (rc) return rc;
     strbuf_init(&names);
     add_principals(&names, owners, n);
-    if (n) printf("Calling describe token operation for owners: %s\n", names.s);
-    else printf("Calling describe token operation for current user.\n");
+    if (n && !json) printf("Calling describe token operation for owners: %s\n", names.s);
+    else if (!json) printf("Calling describe token operation for current user.\n");
     strbuf_fini(&names);
     kp_describe_delegation_token_request_init(&req);
     req.owners = arena_zalloc(&a->c.arena, (size_t)n, sizeof *req.owners);
@@ -196,6 +223,8 @@ static int describe(struct admin *a, const struct cli_option *o)
     rc = admin_call(a, KP_API_DESCRIBE_DELEGATION_TOKEN, -1, &req, &resp);
     if (rc == 0 && resp.error_code) rc = admin_fail_code(a, resp.error_code, (struct slice){0});
     if (rc) return rc;
+    for (int32_t i = 0; json && i < resp.tokens_n; i++) report_token(json, &resp.tokens[i]);
+    if (json) return 0;
     printf("Total number of tokens : %d", resp.tokens_n);
     print_tokens(resp.tokens, resp.tokens_n);
     return 0;
@@ -257,6 +286,7 @@ int delegation_tokens_main(int argc, char **argv)
         {"renew-time-period", true, "milliseconds from now; -1: delegation.token.expiry.time.ms", NULL, 0},
         {"expiry-time-period", true, "milliseconds from now; -1: immediately", NULL, 0},
         {"hmac", true, "the token's HMAC, as it was printed", NULL, 0},
+        REPORT_OPTION,
         {NULL, false, NULL, NULL, 0},
     };
     struct admin a;
@@ -265,12 +295,14 @@ int delegation_tokens_main(int argc, char **argv)
     check_options(o);
     int64_t life_ms = period(o, "max-life-time-period"), renew_ms = period(o, "renew-time-period"),
             expire_ms = period(o, "expiry-time-period");
+    json_t *json = report_begin(cli_value(o, "output"), cli_given(o, "describe"));
     int rc = admin_open(&a, o, cli_value(o, "bootstrap-server"), NULL);
     if (rc == 0)
         rc = cli_given(o, "create")   ? create(&a, o, life_ms)
              : cli_given(o, "renew")  ? change(&a, false, cli_value(o, "hmac"), renew_ms)
              : cli_given(o, "expire") ? change(&a, true, cli_value(o, "hmac"), expire_ms)
-                                      : describe(&a, o);
+                                      : describe(&a, o, json);
+    report_end(json, "tokens", rc);
     if (rc) fprintf(stderr, "%s: %s\n", a.exception, strbuf_cstr(&a.why));
     admin_close(&a);
     cli_options_free(o);

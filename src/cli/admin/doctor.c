@@ -1,6 +1,7 @@
 /* moldau doctor: asks a cluster how it is and says what is wrong, one sentence each, with what helps. Exit
  * code 0: all is well. Any Kafka cluster will do; what an older one does not tell is not judged. */
 #include "admin/doctor_int.h"
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "kp/describe_configs.h"
 #include "os/blocking.h"
@@ -145,6 +146,7 @@ int doctor_main(int argc, char **argv)
     struct cli_option o[] = {
         {"bootstrap-server", true, "comma-separated broker addresses, as host:port", NULL, 0},
         {"command-config", true, "a properties file for the client", NULL, 0},
+        REPORT_OPTION,
         {0},
     };
     struct admin a;
@@ -153,12 +155,17 @@ int doctor_main(int argc, char **argv)
     int64_t partitions = 0;
     cli_parse(argc, argv, "moldau doctor: diagnose a cluster and suggest fixes", o, NULL, NULL);
     x.bootstrap = cli_bootstrap(o);
+    bool json = report_wanted(cli_value(o, "output"), true);
     if (admin_open(&a, o, x.bootstrap, NULL)) die(&a);
     examine(&a, &x);
     strbuf_init(&f.text);
     doctor_judge(&x, &f);
     for (int32_t i = 0; i < x.meta->topics_n; i++) partitions += x.meta->topics[i].partitions_n;
-    if (f.n) printf("%s", strbuf_cstr(&f.text));
+    if (json)
+        report_print("{s:o, s:i, s:i, s:o, s:o}", "cluster_id", report_text(x.cluster->cluster_id),
+                     "broker_count", x.brokers_n, "topic_count", x.meta->topics_n, "partition_count",
+                     report_number(partitions), "problems", report_lines(strbuf_cstr(&f.text)));
+    else if (f.n) printf("%s", strbuf_cstr(&f.text));
     else
         printf("All is well with cluster %.*s: brokers %d, topics %d, partitions %lld.\n",
                TEXT(x.cluster->cluster_id), x.brokers_n, x.meta->topics_n, (long long)partitions);

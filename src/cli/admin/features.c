@@ -1,6 +1,7 @@
 /* moldau features: what kafka-features.sh of Apache Kafka 4.3 does: tells the levels of a cluster's features
  * and changes them. */
 #include "files/storage_int.h"
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "kp/describe_cluster.h"
 #include "kp/update_features.h"
@@ -51,8 +52,16 @@ static int describe(struct admin *a, const struct arg_command *c)
                 v[n - 1].level = r->finalized_features[k].max_version_level;
     }
     qsort(v, (size_t)n, sizeof *v, by_name);
+    json_t *json = report_begin(args_value(c, "output"), true);
     for (int32_t i = 0; i < n; i++) {
         char min[16], max[16], level[16];
+        if (json) {
+            report_add(json, "{s:o, s:i, s:i, s:i, s:s, s:o}", "name", report_text(v[i].name), "min_level",
+                       v[i].min, "max_level", v[i].max, "level", v[i].level, "level_name",
+                       level_text(v[i].name, v[i].level, level), "epoch",
+                       report_number(r->finalized_features_epoch));
+            continue;
+        }
         printf("Feature: %-42.*sSupportedMinVersion: %-17sSupportedMaxVersion: %-17sFinalizedVersionLevel: "
                "%-17s",
                TEXT(v[i].name), level_text(v[i].name, v[i].min, min), level_text(v[i].name, v[i].max, max),
@@ -60,6 +69,7 @@ static int describe(struct admin *a, const struct arg_command *c)
         if (r->finalized_features_epoch >= 0) printf("Epoch: %lld\n", (long long)r->finalized_features_epoch);
         else printf("Epoch: -\n");
     }
+    report_end(json, "features", 0);
     free(v);
     return 0;
 }
@@ -209,7 +219,7 @@ int features_main(int argc, char **argv)
         OPTION("bootstrap-server", true, false, "comma-separated broker addresses, as host:port"),
         OPTION("bootstrap-controller", true, false, "comma-separated controller addresses, as host:port"),
         OPTION("command-config", true, false, "properties file for the client"), END};
-    struct arg describe_args[] = {OPTION("node-id", true, false, "the node to query"), END};
+    struct arg describe_args[] = {OPTION("node-id", true, false, "the node to query"), REPORT_OPTION, END};
     struct arg upgrade_args[] = {METADATA, RELEASE, FEATURE, DRY, END};
     struct arg downgrade_args[] = {METADATA, RELEASE, FEATURE, UNSAFE, DRY, END};
     struct arg disable_args[] = {OPTION("feature", true, false, "the feature; may be given several times"),

@@ -1,4 +1,5 @@
 /* moldau get-offsets: what kafka-get-offsets.sh of Apache Kafka 4.3 does, with its options and its text. */
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "kp/list_offsets.h"
 
@@ -226,6 +227,7 @@ int get_offsets_main(int argc, char **argv)
          "milliseconds",
          NULL, 0},
         {"exclude-internal-topics", false, "exclude internal topics", NULL, 0},
+        REPORT_OPTION,
         {NULL, false, NULL, NULL, 0},
     };
     struct get_offsets g = {.o = o, .parts_n = -1};
@@ -245,11 +247,15 @@ int get_offsets_main(int argc, char **argv)
         g.rules = xcalloc(1, sizeof *g.rules);
         add_rule(&g, topic ? topic : ".*", 0, INT64_MAX);
     }
+    json_t *json = report_begin(cli_value(o, "output"), true);
     int rc = admin_open(&g.a, o, bootstrap, NULL);
     if (rc == 0) rc = find(&g);
     if (rc == 0) rc = ask_all(&g, time, version);
     for (int i = 0; rc == 0 && i < g.wanted_n; i++)
-        if (g.wanted[i].offset >= 0)
+        if (json)
+            report_add(json, "{s:o, s:i, s:o}", "topic", report_text(g.wanted[i].topic), "partition",
+                       g.wanted[i].part, "offset", report_number(g.wanted[i].offset));
+        else if (g.wanted[i].offset >= 0)
             printf("%.*s:%d:%lld\n", (int)g.wanted[i].topic.n, (const char *)g.wanted[i].topic.p,
                    g.wanted[i].part, (long long)g.wanted[i].offset);
     if (rc) fprintf(stderr, "Error occurred: %s\n", strbuf_cstr(&g.a.why));
@@ -257,6 +263,7 @@ int get_offsets_main(int argc, char **argv)
     free(g.rules);
     free(g.parts);
     free(g.wanted);
+    report_end(json, "offsets", rc);
     admin_close(&g.a);
     for (int i = 0; o[i].name; i++) free(o[i].values);
     return rc ? 1 : 0;

@@ -1,4 +1,5 @@
 /* moldau groups: what kafka-groups.sh of Apache Kafka 4.3 does: lists the groups of all types. */
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "kp/list_groups.h"
 
@@ -87,6 +88,7 @@ int groups_main(int argc, char **argv)
         {"protocol", true, "only groups of this protocol type", NULL, 0},
         {"share", false, "only share groups", NULL, 0},
         {"streams", false, "only streams groups", NULL, 0},
+        REPORT_OPTION,
         {NULL, false, NULL, NULL, 0},
     };
     struct admin a;
@@ -94,6 +96,7 @@ int groups_main(int argc, char **argv)
     cli_parse(argc, argv, "moldau groups: list the groups of all types", o, NULL, NULL);
     const char *bootstrap = cli_bootstrap(o);
     check(o);
+    json_t *json = report_begin(cli_value(o, "output"), true);
     int rc = admin_open(&a, o, bootstrap, NULL), width = 20;
     if (rc == 0) rc = list(&a, &all);
     int32_t n = 0;
@@ -103,10 +106,16 @@ int groups_main(int argc, char **argv)
     for (int32_t i = 0; i < n; i++)
         if ((int)all.v[i].group_id.n > width) width = (int)all.v[i].group_id.n;
     if (rc) fprintf(stderr, "Error: the groups cannot be listed: %s\n", strbuf_cstr(&a.why));
-    else printf("%-*s %-*s %-*s\n", width, "GROUP", width, "TYPE", width, "PROTOCOL");
+    else if (!json) printf("%-*s %-*s %-*s\n", width, "GROUP", width, "TYPE", width, "PROTOCOL");
     for (int32_t i = 0; rc == 0 && i < n; i++)
-        printf("%-*.*s %-*s %-*.*s \n", width, SHOWN(all.v[i].group_id), width, type_of(&all.v[i]), width,
-               SHOWN(all.v[i].protocol_type));
+        if (json)
+            report_add(json, "{s:o, s:s, s:o, s:o}", "group", report_text(all.v[i].group_id), "type",
+                       type_of(&all.v[i]), "protocol", report_text(all.v[i].protocol_type), "state",
+                       report_text(all.v[i].group_state));
+        else
+            printf("%-*.*s %-*s %-*.*s \n", width, SHOWN(all.v[i].group_id), width, type_of(&all.v[i]), width,
+                   SHOWN(all.v[i].protocol_type));
+    report_end(json, "groups", rc);
     free(all.v);
     admin_close(&a);
     cli_options_free(o);

@@ -2,6 +2,7 @@
  * lies in them, as one line of JSON, with the fields and entries in the order in which Java's maps give them.
  */
 #include "cli/id_set.h"
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "base/hash.h"
 #include "kp/describe_log_dirs.h"
@@ -112,7 +113,24 @@ static void print_broker(struct strbuf *b, int32_t id, const struct kp_describe_
     free(order);
 }
 
-static int describe(struct admin *a, struct id_set *asked, const char *topics)
+static void report_dir(json_t *rows, int32_t broker, const struct kp_describe_log_dirs_response_result *dir,
+                       const char *topics)
+{
+    json_t *parts = json_array();
+    for (int32_t i = 0; i < dir->topics_n; i++)
+        for (int32_t k = 0; k < dir->topics[i].partitions_n && is_asked(topics, dir->topics[i].name); k++) {
+            const struct kp_describe_log_dirs_response_partition *p = &dir->topics[i].partitions[k];
+            report_add(parts, "{s:o, s:i, s:o, s:o, s:b}", "topic", report_text(dir->topics[i].name),
+                       "partition", p->partition_index, "bytes", report_number(p->partition_size), "lag",
+                       report_number(p->offset_lag), "future", p->is_future_key);
+        }
+    report_add(rows, "{s:i, s:o, s:s?, s:o, s:o, s:o}", "broker", broker, "path", report_text(dir->log_dir),
+               "error", dir->error_code ? kafka_error_name(dir->error_code) : NULL, "total_bytes",
+               report_number(dir->total_bytes), "usable_bytes", report_number(dir->usable_bytes),
+               "partitions", parts);
+}
+
+static int describe(struct admin *a, struct id_set *asked, const char *topics, json_t *rows)
 {
     struct kp_metadata_response meta;
     struct id_set known = {0}, query = {0}, unknown = {0};
@@ -139,7 +157,7 @@ static int describe(struct admin *a, struct id_set *asked, const char *topics)
         fprintf(stderr, "\n");
         goto out;
     }
-    printf("Querying brokers for log directories information\n");
+    if (!rows) printf("Querying brokers for log directories information\n");
     strbuf_add_cstr(&json, "{\"brokers\":[");
     for (int32_t i = 0; i < query.n; i++) {
         struct kp_describe_log_dirs_request req;
@@ -156,13 +174,17 @@ static int describe(struct admin *a, struct id_set *asked, const char *topics)
             (void)admin_uncaught(a);
             goto out;
         }
+        for (int32_t k = 0; rows && k < resp.results_n; k++)
+            report_dir(rows, query.v[i], &resp.results[k], topics);
+        if (rows) continue;
         if (i) strbuf_add_char(&json, ',');
         print_broker(&json, query.v[i], &resp, topics);
     }
+    code = 0;
+    if (rows) goto out;
     printf("Received log directory information from brokers ");
     id_set_print(stdout, &query);
     printf("\n%s],\"version\":1}\n", strbuf_cstr(&json));
-    code = 0;
 out:
     strbuf_fini(&json);
     free(known.v);
@@ -179,6 +201,7 @@ int log_dirs_main(int argc, char **argv)
         {"describe", false, "describe the log directories", NULL, 0},
         {"topic-list", true, "comma-separated topics (default: all)", NULL, 0},
         {"broker-list", true, "comma-separated broker ids (default: all)", NULL, 0},
+        REPORT_OPTION,
         {NULL, false, NULL, NULL, 0},
     };
     struct admin a;
@@ -191,8 +214,10 @@ int log_dirs_main(int argc, char **argv)
     if (!bootstrap) tool_usage_error("Missing required argument \"[bootstrap-server]\"");
     if (!cli_given(o, "describe")) tool_usage_error("Missing required argument \"[describe]\"");
     if (cli_value(o, "broker-list")) parse_brokers(cli_value(o, "broker-list"), &asked);
-    int code =
-        admin_open(&a, o, bootstrap, NULL) ? admin_uncaught(&a) : describe(&a, &asked, topics ? topics : "");
+    json_t *rows = report_begin(cli_value(o, "output"), true);
+    int code = admin_open(&a, o, bootstrap, NULL) ? admin_uncaught(&a)
+                                                  : describe(&a, &asked, topics ? topics : "", rows);
+    report_end(rows, "log_dirs", code);
     admin_close(&a);
     free(asked.v);
     free(rest);

@@ -1,6 +1,7 @@
 /* moldau metadata-quorum: what kafka-metadata-quorum.sh of Apache Kafka 4.3 does: tells who votes and who
  * follows in the metadata quorum, and changes its voters. */
 #include "cli/args.h"
+#include "cli/report.h"
 #include "cli/table.h"
 #include "cli/tools.h"
 #include "kp/add_raft_voter.h"
@@ -131,9 +132,47 @@ static int describe_status(struct admin *a)
     return 0;
 }
 
+static json_t *report_listeners(const struct kp_describe_quorum_response *r, int32_t id)
+{
+    json_t *list = json_array();
+    for (int32_t k = 0; k < r->nodes_n; k++)
+        for (int32_t e = 0; r->nodes[k].node_id == id && e < r->nodes[k].listeners_n; e++)
+            report_add(list, "{s:o, s:o, s:i}", "name", report_text(r->nodes[k].listeners[e].name), "host",
+                       report_text(r->nodes[k].listeners[e].host), "port", r->nodes[k].listeners[e].port);
+    return list;
+}
+
+static int report_quorum(struct admin *a)
+{
+    struct kp_describe_cluster_response cluster;
+    struct kp_describe_quorum_response r;
+    if (admin_cluster(a, false, &cluster)) return admin_uncaught(a);
+    quorum_of(a, &r);
+    const struct kp_describe_quorum_response_partition_data *p = r.topics[0].partitions;
+    const replica_state *leader = leader_of(p);
+    json_t *nodes = json_array();
+    for (int32_t i = 0; i < p->current_voters_n + p->observers_n; i++) {
+        bool votes = i < p->current_voters_n;
+        const replica_state *x = votes ? &p->current_voters[i] : &p->observers[i - p->current_voters_n];
+        const char *status = x == leader ? "Leader" : votes ? "Follower" : "Observer";
+        report_add(nodes, "{s:i, s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "id", x->replica_id, "directory_id",
+                   report_uuid(x->replica_directory_id), "status", status, "log_end_offset",
+                   report_number(x->log_end_offset), "lag",
+                   report_number(leader->log_end_offset - x->log_end_offset), "last_fetch_time_ms",
+                   report_number(x->last_fetch_timestamp), "last_caught_up_time_ms",
+                   report_number(x->last_caught_up_timestamp), "endpoints",
+                   report_listeners(&r, x->replica_id));
+    }
+    report_print("{s:o, s:i, s:i, s:o, s:o}", "cluster_id", report_text(cluster.cluster_id), "leader",
+                 p->leader_id, "leader_epoch", p->leader_epoch, "high_watermark",
+                 report_number(p->high_watermark), "nodes", nodes);
+    return 0;
+}
+
 static int describe(struct admin *a, const struct arg_command *c)
 {
     bool status = args_given(c, "status"), human = args_given(c, "human-readable");
+    if (report_wanted(args_value(c, "output"), true)) return report_quorum(a);
     if (status && args_given(c, "replication"))
         cli_die("Only one of --status or --replication should be specified with describe sub-command");
     if (args_given(c, "replication")) return describe_replication(a, human);
@@ -329,6 +368,7 @@ int metadata_quorum_main(int argc, char **argv)
         {.name = "status", .help = "a short summary"},
         {.name = "replication", .help = "the progress of each replica of the metadata log"},
         {.name = "human-readable", .help = "show times relative to now"},
+        REPORT_OPTION,
         {0}};
     struct arg add_args[] = {{.name = "dry-run", .help = "only show what would be done"}, {0}};
     struct arg remove_args[] = {{.name = "controller-id",

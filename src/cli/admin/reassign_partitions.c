@@ -2,6 +2,7 @@
  * partitions of topics could be, moves them to other brokers and log directories, and tells how far that is.
  */
 #include "admin/reassign_int.h"
+#include "cli/report.h"
 #include "ctl/placement.h"
 #include "kp/alter_partition_reassignments.h"
 #include "kp/alter_replica_log_dirs.h"
@@ -24,7 +25,7 @@ static int16_t listed_code(const void *resp)
     return ((const under_way *)resp)->error_code;
 }
 
-static void list_moves(struct admin *a, under_way *out)
+static int ask_moves(struct admin *a, under_way *out)
 {
     struct kp_list_partition_reassignments_request q;
     kp_list_partition_reassignments_request_init(&q);
@@ -32,7 +33,12 @@ static void list_moves(struct admin *a, under_way *out)
     q.timeout_ms = a->timeout_ms;
     int rc = admin_decide(a, KP_API_LIST_PARTITION_REASSIGNMENTS, &q, out, listed_code);
     if (rc == 0 && out->error_code) rc = admin_fail_code(a, out->error_code, out->error_message);
-    if (rc) reassign_die_of(a);
+    return rc;
+}
+
+static void list_moves(struct admin *a, under_way *out)
+{
+    if (ask_moves(a, out)) reassign_die_of(a);
 }
 
 static const move *find_move(const under_way *r, struct topic_part tp)
@@ -526,17 +532,27 @@ static int by_partition(const void *a, const void *b)
     return (x->partition_index > y->partition_index) - (x->partition_index < y->partition_index);
 }
 
-static void list(struct admin *a)
+static void list(struct admin *a, json_t *json)
 {
     under_way r;
-    list_moves(a, &r);
-    printf(r.topics_n ? "Current partition reassignments:\n" : "No partition reassignments found.\n");
+    if (!json) list_moves(a, &r);
+    else if (ask_moves(a, &r)) exit(admin_uncaught(a));
+    if (!json)
+        printf(r.topics_n ? "Current partition reassignments:\n" : "No partition reassignments found.\n");
     if (r.topics_n) qsort(r.topics, (size_t)r.topics_n, sizeof *r.topics, by_topic);
     for (int32_t t = 0; t < r.topics_n; t++) {
         move *v = r.topics[t].partitions;
         int32_t n = r.topics[t].partitions_n;
         if (n) qsort(v, (size_t)n, sizeof *v, by_partition);
         for (int32_t i = 0; i < n; i++) {
+            if (json) {
+                report_add(json, "{s:o, s:i, s:o, s:o, s:o}", "topic", report_text(r.topics[t].name),
+                           "partition", v[i].partition_index, "replicas",
+                           report_ids(v[i].replicas, v[i].replicas_n), "adding_replicas",
+                           report_ids(v[i].adding_replicas, v[i].adding_replicas_n), "removing_replicas",
+                           report_ids(v[i].removing_replicas, v[i].removing_replicas_n));
+                continue;
+            }
             printf("%.*s-%d: replicas: ", TEXT(r.topics[t].name), v[i].partition_index);
             print_ids(v[i].replicas, v[i].replicas_n);
             printf(v[i].adding_replicas_n ? ". adding: " : ".");
@@ -633,17 +649,21 @@ int reassign_partitions_main(int argc, char **argv)
         {"additional", false, "add to the reassignments in progress, or change their throttle", NULL, 0},
         {"disallow-replication-factor-change", false, "fail if the replication factor would change", NULL, 0},
         {"preserve-throttles", false, "leave throttles as they are", NULL, 0},
+        REPORT_OPTION,
         {0},
     };
     struct admin a;
     cli_parse(argc, argv, "moldau reassign-partitions: move partitions to other brokers and log directories",
               o, NULL, NULL);
     enum action action = action_of(o);
+    json_t *json = report_begin(cli_value(o, "output"), action == LIST);
     struct limits l = {number(o, "throttle", -1), number(o, "replica-alter-log-dirs-throttle", -1),
                        number(o, "timeout", 10000)};
     bool controllers = cli_given(o, "bootstrap-controller");
-    if (admin_open(&a, o, cli_value(o, controllers ? "bootstrap-controller" : "bootstrap-server"), NULL))
+    if (admin_open(&a, o, cli_value(o, controllers ? "bootstrap-controller" : "bootstrap-server"), NULL)) {
+        if (json) exit(admin_uncaught(&a));
         reassign_die_of(&a);
+    }
     a.controllers = controllers;
     if (action == GENERATE)
         generate(&a, cli_value(o, "topics-to-move-json-file"), cli_value(o, "broker-list"),
@@ -652,7 +672,8 @@ int reassign_partitions_main(int argc, char **argv)
     else if (action == VERIFY)
         verify(&a, cli_value(o, "reassignment-json-file"), cli_given(o, "preserve-throttles"));
     else if (action == CANCEL) cancel(&a, o, &l);
-    else list(&a);
+    else list(&a, json);
+    report_end(json, "reassignments", 0);
     admin_close(&a);
     cli_options_free(o);
     return 0;

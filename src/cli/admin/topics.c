@@ -1,4 +1,5 @@
 /* moldau topics: what kafka-topics.sh of Apache Kafka 4.3 does, with its options and its text. */
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "conf/conf.h"
 #include "kp/create_partitions.h"
@@ -43,6 +44,7 @@ struct topics {
     struct kp_metadata_response meta;
     struct slice *names; /* those that match, ascending */
     int32_t names_n;
+    json_t *json;
 };
 
 static int arg_i64(struct topics *t, const char *name, int64_t *out)
@@ -315,8 +317,12 @@ static int list(struct topics *t)
 {
     int rc = find_topics(t, cli_given(t->o, "exclude-internal"));
     for (int32_t i = 0; rc == 0 && i < t->names_n; i++)
-        printf("%.*s\n", (int)t->names[i].n, (const char *)t->names[i].p);
-    if (rc == 0 && !t->names_n) printf("\n"); /* as the reference: the names, joined, are one text */
+        if (t->json)
+            report_add(t->json, "{s:o, s:b}", "name", report_text(t->names[i]), "internal",
+                       topic_name_is_internal(t->names[i]));
+        else printf("%.*s\n", (int)t->names[i].n, (const char *)t->names[i].p);
+    if (rc == 0 && !t->names_n && !t->json)
+        printf("\n"); /* as the reference: the names, joined, are one text */
     return rc;
 }
 
@@ -496,6 +502,28 @@ static void print_topic(const struct topic_desc *d, const struct kp_describe_con
     printf("\n");
 }
 
+static void report_part(json_t *rows, const struct part_desc *p)
+{
+    report_add(rows, "{s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "partition", p->index, "leader",
+               report_number(p->leader), "replicas", report_ids(p->replicas.v, p->replicas.n), "isr",
+               report_ids(p->isr.v, p->isr.n), "adding_replicas", report_ids(p->adding.v, p->adding.n),
+               "removing_replicas", report_ids(p->removing.v, p->removing.n), "elr",
+               report_ids(p->elr.v, p->elr.n), "last_known_elr", report_ids(p->last_elr.v, p->last_elr.n));
+}
+
+static void report_topic(json_t *rows, const struct topic_desc *d,
+                         const struct kp_describe_configs_response_result *c, json_t *parts)
+{
+    json_t *configs = json_object();
+    for (int32_t i = 0; i < c->configs_n; i++)
+        if (c->configs[i].config_source != CONF_SOURCE_DEFAULT)
+            report_set(configs, c->configs[i].name, report_text(c->configs[i].value));
+    report_add(rows, "{s:o, s:b, s:o, s:i, s:i, s:o, s:O}", "name", report_text(d->name), "internal",
+               topic_name_is_internal(d->name), "id", report_uuid(d->id), "partition_count", d->parts_n,
+               "replication_factor", d->parts_n ? replication_factor(&d->parts[0]) : 0, "configs", configs,
+               "partitions", parts);
+}
+
 static bool is_alive(const struct topics *t, int32_t node)
 {
     for (int32_t i = 0; i < t->meta.brokers_n; i++)
@@ -601,14 +629,20 @@ static int describe(struct topics *t)
                 min_isr = strtoll(arena_strndup(&t->a.c.arena, c->configs[k].value.p, c->configs[k].value.n),
                                   NULL, 10);
         }
-        if (!parts_only && (!overrides || has_override)) print_topic(d, c);
+        bool whole = !parts_only && (!overrides || has_override);
+        json_t *parts = t->json ? json_array() : NULL;
+        if (whole && !parts) print_topic(d, c);
         for (int32_t p = 0; !overrides && p < d->parts_n; p++) {
             const struct part_desc *q = &d->parts[p];
             if (!parts_only || (under_replicated && q->isr.n < replication_factor(q)) ||
                 (unavailable && !is_alive(t, q->leader)) || (under_min && q->isr.n < min_isr) ||
-                (at_min && q->isr.n == min_isr))
-                print_part(d, q);
+                (at_min && q->isr.n == min_isr)) {
+                if (parts) report_part(parts, q);
+                else print_part(d, q);
+            }
         }
+        if (parts && (whole || json_array_size(parts))) report_topic(t->json, d, c, parts);
+        json_decref(parts);
     }
     return 0;
 }
@@ -697,12 +731,14 @@ int topics_main(int argc, char **argv)
         {"exclude-internal", false, "exclude internal topics", NULL, 0},
         {"partition-size-limit-per-response", true, "maximum partitions per response (default: 2000)", NULL,
          0},
+        REPORT_OPTION,
         {NULL, false, NULL, NULL, 0},
     };
     struct topics t = {.o = o};
     enum action action = LIST;
     cli_parse(argc, argv, "moldau topics: create, delete, describe, or change a topic", o, NULL, NULL);
     check_options(o, &action);
+    t.json = report_begin(cli_value(o, "output"), action & (LIST | DESCRIBE));
     int rc = admin_open(&t.a, o, cli_bootstrap(o), NULL);
     if (rc == 0) {
         switch (action) {
@@ -724,10 +760,11 @@ int topics_main(int argc, char **argv)
         }
     }
     if (rc) {
-        printf("Error while executing topic command : %s\n", strbuf_cstr(&t.a.why));
+        if (!t.json) printf("Error while executing topic command : %s\n", strbuf_cstr(&t.a.why));
         fflush(stdout);
         admin_log_error(&t.a, LOGGER);
     }
+    report_end(t.json, "topics", rc);
     admin_close(&t.a);
     for (int i = 0; o[i].name; i++) free(o[i].values);
     return rc ? 1 : 0;

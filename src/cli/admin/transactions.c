@@ -2,6 +2,7 @@
  * producers are doing, which transactions hang, that is, are open in a partition of which no coordinator
  * knows, and their end. */
 #include "cli/args.h"
+#include "cli/report.h"
 #include "cli/table.h"
 #include "cli/tools.h"
 #include "kp/describe_producers.h"
@@ -126,6 +127,17 @@ static int list(struct admin *a, const struct arg_command *c)
     q.duration_filter = number(c, "duration-filter", -1);
     q.transactional_id_pattern = slice_cstr(args_value(c, "transactional-id-pattern"));
     list_all(a, &q, q.transactional_id_pattern.n ? 2 : q.duration_filter >= 0, &all);
+    json_t *json = report_begin(args_value(c, "output"), true);
+    if (json) {
+        for (int32_t i = 0; i < all.n; i++)
+            report_add(json, "{s:o, s:i, s:o, s:o}", "transactional_id",
+                       report_text(all.v[i].transactional_id), "coordinator", all.coordinator[i],
+                       "producer_id", report_number(all.v[i].producer_id), "state",
+                       report_text(all.v[i].transaction_state));
+        report_end(json, "transactions", 0);
+        free_listed(&all);
+        return 0;
+    }
     struct table t = TABLE("TransactionalId", "Coordinator", "ProducerId", "TransactionState");
     for (int32_t i = 0; i < all.n; i++) {
         table_cell(&t, "%.*s", TEXT(all.v[i].transactional_id));
@@ -135,6 +147,21 @@ static int list(struct admin *a, const struct arg_command *c)
     }
     table_print(&t);
     free_listed(&all);
+    return 0;
+}
+
+static int report_transaction(const described *d, int32_t coordinator)
+{
+    json_t *parts = json_array();
+    for (int32_t i = 0; i < d->topics_n; i++)
+        for (int32_t p = 0; p < d->topics[i].partitions_n; p++)
+            report_add(parts, "{s:o, s:i}", "topic", report_text(d->topics[i].topic), "partition",
+                       d->topics[i].partitions[p]);
+    report_print("{s:o, s:i, s:o, s:i, s:o, s:i, s:o, s:o}", "transactional_id",
+                 report_text(d->transactional_id), "coordinator", coordinator, "producer_id",
+                 report_number(d->producer_id), "producer_epoch", d->producer_epoch, "state",
+                 report_text(d->transaction_state), "timeout_ms", d->transaction_timeout_ms, "start_time_ms",
+                 report_number(d->transaction_start_time_ms), "partitions", parts);
     return 0;
 }
 
@@ -149,6 +176,7 @@ static int describe(struct admin *a, const struct arg_command *c)
     if (rc)
         cli_die("Failed to describe transaction state of transactional-id `%s`: %s", id,
                 strbuf_cstr(&a->why));
+    if (report_wanted(args_value(c, "output"), true)) return report_transaction(&d, node);
     struct table t = TABLE("CoordinatorId", "TransactionalId", "ProducerId", "ProducerEpoch",
                            "TransactionState", "TransactionTimeoutMs", "CurrentTransactionStartTimeMs",
                            "TransactionDurationMs", "TopicPartitions");
@@ -177,6 +205,15 @@ static int describe(struct admin *a, const struct arg_command *c)
     return 0;
 }
 
+static void report_producer(json_t *rows, struct slice topic, int32_t partition, const producer *p)
+{
+    report_add(rows, "{s:o, s:i, s:o, s:i, s:o, s:o, s:o, s:o}", "topic", report_text(topic), "partition",
+               partition, "producer_id", report_number(p->producer_id), "producer_epoch", p->producer_epoch,
+               "coordinator_epoch", report_number(p->coordinator_epoch), "last_sequence",
+               report_number(p->last_sequence), "last_time_ms", report_number(p->last_timestamp),
+               "transaction_start_offset", report_number(p->current_txn_start_offset));
+}
+
 static int describe_producers(struct admin *a, const struct arg_command *c)
 {
     const char *topic = args_value(c, "topic");
@@ -191,6 +228,12 @@ static int describe_producers(struct admin *a, const struct arg_command *c)
     if (rc)
         cli_die("Failed to describe producers for partition %s-%d on %s: %s", topic, partition, where,
                 strbuf_cstr(&a->why));
+    json_t *json = report_begin(args_value(c, "output"), true);
+    if (json) {
+        for (int32_t i = 0; i < n; i++) report_producer(json, slice_cstr(topic), partition, &v[i]);
+        report_end(json, "producers", 0);
+        return 0;
+    }
     struct table t = TABLE("ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence",
                            "LastTimestamp", "CurrentTransactionStartOffset");
     for (int32_t i = 0; i < n; i++) {
@@ -368,11 +411,18 @@ static int find_hanging(struct admin *a, const struct arg_command *c)
         list_all(a, &q, 0, &all);
         free(q.producer_id_filters);
     }
-    struct table t = TABLE("Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch",
-                           "StartOffset", "LastTimestamp", "Duration(min)");
+    json_t *json = report_begin(args_value(c, "output"), true);
+    struct table t = {0};
+    if (!json)
+        t = TABLE("Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset",
+                  "LastTimestamp", "Duration(min)");
     for (int i = 0; i < open.n; i++) {
         const struct open_txn *x = &open.v[i];
         if (coordinated(a, &all, x)) continue;
+        if (json) {
+            report_producer(json, x->topic, x->partition, &x->p);
+            continue;
+        }
         table_cell(&t, "%.*s", TEXT(x->topic));
         table_cell(&t, "%d", x->partition);
         table_cell(&t, "%lld", (long long)x->p.producer_id);
@@ -385,6 +435,7 @@ static int find_hanging(struct admin *a, const struct arg_command *c)
     table_print(&t);
     free_listed(&all);
     free(open.v);
+    report_end(json, "producers", 0);
     return 0;
 }
 
@@ -406,10 +457,11 @@ int transactions_main(int argc, char **argv)
         OPTION("command-config", false, "properties file for the client"), END};
     struct arg list_args[] = {
         OPTION("duration-filter", false, "only transactions running longer than this many milliseconds"),
-        OPTION("transactional-id-pattern", false, "regular expression that the ids must match"), END};
-    struct arg describe_args[] = {OPTION("transactional-id", true, "transactional id"), END};
+        OPTION("transactional-id-pattern", false, "regular expression that the ids must match"),
+        REPORT_OPTION, END};
+    struct arg describe_args[] = {OPTION("transactional-id", true, "transactional id"), REPORT_OPTION, END};
     struct arg producers_args[] = {OPTION("broker-id", false, "ask this replica instead of the leader"),
-                                   TOPIC, END};
+                                   TOPIC, REPORT_OPTION, END};
     struct arg abort_args[] = {
         TOPIC,
         OPTION("start-offset", false, "the transaction's first offset; sufficient for brokers since 3.0"),
@@ -420,7 +472,9 @@ int transactions_main(int argc, char **argv)
     struct arg hanging_args[] = {
         OPTION("broker-id", false, "broker to search"),
         OPTION("max-transaction-timeout", false, "maximum transaction timeout in minutes (default: 15)"),
-        OPTION("topic", false, "topic to search"), OPTION("partition", false, "partition of that topic"),
+        OPTION("topic", false, "topic to search"),
+        OPTION("partition", false, "partition of that topic"),
+        REPORT_OPTION,
         END};
     struct arg force_args[] = {OPTION("transactionalId", true, "transactional id"), END};
 #define USAGE "usage: kafka-transactions.sh --bootstrap-server host:port "

@@ -1,6 +1,7 @@
 /* moldau storage: what kafka-storage.sh of Apache Kafka 4.3 does: formats the log directories of a
  * server.properties and tells their state. Kafka's own nodes accept what it writes. */
 #include "files/storage_int.h"
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "os/os.h"
 #include "server/server.h"
@@ -123,11 +124,39 @@ static void problem(struct strbuf *b, int *n, const char *fmt, ...)
     ++*n;
 }
 
+static void info_print(const struct storage_dirs *dirs, int found_n, const struct meta *first,
+                       const char *problems, int problems_n)
+{
+    char id[UUID_TEXT_BYTES];
+    if (found_n) printf("Found log %s:\n", found_n == 1 ? "directory" : "directories");
+    for (size_t i = 0; i < dirs->n; i++)
+        if (dirs->v[i].is_dir) printf("  %s\n", dirs->v[i].path);
+    if (found_n) printf("\n");
+    if (first) {
+        uuid_format(first->dir_id, id);
+        printf("Found metadata: {cluster.id=%s, directory.id=%s, node.id=%d, version=1}\n\n",
+               first->cluster_id, id, first->node_id);
+    }
+    if (problems_n) printf("Found %s:\n%s\n", problems_n == 1 ? "problem" : "problems", problems);
+}
+
+static void info_report(const struct storage_dirs *dirs, const char *problems)
+{
+    json_t *rows = json_array();
+    for (const struct storage_dir *d = dirs->v; d < dirs->v + dirs->n; d++) {
+        bool formatted = d->state == STORAGE_DIR_FORMATTED;
+        report_add(rows, "{s:o, s:o, s:o, s:o}", "path", report_text(slice_cstr(d->path)), "cluster_id",
+                   report_text(slice_cstr(formatted ? d->meta.cluster_id : NULL)), "node_id",
+                   report_number(formatted ? d->meta.node_id : -1), "directory_id",
+                   report_uuid(d->meta.dir_id));
+    }
+    report_print("{s:o, s:o}", "log_dirs", rows, "problems", report_lines(problems));
+}
+
 static int info(const struct arg_command *c)
 {
     struct storage_dirs dirs = {0};
     struct strbuf problems;
-    char id[UUID_TEXT_BYTES];
     const struct meta *first = NULL;
     int problems_n = 0, found_n = 0;
     strbuf_init(&problems);
@@ -148,17 +177,8 @@ static int info(const struct arg_command *c)
         else if (first->node_id != d->meta.node_id)
             problem(&problems, &problems_n, "Mismatched node IDs between storage directories.");
     }
-    if (found_n) printf("Found log %s:\n", found_n == 1 ? "directory" : "directories");
-    for (size_t i = 0; i < dirs.n; i++)
-        if (dirs.v[i].is_dir) printf("  %s\n", dirs.v[i].path);
-    if (found_n) printf("\n");
-    if (first) {
-        uuid_format(first->dir_id, id);
-        printf("Found metadata: {cluster.id=%s, directory.id=%s, node.id=%d, version=1}\n\n",
-               first->cluster_id, id, first->node_id);
-    }
-    if (problems_n)
-        printf("Found %s:\n%s\n", problems_n == 1 ? "problem" : "problems", strbuf_cstr(&problems));
+    if (report_wanted(args_value(c, "output"), true)) info_report(&dirs, strbuf_cstr(&problems));
+    else info_print(&dirs, found_n, first, strbuf_cstr(&problems), problems_n);
     strbuf_fini(&problems);
     storage_dirs_free(&dirs);
     return problems_n ? 1 : 0;
@@ -302,7 +322,7 @@ int storage_main(int argc, char **argv)
     int own;
     os_files_private();
     if (own_command(argc, argv, &own)) return own;
-    struct arg config[] = {CONFIG_ARG, END_ARG};
+    struct arg config[] = {CONFIG_ARG, REPORT_OPTION, END_ARG};
     struct arg none[] = {END_ARG};
     struct arg release[] = {{"release-version", 'r', true, false, false,
                              "The release version; the default is the latest", NULL, 0},

@@ -52,6 +52,7 @@ static const char *const shells[][2] = {
 
 static const char *const choices[][2] = {
     {"--entity-type", "topics,clients,users,brokers,broker-loggers,ips,client-metrics,groups"},
+    {"--output", "text,json"},
     {"--isolation-level", "read_committed,read_uncommitted"},
     {"--compression-codec", "none,gzip,snappy,lz4,zstd"},
     {"--election-type", "preferred,unclean"},

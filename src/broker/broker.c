@@ -8,6 +8,7 @@
 #include "broker/quotas.h"
 #include "broker/throttle.h"
 #include "coord/txns.h"
+#include "broker/telemetry.h"
 #include "broker/unopened.h"
 #include "base/hash.h"
 #include "ctl/feature.h"
@@ -295,6 +296,7 @@ void broker_fini(struct broker *b)
         tally_fini(&b->tally);
     }
     quotas_free(b->quotas);
+    telemetry_free(b->telemetry);
     throttle_fini(b);
     b->serving = false;
     mover_fini(&b->mover);

@@ -82,6 +82,7 @@ struct broker {
     struct fetch_sessions *sessions;
     struct quotas *quotas;
     struct injections *injections; /* faults that a test asked for; NULL: not enabled */
+    struct telemetry *telemetry;   /* shard 0; NULL until a client pushes its metrics */
     struct prng prng;
     uint64_t hash_seed; /* of tables whose keys clients choose */
     uint64_t next_member;

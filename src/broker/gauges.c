@@ -2,6 +2,7 @@
  * Apache Kafka; what Kafka has no name for begins with moldau_. */
 #include "broker/gauges.h"
 #include "coord/groups.h"
+#include "broker/telemetry.h"
 #include "broker/unopened.h"
 
 #include <stdlib.h>
@@ -110,6 +111,7 @@ static void write(struct broker *b, struct gauges *g)
     strbuf_printf(t, "process_open_fds %d.0\n", os_open_files());
     head(t, "process_resident_memory_bytes", "gauge", "Resident memory size in bytes.");
     strbuf_printf(t, "process_resident_memory_bytes %lld.0\n", (long long)os_resident_bytes());
+    telemetry_write(b, t);
 }
 
 static void finish(struct os_msg *m, void *owner)

@@ -22,6 +22,9 @@ const struct api_handler *api_handlers(int *n)
 
 bool api_served(const struct req *r, int16_t key)
 {
+    const struct broker *b = r->net->shard->broker;
+    bool telemetry = key == KP_API_GET_TELEMETRY_SUBSCRIPTIONS || key == KP_API_PUSH_TELEMETRY;
+    if (telemetry && !conf_bool(&b->conf, CONF_MOLDAU_METRICS_CLIENTS_ENABLE)) return false;
     return kp_api_find(key)->on & (r->conn->listener->controller ? KP_ON_CONTROLLER : KP_ON_BROKER);
 }
 

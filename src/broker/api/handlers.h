@@ -58,6 +58,8 @@
     X(DESCRIBE_CLUSTER, api_describe_cluster, 0, 2)                                                          \
     X(DESCRIBE_PRODUCERS, api_describe_producers, 0, 0)                                                      \
     X(LIST_CONFIG_RESOURCES, api_list_config_resources, 0, 1)                                                \
+    X(GET_TELEMETRY_SUBSCRIPTIONS, api_get_telemetry_subscriptions, 0, 0)                                    \
+    X(PUSH_TELEMETRY, api_push_telemetry, 0, 0)                                                              \
     X(OFFSET_COMMIT, api_offset_commit, 2, 10)                                                               \
     X(OFFSET_FETCH, api_offset_fetch, 1, 10)                                                                 \
     X(FIND_COORDINATOR, api_find_coordinator, 0, 6)                                                          \

@@ -8,6 +8,8 @@
 #include "kp/kp_api.h"
 #include "kp/metadata.h"
 
+#define SOFTWARE_BYTES_MAX 256 /* of the name and version that client metrics subscriptions match */
+
 void api_api_versions(struct req *r)
 {
     struct broker *b = req_broker(r);
@@ -31,6 +33,9 @@ void api_api_versions(struct req *r)
                 ok &= alnum || ((c == '-' || c == '.') && k > 0 && k + 1 < s.n);
             }
             if (!ok) out.error_code = KERR_INVALID_REQUEST;
+            char **kept = i ? &r->conn->software_version : &r->conn->software_name;
+            if (ok && !*kept && conf_bool(&b->conf, CONF_MOLDAU_METRICS_CLIENTS_ENABLE))
+                *kept = xstrndup(s.p, min_size(s.n, SOFTWARE_BYTES_MAX));
         }
     }
     out.api_keys = arena_zalloc(&r->arena, (size_t)n, sizeof *out.api_keys);

@@ -95,7 +95,7 @@
     X(METRICS_SAMPLE_WINDOW_MS, "metrics.sample.window.ms", LONG, "30000", MIN(1), READ_ONLY, NO_EFFECT, "Time over which one sample of a metric is taken.") \
     X(KAFKA_METRICS_POLLING_INTERVAL_SECS, "kafka.metrics.polling.interval.secs", INT, "10", MIN(1), READ_ONLY, NO_EFFECT, "How often the old metrics reporters are polled.") \
     X(KAFKA_METRICS_REPORTERS, "kafka.metrics.reporters", LIST, "", LIST(NULL), READ_ONLY, NO_EFFECT, "Java classes of the old metrics reporters. moldau loads no Java classes.") \
-    X(TELEMETRY_MAX_BYTES, "telemetry.max.bytes", INT, "1048576", MIN(1), READ_ONLY, NO_EFFECT, "Maximum compressed telemetry push a client may send.") \
+    X(TELEMETRY_MAX_BYTES, "telemetry.max.bytes", INT, "1048576", MIN(1), READ_ONLY, EFFECT, "Maximum compressed telemetry push a client may send.") \
     X(CONFIG_PROVIDERS, "config.providers", LIST, "", LIST(NULL), CLUSTER, NO_EFFECT, "Names of providers that resolve ${provider:path:key} in values.") \
     X(UNSTABLE_API_VERSIONS_ENABLE, "unstable.api.versions.enable", BOOLEAN, "false", ANY, READ_ONLY, NO_EFFECT | HIDDEN, "Offer versions of requests that are not final yet.") \
     X(UNSTABLE_FEATURE_VERSIONS_ENABLE, "unstable.feature.versions.enable", BOOLEAN, "false", ANY, READ_ONLY, NO_EFFECT | HIDDEN, "Allow feature levels that are not final yet.")
@@ -103,6 +103,7 @@
 /* Settings of moldau's own. */
 #define CONF_TABLE_MOLDAU(X) \
     X(MOLDAU_BROKER_GONE_MS, "moldau.broker.gone.ms", LONG, "1000", MIN(0), READ_ONLY, EFFECT, "A broker that disconnects and does not return within this time loses leadership without waiting for broker.session.timeout.ms; 0 disables this.") \
+    X(MOLDAU_METRICS_CLIENTS_ENABLE, "moldau.metrics.clients.enable", BOOLEAN, "false", ANY, READ_ONLY, EFFECT, "Accept the metrics that clients push (KIP-714), and serve them on moldau.metrics.listener.") \
     X(MOLDAU_METRICS_LISTENER, "moldau.metrics.listener", STRING, NULL, ANY, READ_ONLY, EFFECT, "host:port on which to serve GET /metrics in Prometheus text format; disabled if unset.") \
     X(MOLDAU_ACK_SYNC, "moldau.ack.sync", STRING, "auto", ONE_OF("auto, always, never"), READ_ONLY, EFFECT, "When acks=all waits for the disk: auto (if the partition has one replica), always, or never.") \
     X(MOLDAU_ACK_JOURNAL_BYTES, "moldau.ack.journal.bytes", LONG, "16777216", RANGE(0, 268435456), READ_ONLY, EFFECT, "Size of the journal that each shard keeps in each log directory, so that one sync completes acks=all for many partitions; 0 disables it.") \

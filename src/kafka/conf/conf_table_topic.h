@@ -62,9 +62,9 @@
 
 /* Settings of one client metrics subscription. */
 #define CONF_TABLE_CLIENT_METRICS(X) \
-    X(CLIENT_METRICS_INTERVAL_MS, "interval.ms", INT, "300000", RANGE(100, 3600000), CLIENT_METRICS, NO_EFFECT, "How often the matching clients push their metrics.") \
-    X(CLIENT_METRICS_MATCH, "match", LIST, "", MATCH, CLIENT_METRICS, NO_EFFECT, "The clients to collect metrics from, as selector=regular expression; empty for all.") \
-    X(CLIENT_METRICS_METRICS, "metrics", LIST, "", LIST(NULL), CLIENT_METRICS, NO_EFFECT, "Prefixes of the metrics asked for; * for all, empty for none.")
+    X(CLIENT_METRICS_INTERVAL_MS, "interval.ms", INT, "300000", RANGE(100, 3600000), CLIENT_METRICS, EFFECT, "How often the matching clients push their metrics.") \
+    X(CLIENT_METRICS_MATCH, "match", LIST, "", MATCH, CLIENT_METRICS, EFFECT, "The clients to collect metrics from, as selector=regular expression; empty for all.") \
+    X(CLIENT_METRICS_METRICS, "metrics", LIST, "", LIST(NULL), CLIENT_METRICS, EFFECT, "Prefixes of the metrics asked for; * for all, empty for none.")
 /* clang-format on */
 
 #endif

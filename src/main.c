@@ -17,7 +17,7 @@ static const struct command {
 
 static void help_line(const char *name, const char *what)
 {
-    printf("  %-24s %s\n", name, what);
+    printf("  %-23s  %s\n", name, what);
 }
 
 static void help(void)

@@ -39,6 +39,10 @@
     X("delegation-tokens", delegation_tokens_main, "create, renew, expire and list delegation tokens")       \
     X("settings", settings_main, "print the reference of all settings")                                      \
     X("broker-api-versions", broker_api_versions_main, "show the API versions that the brokers support")     \
+    X("client-metrics", client_metrics_main, "choose the metrics that clients push")                         \
+    X("streams-application-reset", streams_reset_main, "make a Kafka Streams application start over")        \
+    X("replica-verification", replica_verification_main, "check that replicas hold the same records")        \
+    X("metadata-shell", metadata_shell_main, "browse a metadata snapshot")                                   \
     X("producer-perf-test", producer_perf_main, "measure a producer's throughput and latency")               \
     X("consumer-perf-test", consumer_perf_main, "measure a consumer's throughput")                           \
     X("e2e-latency", e2e_latency_main, "measure the time from producer to consumer")                         \
@@ -57,6 +61,7 @@ TOOL_COMMANDS(X)
         "log-dirs", "delete-records", "acls", "dump-log", "storage", "broker-api-versions", "groups",        \
         "transactions", "features", "delegation-tokens", "cluster", "metadata-quorum", "leader-election",    \
         "reassign-partitions", "producer-perf-test", "consumer-perf-test", "e2e-latency",                    \
-        "verifiable-producer", "verifiable-consumer"
+        "verifiable-producer", "verifiable-consumer", "client-metrics", "streams-application-reset",         \
+        "replica-verification", "metadata-shell"
 
 #endif

@@ -102,3 +102,11 @@ const char *usage_renamed(const struct cli_option *options, const char *old, con
            old, name);
     return old;
 }
+
+struct slice usage_joined(struct arena *a, const struct cli_option *o, const char *name)
+{
+    const char *all = "";
+    while (strcmp(o->name, name) != 0) o++;
+    for (int i = 0; i < o->n; i++) all = arena_printf(a, "%s%s%s", all, i ? "," : "", o->values[i]);
+    return slice_cstr(all);
+}

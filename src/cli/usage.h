@@ -3,6 +3,7 @@
 #ifndef MOLDAU_USAGE_H
 #define MOLDAU_USAGE_H
 
+#include "base/arena.h"
 #include "cli/cli.h"
 
 #define USAGE_VALUE(name, help)                                                                              \
@@ -21,6 +22,8 @@ _Noreturn void usage_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
 
 const char *usage_required(const struct cli_option *options, const char *name);
 const char *usage_value(const struct cli_option *options, const char *name, const char *otherwise);
+/* All values of an option, with commas between them. */
+struct slice usage_joined(struct arena *a, const struct cli_option *options, const char *name);
 int64_t usage_number(const struct cli_option *options, const char *name, int64_t otherwise, int64_t min,
                      int64_t max);
 /* Returns the name of the one option that was given, or NULL. names ends with NULL. */

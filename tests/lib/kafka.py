@@ -66,7 +66,9 @@ class Tools:
     """Apache Kafka's tools, all in one Java process: what they say and their exit codes, as sh() gives them."""
     MAIN = {"cluster": "ClusterTool", "metadata-quorum": "MetadataQuorumCommand", "leader-election": "LeaderElectionCommand",
             "reassign-partitions": "reassign.ReassignPartitionsCommand", "broker-api-versions": "BrokerApiVersionsCommand",
-            "producer-perf-test": "ProducerPerformance", "consumer-perf-test": "ConsumerPerformance", "e2e-latency": "EndToEndLatency"}
+            "producer-perf-test": "ProducerPerformance", "consumer-perf-test": "ConsumerPerformance", "e2e-latency": "EndToEndLatency",
+            "client-metrics": "ClientMetricsCommand", "streams-application-reset": "StreamsResetter",
+            "metadata-shell": "org.apache.kafka.shell.MetadataShell"}
 
     def __init__(self):
         sh(PEER, "install", timeout=900)
@@ -74,7 +76,8 @@ class Tools:
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=dict(os.environ, LOG_LEVEL="OFF"))
 
     def __call__(self, name, *args):
-        self.process.stdin.write("\t".join(("org.apache.kafka.tools." + self.MAIN[name],) + args).encode() + b"\n")
+        main = self.MAIN[name]
+        self.process.stdin.write("\t".join((main if main.startswith("org.") else "org.apache.kafka.tools." + main,) + args).encode() + b"\n")
         self.process.stdin.flush()
         code, out, err = map(int, self.process.stdout.readline().split())
         out, err = self.process.stdout.read(out).decode(), self.process.stdout.read(err).decode()

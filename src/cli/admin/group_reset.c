@@ -175,8 +175,7 @@ static uint32_t bucket(struct topic_part tp, uint32_t buckets)
     return (h ^ h >> 16) & (buckets - 1);
 }
 
-/* Into the order of a hash map of topic partitions; stable. */
-static void map_order(struct group_offsets *plan)
+void group_plan_order(struct group_offsets *plan)
 {
     uint32_t buckets = java_map_buckets(plan->n, 16);
     struct group_offset *out = xcalloc((size_t)plan->n + 1, sizeof *out);
@@ -203,7 +202,7 @@ static int64_t bounded(int64_t want, int64_t earliest, int64_t latest, struct to
     return use;
 }
 
-static int ask(struct admin *a, struct group_offsets *plan, int64_t time)
+int group_plan_ask(struct admin *a, struct group_offsets *plan, int64_t time)
 {
     int rc = offsets_of_partitions(a, plan, time);
     return rc ? rc : check_answers(a, plan);
@@ -213,9 +212,9 @@ static int ask(struct admin *a, struct group_offsets *plan, int64_t time)
 static int bound_all(struct admin *a, struct group_offsets *plan)
 {
     int64_t *earliest = xcalloc((size_t)plan->n + 1, sizeof *earliest);
-    int rc = ask(a, plan, TIME_EARLIEST);
+    int rc = group_plan_ask(a, plan, TIME_EARLIEST);
     for (int32_t i = 0; i < plan->n; i++) earliest[i] = plan->v[i].answer;
-    if (rc == 0) rc = ask(a, plan, TIME_LATEST);
+    if (rc == 0) rc = group_plan_ask(a, plan, TIME_LATEST);
     for (int32_t i = 0; i < plan->n && rc == 0; i++)
         plan->v[i].committed = bounded(plan->v[i].committed, earliest[i], plan->v[i].answer, plan->v[i].tp);
     free(earliest);
@@ -224,7 +223,7 @@ static int bound_all(struct admin *a, struct group_offsets *plan)
 
 static int set_answers(struct admin *a, struct group_offsets *plan, int64_t time)
 {
-    int rc = ask(a, plan, time);
+    int rc = group_plan_ask(a, plan, time);
     for (int32_t i = 0; i < plan->n && rc == 0; i++) plan->v[i].committed = plan->v[i].answer;
     return rc;
 }
@@ -232,9 +231,9 @@ static int set_answers(struct admin *a, struct group_offsets *plan, int64_t time
 static int to_time(struct admin *a, struct group_offsets *plan, int64_t ms)
 {
     int64_t *latest = xcalloc((size_t)plan->n + 1, sizeof *latest);
-    int rc = ask(a, plan, TIME_LATEST);
+    int rc = group_plan_ask(a, plan, TIME_LATEST);
     for (int32_t i = 0; i < plan->n; i++) latest[i] = plan->v[i].answer;
-    if (rc == 0) rc = ask(a, plan, ms);
+    if (rc == 0) rc = group_plan_ask(a, plan, ms);
     for (int32_t i = 0; i < plan->n && rc == 0; i++) {
         struct group_offset *g = &plan->v[i];
         if (g->answer < 0)
@@ -368,6 +367,20 @@ static int from_file(struct admin *a, const struct rows *rows, struct slice grou
     return bound_all(a, plan);
 }
 
+int group_plan_read(struct admin *a, const char *path, struct slice group, struct group_offsets *plan)
+{
+    struct rows rows = {0};
+    struct topic_part twice;
+    int rc = read_file(a, path, false, &rows);
+    for (int i = 0; rc == 0 && i < rows.n; i++)
+        if (!rows.grouped || slice_eq(rows.v[i].group, group))
+            *group_offset_add(a, plan, rows.v[i].to.tp) = rows.v[i].to;
+    free(rows.v);
+    (void)group_offsets_merge(plan, &twice);
+    if (plan->n) qsort(plan->v, (size_t)plan->n, sizeof *plan->v, topic_part_cmp);
+    return rc;
+}
+
 static const char *const scenarios[] = {"to-datetime", "by-duration", "to-latest", "to-current",
                                         "to-earliest", "to-offset",   "shift-by",  "from-file"};
 
@@ -386,7 +399,7 @@ static int plan_group(struct admin *a, const struct cli_option *o, const struct 
     if (cli_given(o, "from-file")) return from_file(a, rows, group, plan);
     int rc = scope(a, o, committed, plan);
     if (rc || !plan->n) return rc;
-    map_order(plan); /* warnings come in this order, too */
+    group_plan_order(plan); /* warnings come in this order, too */
     if (cli_given(o, "to-earliest")) return set_answers(a, plan, TIME_EARLIEST);
     if (cli_given(o, "to-latest")) return set_answers(a, plan, TIME_LATEST);
     if (cli_given(o, "to-current")) return to_current(a, plan, committed);
@@ -410,7 +423,7 @@ static int plan_group(struct admin *a, const struct cli_option *o, const struct 
 
 /* ---- commit and rows ---- */
 
-static int commit(struct admin *a, const struct group_state *g, const struct group_offsets *plan)
+int group_plan_commit(struct admin *a, const struct group_state *g, const struct group_offsets *plan)
 {
     struct kp_offset_commit_request req;
     struct kp_offset_commit_response resp;
@@ -511,8 +524,8 @@ static int reset_one(struct admin *a, const struct cli_option *o, const struct r
     if (rc == ERR_GROUP_ID_NOT_FOUND) rc = 0;
     if (rc == 0) rc = plan_group(a, o, rows, group, &committed, plan);
     if (rc) return rc;
-    map_order(plan);
-    return cli_given(o, "execute") && plan->n ? commit(a, &g, plan) : 0;
+    group_plan_order(plan);
+    return cli_given(o, "execute") && plan->n ? group_plan_commit(a, &g, plan) : 0;
 }
 
 int group_reset(struct admin *a, const struct cli_option *o, int *code)

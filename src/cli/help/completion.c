@@ -112,12 +112,12 @@ static void completion_offer_live(struct completion *c, bool groups)
 static void completion_offer_values(struct completion *c, const char *option)
 {
     if (strcmp(option, "--entity-name") == 0 && c->entity_type) option = c->entity_type;
-    if (is_one_of(option, "topics,--topic,--topic-list")) {
+    if (is_one_of(option, "topics,--topic,--topic-list,--input-topics,--internal-topics")) {
         const char *comma = strrchr(c->stem, ',');
         if (comma) c->stem = comma + 1;
         completion_offer_live(c, false);
     }
-    if (is_one_of(option, "groups,--group,--group-id")) completion_offer_live(c, true);
+    if (is_one_of(option, "groups,--group,--group-id,--application-id")) completion_offer_live(c, true);
     for (size_t i = 0; i < NELEMS(choices); i++)
         if (strcmp(option, choices[i][0]) == 0) completion_offer_list(c, choices[i][1]);
 }

@@ -70,14 +70,20 @@ int caller_open(struct caller *c, const struct client_conf *conf, struct strbuf 
     return call_wait(c, call_new(c, CALLER_ANY_NODE, KP_API_API_VERSIONS, &req, &resp), why);
 }
 
-void caller_close(struct caller *c)
+void caller_forget(struct caller *c)
 {
-    if (!c->loop) return;
     for (struct kept *k = c->loop->kept, *next; k; k = next) {
         next = k->next;
         client_call_fini(&k->call);
         free(k);
     }
+    c->loop->kept = NULL;
+}
+
+void caller_close(struct caller *c)
+{
+    if (!c->loop) return;
+    caller_forget(c);
     if (c->client) client_free(c->client);
     alone_fini(&c->loop->alone);
     free(c->loop);

@@ -20,6 +20,8 @@ struct caller {
 /* Connects to the first bootstrap server that answers. conf: impatient is set here. */
 int caller_open(struct caller *c, const struct client_conf *conf, struct strbuf *why) MUST_USE;
 void caller_close(struct caller *c);
+/* Frees all responses so far, but not the arena. */
+void caller_forget(struct caller *c);
 /* Sends a request to a node (CALLER_ANY_NODE: any) and reads its response into resp, a struct of this key.
  * version_max bounds the version, -1 does not. ERR_UNSUPPORTED_VERSION if the node does not offer the API.
  * Error codes inside the response are the caller's to look at. */

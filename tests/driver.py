@@ -27,7 +27,8 @@ TEST_SECONDS = 1200
 BUILDS = {"simulate.test": [["V=verify", "sim"]], "fuzz.test": [["V=fuzz", "fuzz"], ["tests"]], "codec.test": [["tests"]], "lag.test": [["V=asan", "build/asan/tests/burrow/monitor"]], "faults.test": [["tests"]], "kerberos.test": [["tests"]], "attacks.test": [["tests"]], "long-attacks.test": [["tests"]], "history.test": [["build/tests/lib/faulty.so"]], "certificates.test": [["build/tests/certificates/names"]], "refused-calls.test": [["build/tests/lib/refuse"]], "cluster-disks.test": [["build/tests/lib/faulty.so"]], "histories.test": [["build/tests/lib/cable"]],
           "embedded.test": [["lib"], ["V=asan", "build/asan/tests/embedded/host"]],
           "library.test": [["lib"], ["tests"]], "spring.test": [["lib"], ["tests"]], "examples.test": [["lib"]], "programs.test": [["lib"]]}
-BUILDS.update({"wheel.test": [["wheel"]], "quickstart.test": [["dist"]], "deb.test": [["deb"]], "fixtures.test": [["npm"]]})
+BUILDS.update({"wheel.test": [["wheel"]], "quickstart.test": [["dist"]], "deb.test": [["deb"]], "fixtures.test": [["npm"]],
+               "image.test": [["dist"]], "long-testcontainers.test": [["dist"]]})
 # Where none ran before, these are begun first: each takes minutes, and would run alone at the end.
 LONG = ("simulate", "wheel", "app-family", "compaction", "flood", "listeners", "cluster-clients", "spring", "takeover", "app-consumer", "tools", "liar", "app-producer")
 LAST = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")

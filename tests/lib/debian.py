@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 
 import install
-from broker import sh
+from broker import sh, until
 
 INSTALLED = ["systemd", "python3-venv"]
 # Not installed, so that a package which forgets a dependency fails its test.
@@ -103,3 +103,11 @@ class Container:
 
 def clean_system(*options, command=("sleep", "infinity")):
     return Container("--network=none", *options, "--rootfs", root() + ":O", *command)
+
+
+def booted_system(*options):
+    # systemd needs these capabilities to give a service its private mounts and users.
+    system = clean_system(*options, "-e", "DEBIAN_FRONTEND=noninteractive", "--systemd=always", "--cap-add=SYS_ADMIN,SYS_PTRACE",
+                          command=["/lib/systemd/systemd"])
+    until("systemd", lambda: system("systemctl is-system-running --wait", check=False).stdout.strip() in ("running", "degraded"))
+    return system

@@ -2,18 +2,32 @@
 #include "cli/cli.h"
 #include "cli/tools.h"
 #include "conf/conf.h"
+#include "conf/conf_env.h"
 
 #include <stdio.h>
+#include <unistd.h>
+
+static void settings_from_env(struct strbuf *out)
+{
+    struct strbuf warnings = {0};
+    conf_print_env(environ, out, &warnings);
+    for (const char *p = strbuf_cstr(&warnings); *p; p += strcspn(p, "\n") + 1)
+        fprintf(stderr, "moldau: warning: %.*s\n", (int)strcspn(p, "\n"), p);
+    strbuf_fini(&warnings);
+}
 
 int settings_main(int argc, char **argv)
 {
-    struct cli_option options[] = {{NULL, false, NULL, NULL, 0}};
+    struct cli_option options[] = {
+        {.name = "from-env", .help = "instead, print the KAFKA_ environment variables as a properties file"},
+        {0}};
     struct strbuf b;
     cli_parse(argc, argv, "moldau settings: prints the reference of all settings as Markdown", options, NULL,
               NULL);
     strbuf_init(&b);
-    conf_print_reference(&b);
-    fwrite(b.s, 1, b.n, stdout);
+    if (cli_given(options, "from-env")) settings_from_env(&b);
+    else conf_print_reference(&b);
+    fwrite(strbuf_cstr(&b), 1, b.n, stdout);
     strbuf_fini(&b);
     return 0;
 }

@@ -1,0 +1,90 @@
+#include "conf/conf_env.h"
+#include "conf/conf.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+
+/* Variables for the JVM, for the start scripts, and those that Kubernetes defines for a service. */
+static bool env_is_foreign(const char *variable)
+{
+    static const char *const patterns[] = {"KAFKA_OPTS",
+                                           "KAFKA_*_OPTS",
+                                           "KAFKA_JMX_*",
+                                           "KAFKA*_LOG4J_*",
+                                           "KAFKA_REST_*",
+                                           "KAFKA_CONFLUENT_*",
+                                           "KAFKA_VERSION",
+                                           "KAFKA_HOME",
+                                           "KAFKA_ENABLE_KRAFT",
+                                           "KAFKA*_CLUSTER_ID",
+                                           "KAFKA_INITIAL_CONTROLLERS",
+                                           "KAFKA_SSL_*_FILENAME",
+                                           "KAFKA_SSL_*_CREDENTIALS",
+                                           "KAFKA*_PORT",
+                                           "KAFKA*_PORT_*",
+                                           "KAFKA*_SERVICE_HOST"};
+    for (size_t i = 0; i < NELEMS(patterns); i++)
+        if (fnmatch(patterns[i], variable, 0) == 0) return true;
+    return false;
+}
+
+/* One underscore is a dot, two are an underscore, three are a dash. */
+static void env_to_name(const char *p, struct strbuf *name)
+{
+    while (*p) {
+        size_t run = min_size(strspn(p, "_"), 3);
+        if (run) strbuf_add_char(name, "._-"[run - 1]);
+        else strbuf_add_char(name, (char)tolower((unsigned char)*p));
+        p += run ? run : 1;
+    }
+}
+
+static void env_warn(const char *variable, const char *prefix, struct slice name, struct strbuf *warnings)
+{
+    const struct conf_def *near = conf_def_nearest(name);
+    strbuf_printf(warnings, "%s is not a broker setting and is ignored", variable);
+    if (strstr(variable, "_ZOOKEEPER_")) strbuf_add_cstr(warnings, "; moldau does not use ZooKeeper");
+    else if (near) {
+        strbuf_printf(warnings, "; did you mean %s", prefix);
+        for (const char *p = near->name; *p; p++)
+            strbuf_add_char(warnings, (char)(*p == '.' ? '_' : toupper((unsigned char)*p)));
+        strbuf_add_char(warnings, '?');
+    }
+    strbuf_add_char(warnings, '\n');
+}
+
+static void env_add_escaped(struct strbuf *out, const char *p)
+{
+    for (; *p; p++) {
+        if (*p == '\\' || (unsigned char)*p < ' ') strbuf_printf(out, "\\u%04x", (unsigned)*p);
+        else strbuf_add_char(out, *p);
+    }
+}
+
+static void env_add(const char *entry, const char *prefix, struct strbuf *out, struct strbuf *warnings)
+{
+    const char *eq = strchr(entry, '=');
+    if (!eq) return;
+    struct strbuf variable = {0}, name = {0}, unknown = {0};
+    strbuf_add(&variable, entry, (size_t)(eq - entry));
+    env_to_name(variable.s + strlen(prefix), &name);
+    conf_warn_unknown(strbuf_slice(&name), &unknown);
+    if (!unknown.n) {
+        env_add_escaped(out, strbuf_cstr(&name));
+        strbuf_add_char(out, '=');
+        env_add_escaped(out, eq + 1);
+        strbuf_add_char(out, '\n');
+    } else if (!env_is_foreign(variable.s)) env_warn(variable.s, prefix, strbuf_slice(&name), warnings);
+    strbuf_fini(&variable);
+    strbuf_fini(&name);
+    strbuf_fini(&unknown);
+}
+
+void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings)
+{
+    for (char *const *e = env; *e; e++)
+        if (strncmp(*e, "KAFKA_", 6) == 0 && strncmp(*e, "KAFKA_CFG_", 10) != 0)
+            env_add(*e, "KAFKA_", out, warnings);
+    for (char *const *e = env; *e; e++)
+        if (strncmp(*e, "KAFKA_CFG_", 10) == 0) env_add(*e, "KAFKA_CFG_", out, warnings);
+}

@@ -1,0 +1,11 @@
+/* Settings from environment variables, as the container images of Apache, Confluent and Bitnami name them. */
+#ifndef MOLDAU_CONF_ENV_H
+#define MOLDAU_CONF_ENV_H
+
+#include "base/strbuf.h"
+
+/* The KAFKA_ and then the KAFKA_CFG_ variables of env, as a server.properties. A variable that names no
+ * setting is left out, with a line in warnings. */
+void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings);
+
+#endif

@@ -3,9 +3,11 @@ ratios. Nothing here fails because of a figure."""
 import atexit
 import glob
 import json
+import multiprocessing
 import os
 import shutil
 import socket
+import statistics
 import struct
 import subprocess
 import sys
@@ -22,13 +24,16 @@ MEMBERS = ROOT + "/build/bench/members"
 OFFSETS = ROOT + "/build/bench/offsets"
 os.environ["KAFKA_MEASURED"] = "1"  # see tests/peer/kafka-peer
 sys.path.insert(0, ROOT + "/tests/lib")
-from broker import free_port
+import debian
+import image
+from broker import free_port, sh
+from packages import built
 from wire import Wire, batch, text
 
 import clusters
 import listeners
 from warm import warm_up
-CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "offsets"]
+CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "offsets"]
 CASE_NAMES += listeners.CASE_NAMES + clusters.CASE_NAMES
 USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
 for a in sys.argv[1:]:
@@ -706,6 +711,51 @@ def acls():
     table("a decision among 10,000 access control lists", "wanted: 1 us, and 20 us where nothing is in a cache",
           [("asked before (us)", {"moldau": got["again_ns"] / 1000}), ("asked for the first time (us)", {"moldau": got["anew_ns"] / 1000}),
            ("by an IAM policy (us)", {"moldau": got["policy_ns"] / 1000})], ["moldau"])
+
+
+def packages():
+    """The sizes of the packages, and how soon each has a broker running."""
+    files = {target: built(target, pattern) for target, pattern in
+             (("dist", "*.tar.gz"), ("deb", "moldau_*.deb"), ("wheel", "*.whl"), ("npm", "*.tgz"))}
+    rows = [("make %s (MB)" % target, os.path.getsize(path) / 1e6) for target, path in files.items()]
+    with tempfile.TemporaryDirectory() as d:
+        shutil.copytree(ROOT + "/packaging/python/moldau", d + "/moldau")
+        shutil.copytree(ROOT + "/build/portable", d + "/moldau", dirs_exist_ok=True)
+        sys.path.insert(0, d)
+        import moldau
+        times = []
+        for brokers in 1, 3:
+            for _ in range(21):
+                began = time.monotonic()
+                with moldau.Kafka(brokers):
+                    times.append(1000 * (time.monotonic() - began))
+            rows.append(("Python fixture of %d ready, median (ms)" % brokers, statistics.median(times[-21:])))
+        with moldau.Kafka() as kafka:
+            pids = [kafka._process.pid, *sh("pgrep", "-P", str(kafka._process.pid)).split()]
+            kb = [line.split()[1] for pid in pids for line in open("/proc/%s/smaps_rollup" % pid) if line.startswith("Pss:")]
+            rows += [("fixture, the broker's RSS (MB)", max(resident_mb(int(pid)) for pid in pids)),
+                     ("fixture, PSS of all 3 processes (MB)", sum(map(int, kb)) / 1024)]
+    if os.geteuid() == 0 and shutil.which("podman") and shutil.which("debootstrap"):
+        with multiprocessing.get_context("fork").Pool(1) as apart:  # it leaves the machine's network
+            rows += apart.apply(packages_in_containers, (files,))
+    else:
+        print("\nthe service and the image are measured only as root, with the packages that ./test installs")
+    table("packages", "sizes and start times", [(label, {"moldau": value}) for label, value in rows], ["moldau"])
+
+
+def packages_in_containers(files):
+    def seconds(script):
+        return "TIMEFORMAT=%%R; { time { %s; } >/dev/null 2>&1; } 2>&1" % script
+    debian.root()
+    with debian.engine() as d:
+        with debian.booted_system("-v", files["deb"] + ":/moldau.deb:ro") as system:
+            service = system(seconds("apt-get install -y --no-install-recommends /moldau.deb; "
+                                     "until (: <>/dev/tcp/127.0.0.1/9092); do sleep 0.01; done"))
+        image.build_from(files["dist"], d)
+        starts = [float(debian.podman("run", "--rm", "--pull=never", "--network=none", "moldau", "bash", "-ec",
+                                      seconds("grep -q 'Kafka Server started' <(/etc/kafka/docker/run)"))) for _ in range(7)]
+        return [("apt install, until the service listens (s)", float(service)), ("image, compressed (MB)", image.compressed_bytes() / 1e6),
+                ("image, start script until ready, median (ms)", 1000 * statistics.median(starts))]
 
 
 sys.stdout.reconfigure(line_buffering=True)  # each table as it is there

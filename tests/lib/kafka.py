@@ -1,4 +1,5 @@
 """Apache Kafka, the reference, as a broker under the same tests."""
+import atexit
 import contextlib
 import os
 import random
@@ -7,6 +8,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import threading
 
 from broker import ROOT, sh, until
 
@@ -68,19 +70,25 @@ class Tools:
             "reassign-partitions": "reassign.ReassignPartitionsCommand", "broker-api-versions": "BrokerApiVersionsCommand",
             "producer-perf-test": "ProducerPerformance", "consumer-perf-test": "ConsumerPerformance", "e2e-latency": "EndToEndLatency",
             "client-metrics": "ClientMetricsCommand", "streams-application-reset": "StreamsResetter",
-            "metadata-shell": "org.apache.kafka.shell.MetadataShell"}
+            "metadata-shell": "org.apache.kafka.shell.MetadataShell", "topics": "TopicCommand", "configs": "kafka.admin.ConfigCommand",
+            "storage": "kafka.tools.StorageTool", "dump-log": "DumpLogSegments", "acls": "AclCommand", "features": "FeatureCommand",
+            "consumer-groups": "consumer.group.ConsumerGroupCommand", "groups": "GroupsCommand", "transactions": "TransactionsCommand",
+            "get-offsets": "GetOffsetShell", "log-dirs": "LogDirsCommand", "delete-records": "DeleteRecordsCommand"}
 
-    def __init__(self):
+    def __init__(self, cwd=None):
         sh(PEER, "install", timeout=900)
         self.process = subprocess.Popen([PEER, "class", "-Djava.security.manager=allow", "-XX:TieredStopAtLevel=1", ROOT + "/tests/peer/Tools.java"],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=dict(os.environ, LOG_LEVEL="OFF"))
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, cwd=cwd,
+                                        env=dict(os.environ, LOG_LEVEL="OFF", LC_ALL="C.UTF-8"))
 
-    def __call__(self, name, *args):
+    def __call__(self, name, *args, text=True):
         main = self.MAIN[name]
-        self.process.stdin.write("\t".join((main if main.startswith("org.") else "org.apache.kafka.tools." + main,) + args).encode() + b"\n")
+        self.process.stdin.write("\t".join((main if main.startswith(("org.", "kafka.")) else "org.apache.kafka.tools." + main,) + args).encode() + b"\n")
         self.process.stdin.flush()
         code, out, err = map(int, self.process.stdout.readline().split())
-        out, err = self.process.stdout.read(out).decode(), self.process.stdout.read(err).decode()
+        out, err = self.process.stdout.read(out), self.process.stdout.read(err)
+        if text:
+            out, err = out.decode(), err.decode()
         return subprocess.CompletedProcess(args, code, out, err)
 
     def __enter__(self):
@@ -89,3 +97,15 @@ class Tools:
     def __exit__(self, *exc):
         self.process.kill()
         self.process.wait()
+
+
+_running, _turn = {}, threading.Lock()
+
+
+def java_tool(name, *args, cwd=None, text=True):
+    """Runs a tool in a Java process that the whole test shares, since starting one costs seconds. Threads take turns."""
+    with _turn:
+        if cwd not in _running:
+            _running[cwd] = Tools(cwd)
+            atexit.register(_running[cwd].__exit__)
+        return _running[cwd](name, *args, text=text)

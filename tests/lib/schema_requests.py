@@ -1,5 +1,6 @@
 """Requests made from the schemas (proto/api), so that a test can go through all of them: of a request's arrays one, or all
 of them, are filled until the frame has its size. Standard library only."""
+import functools
 import glob
 import os
 import struct
@@ -14,6 +15,7 @@ import kpgen
 FORMS = {"bool": ">b", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": ">I", "int64": ">q", "float64": ">d"}
 
 
+@functools.cache
 def uvarint(n):
     out = b""
     while n > 0x7F:
@@ -35,6 +37,20 @@ def within(version, versions):
     return versions is not None and versions[0] <= version <= versions[1]
 
 
+@functools.cache
+def default_of(f):
+    default = 0 if f.default in (None, "null", "false", "true", '""') else int(float(f.default))
+    default = 1 if f.default == "true" else default
+    if f.type in ("string", "bytes", "records", "uuid"):
+        default = b"\0" * 16 if f.type == "uuid" else None if f.nullable and f.default == "null" else b""
+    return default
+
+
+@functools.cache
+def fields_of(s, version):
+    return [f for f in s.fields if within(version, f.versions)]
+
+
 class Request:
     """One version of a request. value(path, field, i, default) gives what stands in the field of an element that is the
     i-th of its array: a number, bytes (of strings, bytes, uuids), or None for null. nulls: names of arrays that are null."""
@@ -46,7 +62,7 @@ class Request:
         self.counts = {}
 
     def fields(self, s):
-        return [f for f in s.fields if within(self.version, f.versions)]
+        return fields_of(s, self.version)
 
     def arrays(self, s=None, path=()):
         """The paths of all arrays, outer ones first."""
@@ -63,11 +79,7 @@ class Request:
         return uvarint(n + 1) if compact else struct.pack(form, n)
 
     def scalar(self, f, path, i):
-        default = 0 if f.default in (None, "null", "false", "true", '""') else int(float(f.default))
-        default = 1 if f.default == "true" else default
-        if f.type in ("string", "bytes", "records", "uuid"):
-            default = b"\0" * 16 if f.type == "uuid" else None if f.nullable and f.default == "null" else b""
-        v = self.value(path, f, i, default)
+        v = self.value(path, f, i, default_of(f))
         if f.type in FORMS:
             return struct.pack(FORMS[f.type], v)
         if f.type == "uuid":

@@ -7,7 +7,8 @@ import java.util.Scanner;
  *  the exit code and the lengths of what it said to stdout and stderr, then those bytes. */
 @SuppressWarnings("removal")
 public class Tools {
-    private static ByteArrayOutputStream out, err;
+    // The same streams for all tools, since Scala keeps the first that it sees.
+    private static final ByteArrayOutputStream out = new ByteArrayOutputStream(), err = new ByteArrayOutputStream();
     private static int[] ended; // exit code and lengths; what is said after that is of this program's making
 
     private static void end(int code) {
@@ -38,8 +39,10 @@ public class Tools {
             Class.forName(words[0]).getMethod("main", String[].class).invoke(null, args);
             end(0);
         } catch (java.lang.reflect.InvocationTargetException e) {
-            if (ended == null)
+            if (ended == null) {
+                System.err.print("Exception in thread \"main\" ");
                 e.getCause().printStackTrace();
+            }
             end(1);
         }
     }
@@ -48,11 +51,12 @@ public class Tools {
         PrintStream answers = System.out;
         refuseExits();
         Scanner lines = new Scanner(System.in, StandardCharsets.UTF_8);
+        System.setIn(java.io.InputStream.nullInputStream());
+        System.setOut(new PrintStream(out, true));
+        System.setErr(new PrintStream(err, true));
         while (lines.hasNextLine()) {
-            out = new ByteArrayOutputStream();
-            err = new ByteArrayOutputStream();
-            System.setOut(new PrintStream(out, true));
-            System.setErr(new PrintStream(err, true));
+            out.reset();
+            err.reset();
             run(lines.nextLine().split("\t", -1));
             answers.println(ended[0] + " " + ended[1] + " " + ended[2]);
             answers.write(out.toByteArray(), 0, ended[1]);

@@ -19,6 +19,7 @@
 static struct cli_option options[] = {
     {.name = "all", .help = "run all built-in consumer experiments"},
     {.name = "seed", .takes_value = true, .help = "the same seed gives the same run (default: 1)"},
+    {.name = "output", .takes_value = true, .help = "with list: text (the default) or json"},
     {.name = "json", .help = "print the results as JSON, one object per run"},
     {.name = "html", .takes_value = true, .help = "write a page with charts to this file"},
     {.name = "jobs", .takes_value = true, .help = "parallel runs (default: the number of cores)"},
@@ -203,19 +204,29 @@ static int run_acks(uint64_t seed, int at_once)
     return well ? 0 : 1;
 }
 
-static int list(void)
+static void list_entry(const char *name, const char *title, bool json, bool last)
 {
+    struct strbuf quoted = {0};
+    strbuf_add_json(&quoted, slice_cstr(title));
+    if (json) printf("{\"name\":\"%s\",\"title\":%s}%s", name, quoted.s, last ? "]}\n" : ",");
+    else printf("%-18s %s\n", name, title);
+    strbuf_fini(&quoted);
+}
+
+static int list(bool json)
+{
+    if (json) fputs("{\"experiments\":[", stdout);
     struct scenario_file f;
     for (int i = 0; scenario_file(i, &f); i++) {
         struct scenario s;
         struct strbuf why;
         strbuf_init(&why);
         if (scenario_read(&s, f.name, f.text, &why)) give_up(strbuf_cstr(&why));
-        printf("%-18s %s\n", f.name, s.title);
+        list_entry(f.name, s.title, json, false);
         scenario_fini(&s);
         strbuf_fini(&why);
     }
-    printf("%-18s %s\n", ACKS_NAME, ACKS_TITLE);
+    list_entry(ACKS_NAME, ACKS_TITLE, json, true);
     return 0;
 }
 static int show(const char *name)
@@ -241,7 +252,13 @@ int main(int argc, char **argv)
     int rest_n;
     cli_parse(argc - 2, argv + 2, usage, options, &rest, &rest_n);
     const char *verb = rest_n ? rest[0] : "";
-    if (strcmp(verb, "list") == 0) return list();
+    const char *output = cli_value(options, "output");
+    bool json = output && strcmp(output, "json") == 0;
+    if (output && (strcmp(verb, "list") != 0 || (!json && strcmp(output, "text") != 0))) {
+        fputs("--output takes text or json, and applies only to list.\n", stderr);
+        return 2;
+    }
+    if (strcmp(verb, "list") == 0) return list(json);
     if (strcmp(verb, "show") == 0) return show(rest_n > 1 ? rest[1] : NULL);
     if (strcmp(verb, "run") != 0 || (rest_n < 2) != cli_given(options, "all")) give_up(usage);
     world.verbose = cli_given(options, "log");

@@ -1,5 +1,6 @@
 /* moldau settings: the reference page of every broker, topic and group setting, as Markdown. */
 #include "cli/cli.h"
+#include "cli/report.h"
 #include "cli/tools.h"
 #include "conf/conf.h"
 #include "conf/conf_env.h"
@@ -16,16 +17,34 @@ static void settings_from_env(struct strbuf *out)
     strbuf_fini(&warnings);
 }
 
+static void settings_report(json_t *rows)
+{
+    for (int i = 0; i < CONF_COUNT; i++) {
+        const struct conf_def *d = conf_def((enum conf_id)i);
+        const char *of = i < CONF_BROKER_COUNT   ? "broker"
+                         : i < CONF_TOPIC_END    ? "topic"
+                         : i < CONF_PERGROUP_END ? "group"
+                                                 : "client-metrics";
+        if (d->flags & CONF_HIDDEN) continue;
+        report_add(rows, "{s:s, s:s, s:s?, s:b, s:s}", "name", d->name, "of", of, "default", d->def,
+                   "has_effect", (d->flags & CONF_EFFECT) != 0, "description", d->doc);
+    }
+    report_end(rows, "settings", 0);
+}
+
 int settings_main(int argc, char **argv)
 {
     struct cli_option options[] = {
         {.name = "from-env", .help = "instead, print the KAFKA_ environment variables as a properties file"},
+        REPORT_OPTION,
         {0}};
     struct strbuf b;
     cli_parse(argc, argv, "moldau settings: prints the reference of all settings as Markdown", options, NULL,
               NULL);
     strbuf_init(&b);
-    if (cli_given(options, "from-env")) settings_from_env(&b);
+    json_t *rows = report_begin(cli_value(options, "output"), !cli_given(options, "from-env"));
+    if (rows) settings_report(rows);
+    else if (cli_given(options, "from-env")) settings_from_env(&b);
     else conf_print_reference(&b);
     fwrite(strbuf_cstr(&b), 1, b.n, stdout);
     strbuf_fini(&b);

@@ -1,6 +1,7 @@
 /* moldau up: starts a cluster for development, of several nodes or one that looks like Amazon MSK, and speaks
  * to one that runs. */
 #include "up/up_int.h"
+#include "cli/report.h"
 #include "os/exec.h"
 
 #include <stdio.h>
@@ -30,6 +31,7 @@ static void check(const struct cli_option *o)
     for (size_t i = 0; !msk && i < NELEMS(msk_only); i++)
         if (cli_given(o, msk_only[i])) tool_usage_error("--%s requires --msk.", msk_only[i]);
     if (cli_given(o, "only") && !cli_given(o, "restart")) tool_usage_error("--only requires --restart.");
+    (void)report_wanted(cli_value(o, "output"), cli_given(o, "status"));
     if (asks > 1 ||
         (asks && (cli_given(o, "brokers") || cli_given(o, "controllers") || cli_given(o, "racks"))))
         tool_usage_error("--status, --start, --stop and --restart can be combined only with --dir.");
@@ -51,6 +53,7 @@ int up_main(int argc, char **argv)
         {.name = "free-ports", .help = "use any available ports instead of 9092 and up"},
         {.name = "quiet", .help = "write node logs only to node-N/log"},
         {.name = "status", .help = "show the state of a running cluster's nodes"},
+        REPORT_OPTION,
         {.name = "restart",
          .help = "restart the nodes one at a time, waiting until all partitions are in sync"},
         {.name = "only",

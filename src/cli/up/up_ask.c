@@ -2,6 +2,9 @@
  * restart goes node by node from here, so that it can be broken off at any time with no node left half way.
  */
 #include "up/up_int.h"
+#include "admin/group_reset.h"
+#include "cli/report.h"
+#include "cli/words.h"
 #include "os/blocking.h"
 #include "os/exec.h"
 #include "os/local.h"
@@ -21,14 +24,31 @@ static int connect_to(const struct up_cluster *c)
     return fd;
 }
 
+/* A row of the supervisor's table, which may come from an older version. The state can be two words. */
+static void report_node(json_t *json, const struct up_cluster *c, struct slice line)
+{
+    struct arena a;
+    int64_t pid, port, since_ms;
+    arena_init(&a);
+    struct words w = words_split(&a, arena_strndup(&a, line.p, line.n));
+    if (w.n >= 6 && parse_i64(w.v[3], &port) && datetime_parse(w.v[w.n - 1], &since_ms) == 0)
+        report_add(json, "{s:o, s:s, s:s, s:o, s:o, s:s, s:o}", "cluster_dir",
+                   report_text(slice_cstr(c->path)), "name", w.v[0], "roles", w.v[1], "pid",
+                   report_number(parse_i64(w.v[2], &pid) ? pid : -1), "port", report_number(port), "state",
+                   w.n > 6 ? arena_printf(&a, "%s %s", w.v[4], w.v[5]) : w.v[4], "since_ms",
+                   report_number(since_ms));
+    arena_fini(&a);
+}
+
 /* Prints what is answered; false: it ended without saying that it is done. */
-static bool request(const struct up_cluster *c, const char *text)
+static bool request(const struct up_cluster *c, const char *text, json_t *json)
 {
     char m[1025];
     int fd = connect_to(c);
     ssize_t n = os_local_send(fd, text, strlen(text));
     while (n >= 0 && (n = os_local_recv(fd, m, sizeof m - 1)) > 0 && *m == UP_TEXT)
-        printf("%.*s\n", (int)n - 1, m + 1);
+        if (json) report_node(json, c, slice_of(m + 1, (size_t)n - 1));
+        else printf("%.*s\n", (int)n - 1, m + 1);
     os_close_wait(fd);
     if (n > 0 && *m == UP_SORRY) cli_die("%.*s", (int)n - 1, m + 1);
     return n > 0;
@@ -100,7 +120,7 @@ static int restart(const struct up_cluster *c, const char *only)
         int64_t began = os_now_mono_ms();
         if (!is_asked_for(only, c->nodes[i].id)) continue;
         snprintf(text, sizeof text, "restart %d", c->nodes[i].id);
-        if (!request(c, text)) cli_die("The cluster was stopped in the meantime.");
+        if (!request(c, text, NULL)) cli_die("The cluster was stopped in the meantime.");
         wait_in_sync(strbuf_cstr(&bootstrap), security);
         printf("node-%d is back after %.1f s, and all partitions are in sync\n", c->nodes[i].id,
                (double)(os_now_mono_ms() - began) / 1000);
@@ -126,7 +146,7 @@ static int start(struct up_cluster *c)
     os_close_wait(fd);
     if (os_self_path(self, sizeof self)) up_fail("this program's path");
     up_cluster_format(c, self);
-    if (!request(c, "start")) cli_die("The cluster was stopped in the meantime.");
+    if (!request(c, "start", NULL)) cli_die("The cluster was stopped in the meantime.");
     return 0;
 }
 
@@ -142,13 +162,14 @@ struct several {
     struct up_cluster *c; /* each in its turn */
     char all[4096];
     const struct cli_option *o;
+    json_t *json;
     int rc;
 };
-static int ask(struct up_cluster *c, const struct cli_option *o)
+static int ask(struct up_cluster *c, const struct cli_option *o, json_t *json)
 {
     if (cli_given(o, "restart")) return restart(c, cli_value(o, "only"));
     if (cli_given(o, "start")) return start(c);
-    return request(c, "status") ? 0 : 1;
+    return request(c, "status", json) ? 0 : 1;
 }
 static int ask_one(void *arg, const char *name, bool is_dir)
 {
@@ -156,14 +177,14 @@ static int ask_one(void *arg, const char *name, bool is_dir)
     (void)is_dir;
     snprintf(s->c->path, sizeof s->c->path, "%.3800s/%.200s", s->all, name);
     if (!up_cluster_read(s->c)) return 0;
-    printf("%s\n", name);
+    if (!s->json) printf("%s\n", name);
     fflush(stdout);
-    s->rc |= ask(s->c, s->o);
+    s->rc |= ask(s->c, s->o, s->json);
     return 0;
 }
-static int ask_several(struct up_cluster *c, const struct cli_option *o)
+static int ask_several(struct up_cluster *c, const struct cli_option *o, json_t *json)
 {
-    struct several s = {.c = c, .o = o};
+    struct several s = {.c = c, .o = o, .json = json};
     snprintf(s.all, sizeof s.all, "%.3800s/clusters", c->path);
     if (os_list_dir(NULL, s.all, ask_one, &s)) up_fail(s.all);
     return s.rc;
@@ -180,8 +201,13 @@ int up_ask(const struct cli_option *o)
     if (several && fd < 0)
         cli_die("The clusters in %s are not running; moldau up --msk --dir '%s' starts them.", dir, dir);
     if (fd >= 0) os_close_wait(fd);
-    if (!cli_given(o, "stop")) return several ? ask_several(&c, o) : ask(&c, o);
-    request(&c, "stop"); /* its end is the answer */
+    if (!cli_given(o, "stop")) {
+        json_t *json = report_begin(cli_value(o, "output"), true);
+        int code = several ? ask_several(&c, o, json) : ask(&c, o, json);
+        report_end(json, "nodes", code);
+        return code;
+    }
+    request(&c, "stop", NULL); /* its end is the answer */
     printf("The cluster%s stopped.\n", several ? "s have" : " has");
     return 0;
 }

@@ -203,8 +203,12 @@ static int group_load(struct grp_ctx *c, struct slice id, struct slice value, st
     grp_replace(&g->protocol_type, v.protocol_type.n ? v.protocol_type : (struct slice){0});
     grp_replace(&g->protocol, v.protocol);
     grp_replace(&g->leader, v.leader);
-    for (int32_t i = 0; i < v.members_n; i++)
-        if (!grp_member_find(g, v.members[i].member_id)) member_load(g, &v.members[i]);
+    for (int32_t i = 0; i < v.members_n; i++) { /* a damaged record may name a member twice */
+        struct slice instance = v.members[i].group_instance_id;
+        if (grp_member_find(g, v.members[i].member_id) || (instance.p && grp_static_find(g, instance)))
+            continue;
+        member_load(g, &v.members[i]);
+    }
     grp_subscriptions_update(g);
     return 0;
 }

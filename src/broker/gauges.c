@@ -62,25 +62,30 @@ static void write(struct broker *b, struct gauges *g)
     static const char manager[] = "kafka_server_ReplicaManager_Value", log[] = "kafka_log_LogManager_Value",
                       controller[] = "kafka_controller_KafkaController_Value",
                       rates[] = "kafka_server_BrokerTopicMetrics_Count";
-    int64_t all = 0, leaderless = 0, offline_dirs = 0;
+    int64_t all = 0, leaderless = 0, offline_dirs = 0, under_replicated = 0, fenced = 0;
     int n;
     struct image_topic **topics = image_sorted(&b->image, &n);
     for (int i = 0; i < n; i++) {
         all += topics[i]->parts_n;
-        for (int32_t k = 0; k < topics[i]->parts_n; k++) leaderless += topics[i]->parts[k].leader < 0;
+        for (int32_t k = 0; k < topics[i]->parts_n; k++) {
+            const struct image_part *p = &topics[i]->parts[k];
+            leaderless += p->leader < 0;
+            under_replicated += p->leader == b->node->id && p->isr_n < p->replicas_n - p->adding_n;
+        }
     }
+    for (int i = 0; i < b->image.brokers_n; i++) fenced += b->image.brokers[i].fenced;
     for (int i = 0; i < b->node->dirs_n; i++) offline_dirs += !b->node->dirs[i].online;
     head(t, manager, "untyped", "kafka.server:name=None,type=ReplicaManager,attribute=Value");
     put(t, manager, "PartitionCount", g->partitions);
     put(t, manager, "LeaderCount", g->leaders);
     put(t, manager, "OfflineReplicaCount", g->offline + leaderless);
-    put(t, manager, "UnderReplicatedPartitions", 0);
+    put(t, manager, "UnderReplicatedPartitions", under_replicated);
     head(t, log, "untyped", "kafka.log:name=None,type=LogManager,attribute=Value");
     put(t, log, "OfflineLogDirectoryCount", offline_dirs);
     head(t, controller, "untyped", "kafka.controller:name=None,type=KafkaController,attribute=Value");
-    put(t, controller, "ActiveControllerCount", 1);
-    put(t, controller, "ActiveBrokerCount", 1);
-    put(t, controller, "FencedBrokerCount", 0);
+    put(t, controller, "ActiveControllerCount", controller_decides(b));
+    put(t, controller, "ActiveBrokerCount", b->image.brokers_n - fenced);
+    put(t, controller, "FencedBrokerCount", fenced);
     put(t, controller, "GlobalTopicCount", n);
     put(t, controller, "GlobalPartitionCount", all);
     put(t, controller, "OfflinePartitionsCount", g->offline + leaderless);
@@ -133,7 +138,7 @@ static void visit(struct os_msg *m, void *owner)
     {
         g->partitions++;
         if (p->log->faulted) g->offline++;
-        else g->leaders++;
+        else g->leaders += p->leads;
         if (part_fenced(p)) add_fenced(&g->fenced, p->topic, p->index, part_fenced(p));
     }
     LIST_FOREACH(l, &b->unopened)

@@ -106,7 +106,11 @@ class Request:
         head = self.length(n, ">i", self.flexible and not f.rigid)
         if n > 1 and self.repeat:
             return head + self.one(f, here, 0) * n
-        return head + b"".join([self.one(f, here, k if n > 1 else i) for k in range(n)])
+        if n <= 1:
+            return head + self.one(f, here, i) * n
+        if here not in self.made:  # a full array is the same in each element of the one around it
+            self.made[here] = head + b"".join([self.one(f, here, k) for k in range(n)])
+        return self.made[here]
 
     def struct(self, s, path, i):
         out = [self.field(f, path, i) for f in self.fields(s) if f.tag is None]
@@ -114,7 +118,7 @@ class Request:
 
     def body(self, counts, repeat):
         """counts: {path of an array: its elements}; one in the others. With repeat all elements are the first one."""
-        self.counts, self.repeat = counts, repeat
+        self.counts, self.repeat, self.made = counts, repeat, {}
         return self.struct(self.message.root, (), 0)
 
     def filled(self, paths, size, repeat):

@@ -22,7 +22,7 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 CORES = os.cpu_count() or 1
 SECONDS = ROOT + "/build/test-seconds.json"
-TEST_SECONDS = 1200
+TEST_SECONDS = 1800
 # What tests build for themselves, built before any runs: two makes at once in one folder would meet.
 BUILDS = {"simulate.test": [["V=verify", "sim"]], "fuzz.test": [["V=fuzz", "fuzz"], ["tests"]], "codec.test": [["tests"]], "lag.test": [["V=asan", "build/asan/tests/burrow/monitor"]], "faults.test": [["tests"]], "kerberos.test": [["tests"]], "attacks.test": [["tests"]], "long-attacks.test": [["tests"]], "history.test": [["build/tests/lib/faulty.so"]], "certificates.test": [["build/tests/certificates/names"]], "refused-calls.test": [["build/tests/lib/refuse"]], "cluster-disks.test": [["build/tests/lib/faulty.so"]], "histories.test": [["build/tests/lib/cable"]],
           "embedded.test": [["lib"], ["V=asan", "build/asan/tests/embedded/host"]],

@@ -52,8 +52,9 @@ def fields_of(s, version):
 
 
 class Request:
-    """One version of a request. value(path, field, i, default) gives what stands in the field of an element that is the
-    i-th of its array: a number, bytes (of strings, bytes, uuids), or None for null. nulls: names of arrays that are null."""
+    """One version of a request. value(path, field, default) gives what stands in a field: a number, bytes (of strings, bytes,
+    uuids), None for null, or a function that gives one of these for the i-th element of its array.
+    nulls: names of arrays that are null."""
 
     def __init__(self, schema, version, value, nulls=()):
         self.schema, self.version, self.value, self.nulls = schema, version, value, nulls
@@ -78,48 +79,44 @@ class Request:
     def length(self, n, form, compact):
         return uvarint(n + 1) if compact else struct.pack(form, n)
 
-    def scalar(self, f, path, i):
-        v = self.value(path, f, i, default_of(f))
+    def scalar(self, f, path, indexes):
+        """This and the next three give a column: the encodings for each of these element numbers."""
+        value = self.value(path, f, default_of(f))
+        values = list(map(value, indexes)) if callable(value) else [value] * len(indexes)
         if f.type in FORMS:
-            return struct.pack(FORMS[f.type], v)
+            return list(map(struct.Struct(FORMS[f.type]).pack, values))
         if f.type == "uuid":
-            return v
-        compact = self.flexible and not f.rigid
-        if v is None:
-            if within(self.version, f.nullable):
-                return b"\0" if compact else struct.pack(">h" if f.type == "string" else ">i", -1)
-            v = b""
-        return self.length(len(v), ">h" if f.type == "string" else ">i", compact) + v
+            return values
+        form, compact = ">h" if f.type == "string" else ">i", self.flexible and not f.rigid
+        null = self.length(-1 if within(self.version, f.nullable) else 0, form, compact)
+        heads = {n: self.length(n, form, compact) for n in {len(v or b"") for v in values}}
+        return [null if v is None else heads[len(v)] + v for v in values]
 
-    def one(self, f, path, i):
-        return self.struct(f.struct, path, i) if f.struct is not None else self.scalar(f, path, i)
+    def one(self, f, path, indexes):
+        return self.struct(f.struct, path, indexes) if f.struct is not None else self.scalar(f, path, indexes)
 
-    def field(self, f, path, i):
+    def field(self, f, path, indexes):
         here = path + (f.name,)
         if not f.array:
             if f.struct is not None and within(self.version, f.nullable):
-                return b"\xff"
-            return self.one(f, here, i)
-        if f.name in self.nulls:
-            return b"\0" if self.flexible and not f.rigid else struct.pack(">i", -1)
-        n = self.counts.get(here, 1)
+                return [b"\xff"] * len(indexes)
+            return self.one(f, here, indexes)
+        n = -1 if f.name in self.nulls else self.counts.get(here, 1)
         head = self.length(n, ">i", self.flexible and not f.rigid)
-        if n > 1 and self.repeat:
-            return head + self.one(f, here, 0) * n
-        if n <= 1:
-            return head + self.one(f, here, i) * n
-        if here not in self.made:  # a full array is the same in each element of the one around it
-            self.made[here] = head + b"".join([self.one(f, here, k) for k in range(n)])
-        return self.made[here]
+        if n == 1:
+            return [head + x for x in self.one(f, here, indexes)]
+        if n > 1:  # a full array is the same in each element of the one around it
+            head += self.one(f, here, [0])[0] * n if self.repeat else b"".join(self.one(f, here, range(n)))
+        return [head] * len(indexes)
 
-    def struct(self, s, path, i):
-        out = [self.field(f, path, i) for f in self.fields(s) if f.tag is None]
-        return b"".join(out) + (b"\0" if self.flexible else b"")
+    def struct(self, s, path, indexes):
+        columns = [self.field(f, path, indexes) for f in self.fields(s) if f.tag is None]
+        return list(map(b"".join, zip(*columns, [b"\0" if self.flexible else b""] * len(indexes))))
 
     def body(self, counts, repeat):
         """counts: {path of an array: its elements}; one in the others. With repeat all elements are the first one."""
-        self.counts, self.repeat, self.made = counts, repeat, {}
-        return self.struct(self.message.root, (), 0)
+        self.counts, self.repeat = counts, repeat
+        return self.struct(self.message.root, (), [0])[0]
 
     def filled(self, paths, size, repeat):
         """The body whose arrays at these paths, each within the one before, have as many elements as fill it."""

@@ -1,5 +1,6 @@
 /* OffsetCommit, OffsetFetch, OffsetDelete: names and ids here, the rest is the coordinator's. */
 #include "api/group_request.h"
+#include "api/turns.h"
 #include "api/seen.h"
 
 /* ---- OffsetDelete: partitions that do not exist are refused here, the rest is the coordinator's ---- */
@@ -176,7 +177,10 @@ struct fetching {
     struct kp_offset_fetch_request in;
     struct kp_offset_fetch_request_group *groups;
     fetched_group *denied; /* [g.n] what the coordinator is not asked for */
+    struct turns turns;
+    int32_t sent_n;
 };
+#define FETCH_GROUPS_PER_TURN 2048
 
 /* Takes out of a request's group what this client may not see; the group itself, if it is that. */
 static void fetch_authorize(struct fetching *f, int32_t i)
@@ -328,6 +332,24 @@ static void one_group(struct fetching *f)
             .partition_indexes_n = f->in.topics[i].partition_indexes_n};
 }
 
+static bool fetch_send_some(struct turns *t)
+{
+    struct fetching *f = CONTAINER_OF(t, struct fetching, turns);
+    int32_t end = (int32_t)min_i64(f->g.n, (int64_t)f->sent_n + FETCH_GROUPS_PER_TURN);
+    for (int32_t i = f->sent_n; i < end; i++) {
+        fetch_authorize(f, i);
+        if (f->denied[i].error_code) continue;
+        f->g.calls[i].ev.type = GRP_OFFSET_FETCH;
+        f->g.calls[i].ev.offset_fetch.group = &f->groups[i];
+        f->g.calls[i].ev.offset_fetch.require_stable = f->in.require_stable;
+        group_request_send(&f->g, i, f->groups[i].group_id);
+    }
+    f->sent_n = end;
+    if (end < f->g.n) return true;
+    group_request_sent(&f->g);
+    return false;
+}
+
 void api_offset_fetch(struct req *r)
 {
     struct broker *b = req_broker(r);
@@ -344,13 +366,5 @@ void api_offset_fetch(struct req *r)
         }
     f->denied = arena_zalloc(&r->arena, (size_t)n, sizeof *f->denied);
     group_request_begin(r, &f->g, n, r->version >= 8 ? answer_fetch_groups : answer_fetch_one);
-    for (int32_t i = 0; i < n; i++) {
-        fetch_authorize(f, i);
-        if (f->denied[i].error_code) continue;
-        f->g.calls[i].ev.type = GRP_OFFSET_FETCH;
-        f->g.calls[i].ev.offset_fetch.group = &f->groups[i];
-        f->g.calls[i].ev.offset_fetch.require_stable = f->in.require_stable;
-        group_request_send(&f->g, i, f->groups[i].group_id);
-    }
-    group_request_sent(&f->g);
+    turns_begin(&f->turns, r, fetch_send_some);
 }

@@ -30,11 +30,13 @@ BUILDS = {"simulate.test": [["V=verify", "sim"]], "fuzz.test": [["V=fuzz", "fuzz
 BUILDS.update({"wheel.test": [["wheel"]], "quickstart.test": [["dist"]], "deb.test": [["deb"]], "fixtures.test": [["npm"]],
                "image.test": [["dist"]], "long-testcontainers.test": [["dist"]]})
 # Where none ran before, these are begun first: each takes minutes, and would run alone at the end.
-LONG = ("fuzz", "wheel", "app-family", "compaction", "flood", "listeners", "cluster-clients", "spring", "takeover", "app-consumer", "liar", "app-producer")
+LONG = ("fuzz", "wheel", "app-family", "compaction", "listeners", "cluster-clients", "spring", "takeover", "app-consumer", "liar", "app-producer")
 LAST = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
 # These only compute and have no deadlines, so they run at the lowest priority, on the cycles that the others leave.
 BACKGROUND = ("simulate.test", "lint.test")
-BACKGROUND_SECONDS = 4500
+BACKGROUND_SECONDS = 4800
+# These measure how long the product takes, so they run first and one at a time, with only the background beside them.
+ALONE = ("attacks.test", "flood.test")
 # The kernel shares the processors among sessions before it looks at priorities, unless that is turned off.
 LOWEST = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', "sh"]
 
@@ -194,12 +196,15 @@ def main():
             gate.leave()
     with concurrent.futures.ThreadPoolExecutor(gate.fixed or CORES * gate.MORE + len(background)) as pool:
         try:
-            for name, cmd, seconds in sorted(jobs, key=lambda j: j[0] not in background):
+            for name, cmd, seconds in sorted(jobs, key=lambda j: (j[0] not in background, j[0] not in ALONE)):
                 if name in background:
                     cmd, seconds = LOWEST + cmd, BACKGROUND_SECONDS
                 else:
                     gate.enter()
-                pool.submit(timed, name, cmd, seconds).add_done_callback(ended)
+                job = pool.submit(timed, name, cmd, seconds)
+                job.add_done_callback(ended)
+                if name in ALONE:
+                    job.result()
             pool.shutdown()
         except KeyboardInterrupt:
             end_all()

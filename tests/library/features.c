@@ -391,12 +391,12 @@ static void wrong_options(void)
     WRONG(o.ack_count = 0, "ack_count");
     WRONG(o.async_acks = true, "async_acks needs");
     WRONG(o.attempts = 0, "attempts");
-    WRONG(o.backoff_jitter = 2, "back-off");
+    WRONG(o.backoff_jitter = 2, "jitter must be 0 to 1");
     WRONG(o.retry_topics = -1, "retry_topics");
     WRONG(o.once_file = "x", "once_by");
     WRONG(o.size = 3, "of this version");
     WRONG(o.properties = autocommit, "enable.auto.commit");
-    WRONG((o.workers = 2, o.transactional_id = "x"), "no transactions");
+    WRONG((o.workers = 2, o.transactional_id = "x"), "do not support transactions");
 #undef WRONG
 }
 

@@ -42,7 +42,8 @@ def run(program, seed, seconds, *more):
 
 
 def twice(seed, seconds, *more):
-    a, b = run(SIM, seed, seconds, *more), run(SIM, seed, seconds, *more)
+    with concurrent.futures.ThreadPoolExecutor(2 if seconds > 86400 else 1) as pool:  # a long seed would end last, on one core
+        a, b = pool.map(lambda _: run(SIM, seed, seconds, *more), range(2))
     return a if a == b else "FAIL %d: two runs differ: %s / %s" % (seed, a, b)
 
 

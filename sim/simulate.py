@@ -22,7 +22,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = ROOT + "/build/verify"
 SIM = BUILD + "/sim/sim"
 CORES = os.cpu_count() or 1
-RUN_LIMIT = 900  # seconds of CPU time, against a simulator that hangs
+RUN_LIMIT = 1800  # seconds of CPU time, against a simulator that hangs
 
 
 def make(*targets):

@@ -1,5 +1,5 @@
 # make               build/moldau (the server) and build/moldau-tools (what it runs for the other commands)
-# make V=asan ...     the same under build/asan with ASan + UBSan and VERIFY on; V=verify: VERIFY alone, fast
+# make V=asan ...     the same under build/asan with ASan + UBSan and VERIFY on; V=verify: VERIFY alone, fast; V=debug: unoptimized
 # make unit           the unit-test programs; make fuzz: the fuzz targets (clang)
 # make lib            build/lib: libmoldau and libmoldau-listen, shared and static, for include/moldau
 # make install PREFIX=/usr/local DESTDIR=
@@ -18,6 +18,8 @@ CFLAGS_verify := -O2 -g1 -DMOLDAU_VERIFY
 # Sanitizers need line numbers only (-g1), and -Og compiles in half the time of -O1. At that level gcc takes
 # initialized variables for uninitialized ones; the release build has the warning.
 CFLAGS_asan := -Og -g1 $(if $(findstring clang,$(CC)),,-Wno-maybe-uninitialized) -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DMOLDAU_VERIFY
+# for quick edits: compiles in a third of the time
+CFLAGS_debug := -O0 -g1 -DMOLDAU_VERIFY
 CFLAGS_tsan := -O1 -g -fsanitize=thread
 CFLAGS_fuzz := -O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
 # An include names a room ("os/os.h"), not the place that the room is in.

@@ -1,111 +1,13 @@
 /* DescribeGroups, DeleteGroups, ListGroups. */
-#include "api/group_request.h"
-#include "api/pieces.h"
+#include "api/group_many.h"
 #include "api/seen.h"
-#include "api/turns.h"
 
 #include <strings.h>
-
-#define GROUPS_TURN 500              /* asked for at a time */
-#define GROUPS_TURN_BYTES (1u << 20) /* and written of the answer */
-
-/* ---- DescribeGroups, DeleteGroups: one call a group, some groups at a time ----
- *
- *   many_step -> [calls under way] -> many_answered -> many_step, until all are asked for and written */
-struct many {
-    struct group_request g;
-    struct turns turns;
-    struct pieces pieces;
-    union {
-        struct kp_describe_groups_request describe;
-        struct kp_delete_groups_request delete;
-        struct kp_consumer_group_describe_request consumers;
-    } in;
-    const struct slice *groups; /* what the request names */
-    int32_t groups_n;
-    int32_t from, n;              /* of them, those at hand */
-    int32_t written;              /* of those */
-    int32_t call_of[GROUPS_TURN]; /* an entry that names the same group as one before it has the same call */
-    void (*fill)(struct many *m, struct group_call *c, const struct slice *group);
-    void (*write)(struct many *m, const struct slice *group,
-                  const void *response); /* NULL: it was too much, or denied */
-    enum acl_operation right;
-    bool denied[GROUPS_TURN]; /* of those at hand */
-};
-
-static void many_answered(struct group_request *g)
-{
-    turns_go_on(&CONTAINER_OF(g, struct many, g)->turns);
-}
-
-/* Calls for the entries at hand. */
-static void many_send(struct many *m)
-{
-    struct arena a;
-    struct seen seen;
-    int32_t calls = 0, first[GROUPS_TURN];
-    arena_init(&a);
-    seen_init(&seen, &a, (size_t)m->n, prng_next(&req_broker(m->g.r)->prng));
-    for (int32_t i = 0; i < m->n; i++) {
-        m->call_of[i] = 0;
-        m->denied[i] = !api_authorize(m->g.r, m->right, ACL_GROUP, m->groups[m->from + i]);
-        if (m->denied[i]) continue;
-        m->call_of[i] = seen_note(&seen, m->groups[m->from + i], 0, calls);
-        if (m->call_of[i] >= 0) continue;
-        first[calls] = m->from + i;
-        m->call_of[i] = calls++;
-    }
-    arena_fini(&a);
-    group_request_again(&m->g, calls);
-    for (int32_t i = 0; i < calls; i++) {
-        m->fill(m, &m->g.calls[i], &m->groups[first[i]]);
-        group_request_send(&m->g, i, m->groups[first[i]]);
-    }
-    group_request_sent(&m->g);
-}
-
-static bool many_step(struct turns *t)
-{
-    struct many *m = CONTAINER_OF(t, struct many, turns);
-    size_t from = t->r->out.n;
-    for (; m->written < m->n && t->r->out.n - from < GROUPS_TURN_BYTES; m->written++)
-        m->write(m, &m->groups[m->from + m->written],
-                 pieces_full(&m->pieces) || m->denied[m->written]
-                     ? NULL
-                     : m->g.calls[m->call_of[m->written]].c.response);
-    if (m->written < m->n) return true;
-    m->from += m->n;
-    m->written = 0;
-    m->n = m->groups_n - m->from < GROUPS_TURN ? m->groups_n - m->from : GROUPS_TURN;
-    if (m->n == 0) {
-        pieces_end(&m->pieces);
-        return false;
-    }
-    if (pieces_full(&m->pieces)) return true;
-    many_send(m);
-    return false;
-}
-
-/* The error of a group without a response. */
-static int16_t many_refusal(const struct many *m)
-{
-    return m->denied[m->written] ? KERR_GROUP_AUTHORIZATION_FAILED : KERR_POLICY_VIOLATION;
-}
-
-static void many_begin(struct many *m, struct req *r, const struct slice *groups, int32_t n,
-                       const struct kp_message *message, const void *empty)
-{
-    m->groups = groups;
-    m->groups_n = n;
-    group_request_begin(r, &m->g, n < GROUPS_TURN ? n : GROUPS_TURN, many_answered);
-    pieces_begin(&m->pieces, r, message, empty, n);
-    turns_begin(&m->turns, r, many_step);
-}
 
 static void describe_fill(struct many *m, struct group_call *c, const struct slice *group)
 {
     struct kp_describe_groups_request *one = arena_zalloc(&m->g.r->arena, 1, sizeof *one);
-    *one = m->in.describe;
+    *one = *(const struct kp_describe_groups_request *)m->in;
     one->groups = (struct slice *)group;
     one->groups_n = 1;
     c->ev.type = GRP_DESCRIBE;
@@ -114,6 +16,7 @@ static void describe_fill(struct many *m, struct group_call *c, const struct sli
 
 static void describe_write(struct many *m, const struct slice *group, const void *response)
 {
+    const struct kp_describe_groups_request *in = m->in;
     const struct kp_describe_groups_response *got = response;
     struct kp_describe_groups_response one;
     struct kp_describe_groups_response_described_group described;
@@ -123,7 +26,7 @@ static void describe_write(struct many *m, const struct slice *group, const void
         described.group_id = *group;
         described.error_code = many_refusal(m);
     } else described = got->groups[0];
-    if (m->in.describe.include_authorized_operations && !described.error_code)
+    if (in->include_authorized_operations && !described.error_code)
         described.authorized_operations = api_operations(m->g.r, ACL_GROUP, *group);
     one.groups = &described;
     one.groups_n = 1;
@@ -134,13 +37,14 @@ void api_describe_groups(struct req *r)
 {
     struct many *m = arena_zalloc(&r->arena, 1, sizeof *m);
     struct kp_describe_groups_response empty;
-    if (!API_READ(r, describe_groups, &m->in.describe)) return;
+    struct kp_describe_groups_request *in = arena_zalloc(&r->arena, 1, sizeof *in);
+    if (!API_READ(r, describe_groups, in)) return;
+    m->in = in;
     m->right = ACL_DESCRIBE;
     m->fill = describe_fill;
     m->write = describe_write;
     kp_describe_groups_response_init(&empty);
-    many_begin(m, r, m->in.describe.groups, m->in.describe.groups_n, &kp_describe_groups_response_message,
-               &empty);
+    many_begin(m, r, in->groups, in->groups_n, &kp_describe_groups_response_message, &empty);
 }
 
 /* ---- ConsumerGroupDescribe ---- */
@@ -168,6 +72,7 @@ static bool topics_seen(struct req *r, const struct kp_consumer_group_describe_r
 
 static void consumer_write(struct many *m, const struct slice *group, const void *response)
 {
+    const struct kp_consumer_group_describe_request *in = m->in;
     const struct kp_consumer_group_describe_response *got = response;
     struct kp_consumer_group_describe_response one;
     struct kp_consumer_group_describe_response_described_group described;
@@ -181,7 +86,7 @@ static void consumer_write(struct many *m, const struct slice *group, const void
         described.error_message =
             slice_cstr("The described group uses topics that the client is not authorized to describe.");
     }
-    if (m->in.consumers.include_authorized_operations && !described.error_code)
+    if (in->include_authorized_operations && !described.error_code)
         described.authorized_operations = api_operations(m->g.r, ACL_GROUP, *group);
     one.groups = &described;
     one.groups_n = 1;
@@ -192,14 +97,16 @@ void api_consumer_group_describe(struct req *r)
 {
     struct many *m = arena_zalloc(&r->arena, 1, sizeof *m);
     struct kp_consumer_group_describe_response empty;
-    if (!API_READ(r, consumer_group_describe, &m->in.consumers)) return;
+    struct kp_consumer_group_describe_request *in = arena_zalloc(&r->arena, 1, sizeof *in);
+    if (!API_READ(r, consumer_group_describe, in)) return;
+    m->in = in;
     kp_consumer_group_describe_response_init(&empty);
     if (!groups_serve_consumers(req_broker(r))) {
-        empty.groups = arena_zalloc(&r->arena, (size_t)m->in.consumers.group_ids_n, sizeof *empty.groups);
-        for (int32_t i = 0; i < m->in.consumers.group_ids_n; i++) {
+        empty.groups = arena_zalloc(&r->arena, (size_t)in->group_ids_n, sizeof *empty.groups);
+        for (int32_t i = 0; i < in->group_ids_n; i++) {
             struct kp_consumer_group_describe_response_described_group *g = &empty.groups[empty.groups_n++];
             kp_consumer_group_describe_response_described_group_init(g);
-            g->group_id = m->in.consumers.group_ids[i];
+            g->group_id = in->group_ids[i];
             g->error_code = KERR_UNSUPPORTED_VERSION;
         }
         API_REPLY(r, consumer_group_describe, &empty);
@@ -208,14 +115,12 @@ void api_consumer_group_describe(struct req *r)
     m->right = ACL_DESCRIBE;
     m->fill = consumer_fill;
     m->write = consumer_write;
-    many_begin(m, r, m->in.consumers.group_ids, m->in.consumers.group_ids_n,
-               &kp_consumer_group_describe_response_message, &empty);
+    many_begin(m, r, in->group_ids, in->group_ids_n, &kp_consumer_group_describe_response_message, &empty);
 }
 
 static void delete_fill(struct many *m, struct group_call *c, const struct slice *group)
 {
     struct kp_delete_groups_request *one = arena_zalloc(&m->g.r->arena, 1, sizeof *one);
-    *one = m->in.delete;
     one->groups_names = (struct slice *)group;
     one->groups_names_n = 1;
     c->ev.type = GRP_DELETE;
@@ -239,7 +144,7 @@ void api_delete_groups(struct req *r)
 {
     struct many *m = arena_zalloc(&r->arena, 1, sizeof *m);
     struct kp_delete_groups_response empty;
-    struct kp_delete_groups_request *in = &m->in.delete;
+    struct kp_delete_groups_request *in = arena_zalloc(&r->arena, 1, sizeof *in);
     struct seen seen;
     int32_t n = 0;
     if (!API_READ(r, delete_groups, in)) return;

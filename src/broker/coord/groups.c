@@ -109,24 +109,33 @@ static int64_t topic_hash(void *arg, struct slice name)
     kp_writer_fini(&w);
     return hash;
 }
-static void settings_of(void *arg, struct slice group, struct grp_settings *out)
+void groups_conf(const struct broker *b, struct slice group, struct conf_group *out)
 {
-    const struct broker *b = arg;
     const struct image_configs *c = image_configs(&b->image, CONFIG_GROUP, group);
     size_t n = c ? (size_t)c->n : 0;
     struct conf_override *o = xcalloc(n, sizeof *o);
-    struct conf_group g;
     for (size_t i = 0; i < n; i++) o[i] = (struct conf_override){c->v[i].name, c->v[i].value};
-    conf_group_init(&g, &b->conf, o, n);
-    *out = (struct grp_settings){g.consumer_session_timeout_ms, g.consumer_heartbeat_interval_ms};
+    conf_group_init(out, &b->conf, o, n);
     free(o);
+}
+static void group_conf_of(void *arg, struct slice group, struct conf_group *out)
+{
+    groups_conf(arg, group, out);
+}
+static void settings_of(void *arg, struct slice group, struct grp_settings *out)
+{
+    struct conf_group g;
+    groups_conf(arg, group, &g);
+    *out = (struct grp_settings){g.consumer_session_timeout_ms, g.consumer_heartbeat_interval_ms};
 }
 
 static int group_step(struct coord *c, struct grp_event *ev)
 {
     struct shard *s = c->b->shard;
-    const struct grp_world world = {
-        c->b, c->b->topics_version + 1, topic_by_name, topic_by_id, topic_hash, settings_of};
+    const struct grp_world world = {c->b,          c->b->topics_version + 1,
+                                    topic_by_name, topic_by_id,
+                                    topic_hash,    settings_of,
+                                    group_conf_of, &c->b->conf};
     struct grp_effects fx;
     ev->now_ms = os_wall_ms(s->os);
     ev->mono_ms = os_mono_ns(s->os) / 1000000;

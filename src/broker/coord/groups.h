@@ -12,6 +12,8 @@
 extern const struct coord_kind groups_kind;
 /* Whether members may speak the protocol of KIP-848: the settings and group.version allow it. */
 bool groups_serve_consumers(const struct broker *b);
+/* The effective settings of a group. */
+void groups_conf(const struct broker *b, struct slice group, struct conf_group *out);
 void groups_topic_removed(struct broker *b, struct image_topic *t);
 /* Ends the sessions of a group that this shard coordinates. Returns the number of members it had. */
 size_t groups_expire(struct broker *b, struct slice group);

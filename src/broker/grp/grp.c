@@ -10,6 +10,7 @@
 #include "grp/grp_int.h"
 #include "base/grow.h"
 #include "grp/grp_consumer.h"
+#include "grp/grp_kind.h"
 #include <stdlib.h>
 
 void grp_effects_init(struct grp_effects *e)
@@ -98,10 +99,10 @@ void grp_write_end(struct grp_ctx *c, struct grp_waiter *w, void *response)
 
 void grp_answer(struct grp_ctx *c, struct grp_group *g, void *response)
 {
-    if (!c->op && g->consumer) LIST_FOREACH(l, &c->s->ops)
+    if (!c->op && (g->consumer || g->kind)) LIST_FOREACH(l, &c->s->ops)
         {
             struct grp_op *op = LIST_ENTRY(l, struct grp_op, link);
-            if (op->token != g->consumer->op_token) continue;
+            if (op->token != g->members_token) continue;
             op->held = grown_z(op->held, op->held_n, &op->held_cap, sizeof *op->held);
             op->held[op->held_n++] = (struct grp_held){c->ev->waiter, response, c->ev->type};
             return;
@@ -226,7 +227,9 @@ static void answer_one(struct grp_ctx *c, const struct grp_op *op, struct grp_he
 {
     if (!error && h.request == GRP_CONSUMER_HEARTBEAT)
         error = grp_consumer_overtaken(op->groups[0], h.response);
-    if (error) spoil(h.request, h.response, error);
+    if (error && h.request == GRP_REQUEST)
+        h.response = h.waiter->api->refusal(h.waiter->arena, h.waiter->in, error);
+    else if (error) spoil(h.request, h.response, error);
     grp_reply(c, h.waiter, h.response);
 }
 static void answer_op(struct grp_ctx *c, struct grp_op *op, int16_t error)
@@ -252,7 +255,11 @@ static void appended(struct grp_ctx *c)
     if (op->kind == GRP_OP_SYNC) grp_sync_done(c, op, error);
     if (op->kind == GRP_OP_STATIC) grp_static_done(c, op, error);
     if (op->kind == GRP_OP_NEW_GROUP && error) grp_new_group_failed(c, op, error);
-    for (size_t i = 0; i < op->groups_n; i++) grp_consumer_logged(op->groups[i], op->token, error);
+    for (size_t i = 0; i < op->groups_n; i++) {
+        struct grp_group *g = op->groups[i];
+        grp_consumer_logged(g, op->token, error);
+        if (g->kind) g->kind->logged(c, g, op->token, error);
+    }
     answer_op(c, op, grp_append_error(error));
     op_free(c->s, op);
     grp_write_end(c, NULL, NULL);
@@ -347,6 +354,9 @@ void grp_reject(struct grp_ctx *c, int16_t error)
     case GRP_DELETE:
         grp_reply(c, w, kp_delete_groups_response_error(w->arena, c->ev->delete, error));
         break;
+    case GRP_REQUEST:
+        grp_reply(c, w, w->api->refusal(w->arena, w->in, error));
+        break;
     default:
         ASSERT(false);
     }
@@ -371,6 +381,7 @@ static void loaded(struct grp_ctx *c)
     for (size_t i = 0; i < n; i++) {
         if (groups[i]->deleted) continue;
         if (groups[i]->consumer) grp_consumer_loaded(c, groups[i]);
+        else if (groups[i]->kind) groups[i]->kind->loaded(c, groups[i]);
         else grp_loaded(c, groups[i]);
     }
     free(groups);
@@ -506,6 +517,9 @@ static void on_request(struct grp_ctx *c)
     case GRP_DELETE:
         grp_on_delete(c);
         break;
+    case GRP_REQUEST:
+        c->ev->waiter->api->handle(c);
+        break;
     default:
         ASSERT(false);
     }
@@ -520,6 +534,7 @@ static void tick(struct grp_ctx *c)
             grp_on_cleanup(c);
         } else if (t->kind == GRP_TIMER_SESSION || t->kind == GRP_TIMER_REBALANCE)
             grp_consumer_on_timer(c, t);
+        else if (t->kind == GRP_TIMER_KIND) t->group->kind->timer(c, t);
         else grp_on_timer(c, t);
         grp_write_end(c, NULL, NULL);
     }
@@ -529,6 +544,10 @@ size_t grp_expire_sessions(struct grp_shard *s, struct slice group, int64_t mono
 {
     struct grp_group *g = s->state == GRP_ACTIVE ? grp_find(s, group) : NULL;
     if (!g) return 0;
+    if (g->kind) {
+        g->kind->expire(s, g, mono_ms);
+        return g->kind->members(g);
+    }
     LIST_FOREACH(l, g->consumer ? &g->consumer->members : &g->members)
     {
         struct grp_timer *t = g->consumer ? &LIST_ENTRY(l, struct grp_reader, in_group)->session

@@ -44,6 +44,7 @@ struct grp_topic {
 struct grp_settings { /* of one consumer group */
     int32_t session_timeout_ms, heartbeat_interval_ms;
 };
+struct conf_group;
 struct grp_world {
     void *arg;
     uint64_t version; /* another one: a topic came, grew or went */
@@ -52,6 +53,9 @@ struct grp_world {
     int64_t (*hash)(void *arg,
                     struct slice topic); /* of its id, partitions and their racks; 0: there is none */
     void (*settings)(void *arg, struct slice group, struct grp_settings *out);
+    /* For share and streams groups: all settings of a group, and those of the broker. */
+    void (*group_conf)(void *arg, struct slice group, struct conf_group *out);
+    const struct conf *conf;
 };
 
 struct grp_config {
@@ -77,6 +81,9 @@ struct grp_waiter {
     /* Of GRP_CONSUMER_HEARTBEAT, in the arena: the group has to be told what topics this regular expression
      * fits (GRP_CONSUMER_REGEX). p == NULL: it has not. */
     struct slice wants_regex;
+    /* Of GRP_REQUEST: a handler that a kind of group declares, and its request. */
+    const struct grp_api *api;
+    const void *in;
 };
 
 enum grp_event_type {
@@ -95,6 +102,7 @@ enum grp_event_type {
     GRP_DESCRIBE,           /* kp_describe_groups_response */
     GRP_LIST,               /* kp_list_groups_response */
     GRP_DELETE,             /* kp_delete_groups_response */
+    GRP_REQUEST,            /* as waiter->api defines it */
     /* Nobody will hear the answer: a join or sync that waits is answered at once with an error, and its
      * member goes on as if it waited still, as Kafka has it. Others are answered in their time. */
     GRP_CANCEL, /* waiter: of an earlier event */

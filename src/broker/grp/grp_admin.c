@@ -1,5 +1,6 @@
 /* What administrators ask: describe, list and delete groups. */
 #include "grp/grp_int.h"
+#include "grp/grp_kind.h"
 #include <strings.h>
 
 static void describe_member(const struct grp_group *g, const struct grp_member *m, struct arena *a,
@@ -21,7 +22,7 @@ static void describe_one(const struct grp_ctx *c, struct slice id,
     const struct grp_group *g = grp_find(c->s, id);
     kp_describe_groups_response_described_group_init(to);
     to->group_id = arena_slice_dup(a, id.p ? id : slice_cstr(""));
-    if (!g || g->consumer) {
+    if (!g || g->consumer || g->kind) {
         to->group_state = slice_cstr(grp_state_name(GRP_DEAD));
         if (c->ev->waiter->version < 6) return;
         to->error_code = KERR_GROUP_ID_NOT_FOUND;
@@ -73,16 +74,18 @@ void grp_on_list(struct grp_ctx *c)
     r->groups = arena_zalloc(w->arena, c->s->groups.n, sizeof *r->groups);
     MAP_FOREACH(it, struct grp_group, g, &c->s->groups)
     {
-        const char *state = g->consumer ? grp_consumer_state(g) : grp_state_name(g->state);
-        const char *type = g->consumer ? "consumer" : "classic";
+        const char *state = g->kind       ? g->kind->state(g)
+                            : g->consumer ? grp_consumer_state(g)
+                                          : grp_state_name(g->state);
+        const char *type = g->kind ? g->kind->name : g->consumer ? "consumer" : "classic";
         if (g->deleted || !passes(q->states_filter, q->states_filter_n, state) ||
             !passes(q->types_filter, q->types_filter_n, type))
             continue;
         struct kp_list_groups_response_listed_group *to = &r->groups[r->groups_n++];
         to->group_id = arena_slice_dup(w->arena, g->id);
-        to->protocol_type = g->consumer          ? slice_cstr("consumer")
-                            : g->protocol_type.p ? arena_slice_dup(w->arena, g->protocol_type)
-                                                 : KP_EMPTY;
+        to->protocol_type = g->consumer || g->kind ? slice_cstr(type)
+                            : g->protocol_type.p   ? arena_slice_dup(w->arena, g->protocol_type)
+                                                   : KP_EMPTY;
         to->group_state = slice_cstr(state);
         to->group_type = slice_cstr(type);
     }

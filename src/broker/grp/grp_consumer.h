@@ -80,7 +80,6 @@ struct grp_consumer {
     bool all_dirty;          /* an append failed */
     bool classic_goes;       /* the record of the classic group that it was must go */
     bool partition_metadata; /* an older broker's record is there, and goes with the group */
-    uint64_t op_token;       /* of the last op with a change of this state */
 };
 
 /* The next write has these records of m. */

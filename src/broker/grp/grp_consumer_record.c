@@ -11,22 +11,6 @@
 
 #include <stdlib.h>
 
-/* One record; value NULL: its tombstone. */
-#define RECORD(c, g, name, NAME, key, value)                                                                 \
-    do {                                                                                                     \
-        struct kp_writer k_, v_;                                                                             \
-        const struct kp_##name##_value *value_ = (value);                                                    \
-        kp_writer_init(&k_, 64);                                                                             \
-        kp_writer_init(&v_, 256);                                                                            \
-        kp_write_i16(&k_, KP_##NAME##_KEY_TYPE);                                                             \
-        kp_##name##_key_write(&k_, 0, (key));                                                                \
-        kp_write_i16(&v_, 0);                                                                                \
-        if (value_) kp_##name##_value_write(&v_, 0, value_);                                                 \
-        grp_record_add((c), (g), &k_, value_ ? &v_ : NULL);                                                  \
-        kp_writer_fini(&k_);                                                                                 \
-        kp_writer_fini(&v_);                                                                                 \
-    } while (0)
-
 #define DIRTY_ANY_MEMBER (DIRTY_MEMBER | DIRTY_TARGET | DIRTY_CURRENT)
 static struct list nothing = {&nothing, &nothing}; /* most heartbeats change nobody, and groups are large */
 
@@ -186,7 +170,7 @@ void grp_consumer_log(struct grp_ctx *c, struct grp_group *g)
     }
     k->dirty = 0;
     k->all_dirty = k->classic_goes = false;
-    if (c->op) k->op_token = c->s->token_next;
+    if (c->op) g->members_token = c->s->token_next;
 }
 
 /* Of a group without members. */
@@ -218,6 +202,7 @@ static struct grp_group *group_of(struct grp_ctx *c, struct slice id, bool make)
     if (!g) g = grp_create(c, id);
     if (!g->consumer) {
         grp_clear_members(c->s, g); /* it was a classic group until here */
+        grp_become_classic(c->s, g);
         g->state = GRP_EMPTY;
         grp_consumer_new(g);
     }

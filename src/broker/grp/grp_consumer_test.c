@@ -519,7 +519,7 @@ static void run(uint64_t seed, int classic)
     w->seed = seed;
     rig_init(&w->r);
     prng_init(&w->r.prng, seed);
-    w->says = (struct grp_world){w, 1, by_name, by_id, hash, settings};
+    w->says = (struct grp_world){w, 1, by_name, by_id, hash, settings, NULL, NULL};
     w->r.world = &w->says;
     for (int t = 0; t < TOPICS; t++) {
         w->ids[t] = prng_uuid(&w->r.prng);

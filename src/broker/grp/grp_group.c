@@ -9,6 +9,7 @@
  * members offer: groups may be large, so nothing here goes through all of them to find one. */
 #include "grp/grp_consumer.h"
 #include "base/hash.h"
+#include "grp/grp_kind.h"
 #include <stdlib.h>
 
 struct slice grp_own(struct slice s)
@@ -71,7 +72,7 @@ struct grp_group *grp_create(struct grp_ctx *c, struct slice id)
     struct grp_group *g = grp_find_any(c->s, id);
     if (g) {
         ASSERT(g->deleted && !g->members_n && !g->pending_n);
-        grp_consumer_free(c->s, g);
+        grp_become_classic(c->s, g);
         reset(g, c->now_ms);
         return g;
     }
@@ -159,11 +160,32 @@ void grp_clear_members(struct grp_shard *s, struct grp_group *g)
     grp_disown(&g->leader);
 }
 
+void grp_become_classic(struct grp_shard *s, struct grp_group *g)
+{
+    grp_consumer_free(s, g);
+    if (!g->kind) return;
+    g->kind->release(s, g);
+    g->kind = NULL;
+    g->of_kind = NULL;
+    grp_names_clear(&g->topics);
+    g->topics_known = false;
+}
+
+void grp_become(struct grp_shard *s, struct grp_group *g, const struct grp_kind *kind, void *of_kind)
+{
+    grp_become_classic(s, g);
+    grp_clear_members(s, g);
+    grp_disown(&g->protocol_type);
+    g->state = GRP_EMPTY;
+    g->kind = kind;
+    g->of_kind = of_kind;
+}
+
 void grp_group_free(struct grp_shard *s, struct grp_group *g)
 {
     ASSERT(g->refs == 0 && g->offsets.n == 0);
     map_del(&s->groups, group_hash(s, g->id), &g->id, group_eq);
-    grp_consumer_free(s, g);
+    grp_become_classic(s, g);
     grp_clear_members(s, g);
     grp_names_clear(&g->topics);
     for (size_t i = 0; i < g->gone_n; i++) grp_disown(&g->gone[i].id);
@@ -183,7 +205,7 @@ void grp_group_free(struct grp_shard *s, struct grp_group *g)
 void grp_maybe_free(struct grp_shard *s, struct grp_group *g)
 {
     if (g->refs || g->offsets.n || g->members_n || g->pending_n) return;
-    if (g->consumer && g->consumer->members_n) return;
+    if ((g->consumer || g->kind) && !grp_is_empty(g)) return;
     if (g->deleted || !g->recorded) grp_group_free(s, g);
 }
 
@@ -196,6 +218,7 @@ const char *grp_state_name(enum grp_state state)
 
 bool grp_is_empty(const struct grp_group *g)
 {
+    if (g->kind) return !g->kind->members(g);
     return g->consumer ? !g->consumer->members_n : g->state == GRP_EMPTY;
 }
 

@@ -62,7 +62,7 @@ static void tell_assignment(struct arena *a, const struct grp_reader *m, heartbe
 }
 
 /* ---- what is wrong with a request ---- */
-static bool is_blank(struct slice s)
+bool grp_is_blank(struct slice s)
 {
     while (s.n && (s.p[s.n - 1] == ' ' || (s.p[s.n - 1] >= '\t' && s.p[s.n - 1] <= '\r'))) s.n--;
     return s.p && !s.n;
@@ -70,12 +70,12 @@ static bool is_blank(struct slice s)
 static const char *invalid(const struct grp_ctx *c)
 {
     const struct kp_consumer_group_heartbeat_request *q = c->ev->consumer;
-    if (c->ev->waiter->version >= 1 && is_blank(q->member_id)) return "MemberId can't be empty.";
-    if (is_blank(q->group_id)) return "GroupId can't be empty.";
-    if (is_blank(q->instance_id)) return "InstanceId can't be empty.";
-    if (is_blank(q->rack_id)) return "RackId can't be empty.";
+    if (c->ev->waiter->version >= 1 && grp_is_blank(q->member_id)) return "MemberId can't be empty.";
+    if (grp_is_blank(q->group_id)) return "GroupId can't be empty.";
+    if (grp_is_blank(q->instance_id)) return "InstanceId can't be empty.";
+    if (grp_is_blank(q->rack_id)) return "RackId can't be empty.";
     if (q->member_epoch < GRP_LEFT_STATIC) return "MemberEpoch is invalid.";
-    if (q->member_epoch && is_blank(q->member_id)) return "MemberId can't be empty.";
+    if (q->member_epoch && grp_is_blank(q->member_id)) return "MemberId can't be empty.";
     if (q->member_epoch == GRP_LEFT_STATIC && !q->instance_id.p) return "InstanceId can't be null.";
     if (q->member_epoch) return NULL;
     if (q->rebalance_timeout_ms == -1) return "RebalanceTimeoutMs must be provided in first request.";
@@ -158,7 +158,7 @@ static int by_name(const void *a, const void *b)
 }
 /* Kafka's, so that a group need not rebalance when another kind of broker takes it over: XXH3 of the topics'
  * hashes in the order of their names. */
-static int64_t topics_hash(const struct grp_ctx *c, const struct grp_group *g)
+int64_t grp_topics_hash(const struct grp_ctx *c, const struct grp_group *g)
 {
     size_t n = 0;
     struct grp_name **v = xcalloc(g->topics.map.n + 1, sizeof(struct grp_name *));
@@ -183,7 +183,7 @@ static void look_at_topics(struct grp_ctx *c, struct grp_group *g, bool subscrip
     if (subscriptions) grp_consumer_subscriptions(g);
     else if (k->version == version) return;
     k->version = version;
-    int64_t hash = topics_hash(c, g);
+    int64_t hash = grp_topics_hash(c, g);
     if (hash == k->hash && !subscriptions) return;
     k->hash = hash;
     k->epoch++;
@@ -246,7 +246,8 @@ static bool group_of(struct grp_ctx *c, struct grp_group **out)
     struct grp_group *g = *out = grp_find(c->s, q->group_id);
     if (!g && q->member_epoch)
         REFUSE(c, KERR_GROUP_ID_NOT_FOUND, "Consumer group %.*s not found.", TEXT(q->group_id));
-    else if (g && !g->consumer && (q->member_epoch || (!grp_is_empty(g) && !grp_may_upgrade(c, g))))
+    else if (g && !g->consumer &&
+             (g->kind || q->member_epoch || (!grp_is_empty(g) && !grp_may_upgrade(c, g))))
         REFUSE(c, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a consumer group.", TEXT(q->group_id));
     else return true;
     return false;
@@ -398,7 +399,7 @@ void grp_members_left(struct grp_ctx *c, struct grp_group *g, bool consumers)
     }
     grp_regex_drop_unused(g);
     grp_consumer_subscriptions(g);
-    k->hash = topics_hash(c, g);
+    k->hash = grp_topics_hash(c, g);
     k->version = c->ev->world ? c->ev->world->version : 0;
     k->epoch++;
     k->dirty |= DIRTY_EPOCH;

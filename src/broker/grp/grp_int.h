@@ -19,6 +19,7 @@ enum grp_timer_kind {
     GRP_TIMER_PENDING,
     GRP_TIMER_SESSION,   /* of a consumer group's member */
     GRP_TIMER_REBALANCE, /* likewise: until it has given up what it must */
+    GRP_TIMER_KIND,      /* see grp_kind.h */
     GRP_TIMER_CLEANUP
 };
 struct grp_timer {
@@ -123,6 +124,9 @@ struct grp_group {
     struct slice id;
     uint64_t seed;                 /* of its tables */
     struct grp_consumer *consumer; /* NULL: a classic group, or only a name for offsets */
+    const struct grp_kind *kind;   /* NULL: classic or consumer */
+    void *of_kind;
+    uint64_t members_token; /* of the last op that changed members other than classic ones */
     enum grp_state state, previous;
     int64_t state_ms; /* since when; -1: an old record did not say */
     bool deleted;     /* its tombstone is on the way or written: nobody sees it */
@@ -208,7 +212,7 @@ struct grp_op *grp_write(struct grp_ctx *c, struct grp_group *g);
 /* Ends the write: sends the reply at once if there are no records, else when they are committed. waiter may
  * be NULL. */
 void grp_write_end(struct grp_ctx *c, struct grp_waiter *w, void *response);
-/* Likewise, but without records it waits for the last op that changed the consumer group. */
+/* Likewise, but without records it waits for the last op that changed its members (members_token). */
 void grp_answer(struct grp_ctx *c, struct grp_group *g, void *response);
 /* Answers the step's request with one error, in the shape its type has for that. */
 void grp_reject(struct grp_ctx *c, int16_t error);
@@ -225,6 +229,8 @@ struct grp_group *grp_find(const struct grp_shard *s, struct slice id);
 struct grp_group *grp_create(struct grp_ctx *c, struct slice id);
 /* Frees the group if nothing needs it any more. */
 void grp_maybe_free(struct grp_shard *s, struct grp_group *g);
+/* Forgets what a group has beyond the classic fields. */
+void grp_become_classic(struct grp_shard *s, struct grp_group *g);
 void grp_group_free(struct grp_shard *s, struct grp_group *g);
 void grp_clear_members(struct grp_shard *s, struct grp_group *g);
 const char *grp_state_name(enum grp_state state);
@@ -338,6 +344,10 @@ static inline bool grp_topic_by_id(const struct grp_world *w, struct uuid id, st
 /* -1: this broker has no such assignor, or name.p is NULL. */
 int grp_assignor_find(const struct grp_config *c, struct slice name);
 enum grp_assignor grp_assignor_of(const struct grp_shard *s, const struct grp_group *g);
+/* Kafka's hash of the topics in g->topics. */
+int64_t grp_topics_hash(const struct grp_ctx *c, const struct grp_group *g);
+/* Whether s is not null and has nothing but white space. */
+bool grp_is_blank(struct slice s);
 void grp_on_consumer_heartbeat(struct grp_ctx *c);
 void grp_on_consumer_regex(struct grp_ctx *c);
 void grp_on_consumer_describe(struct grp_ctx *c);
@@ -359,6 +369,21 @@ bool grp_consumer_had(const struct grp_ctx *c, const struct grp_group *g, struct
 /* grp_record.c */
 void grp_record_add(struct grp_ctx *c, struct grp_group *g, const struct kp_writer *key,
                     const struct kp_writer *value);
+/* One record; value NULL: its tombstone. */
+#define RECORD(c, g, name, NAME, key, value)                                                                 \
+    do {                                                                                                     \
+        struct kp_writer k_, v_;                                                                             \
+        const struct kp_##name##_value *value_ = (value);                                                    \
+        kp_writer_init(&k_, 64);                                                                             \
+        kp_writer_init(&v_, 256);                                                                            \
+        kp_write_i16(&k_, KP_##NAME##_KEY_TYPE);                                                             \
+        kp_##name##_key_write(&k_, 0, (key));                                                                \
+        kp_write_i16(&v_, 0);                                                                                \
+        if (value_) kp_##name##_value_write(&v_, 0, value_);                                                 \
+        grp_record_add((c), (g), &k_, value_ ? &v_ : NULL);                                                  \
+        kp_writer_fini(&k_);                                                                                 \
+        kp_writer_fini(&v_);                                                                                 \
+    } while (0)
 void grp_record_classic_tombstone(struct grp_ctx *c, struct grp_group *g);
 /* Makes each member's `assigned` lead to its assignment, the last one of its id. */
 void grp_assign(struct grp_group *g, const struct grp_assigned *assigned, size_t n);

@@ -13,6 +13,7 @@
  * The leader's SyncGroup leads to Stable only when the assignments are committed to the log. KIP-394 (member
  * id required), KIP-345 (static members), KIP-134 (delay of the first rebalance), KIP-814 (static leader). */
 #include "grp/grp_consumer.h"
+#include "grp/grp_kind.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -500,9 +501,13 @@ void grp_on_join(struct grp_ctx *c)
         grp_classic_join(c, g);
         return;
     }
-    if (g && g->consumer) { /* nobody is left who needs it: it begins anew as a classic one */
-        grp_consumer_log_tombstones(c, g);
-        grp_consumer_free(c->s, g);
+    if (g && g->kind && (!grp_has_offsets(g) || !grp_is_empty(g))) {
+        grp_join_reject(c, c->ev->waiter, slice_cstr(""), KERR_INCONSISTENT_GROUP_PROTOCOL);
+        return;
+    }
+    if (g && (g->consumer || g->kind)) { /* an empty group starts again as a classic one */
+        grp_record_group_tombstone(c, g);
+        grp_become_classic(c->s, g);
     }
     if (!g && !unknown) {
         grp_reject(c, KERR_UNKNOWN_MEMBER_ID);
@@ -788,6 +793,7 @@ void grp_on_timer(struct grp_ctx *c, struct grp_timer *t)
         if (g->state == GRP_PREPARING_REBALANCE && grp_all_joined(g)) complete_join(c, g);
         break;
     }
+    case GRP_TIMER_KIND:
     case GRP_TIMER_CLEANUP:
     case GRP_TIMER_SESSION:
     case GRP_TIMER_REBALANCE:

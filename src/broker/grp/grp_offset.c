@@ -7,6 +7,7 @@
  * topics that a stable consumer group no longer reads. */
 #include "grp/grp_int.h"
 #include "base/hash.h"
+#include "grp/grp_kind.h"
 #include <stdlib.h>
 
 struct offset_key {
@@ -230,6 +231,8 @@ static size_t java_length(struct slice s)
 static int commit_error(const struct grp_group *g, struct slice member_id, struct slice instance_id,
                         int32_t generation, bool transactional)
 {
+    if (!grp_has_offsets(g)) return KERR_GROUP_ID_NOT_FOUND;
+    if (g->kind) return g->kind->commit_error(g, member_id, instance_id, generation, transactional);
     if (g->consumer) return grp_consumer_commit_error(g, member_id, instance_id, generation, transactional);
     if (generation < 0 && g->state == GRP_EMPTY) return KERR_NONE;
     if (generation >= 0 || member_id.n || instance_id.p) {
@@ -246,15 +249,21 @@ static int commit_error(const struct grp_group *g, struct slice member_id, struc
 
 static bool is_behind(const struct grp_group *g, int error)
 {
-    return g->consumer && (error == KERR_STALE_MEMBER_EPOCH || error == KERR_ILLEGAL_GENERATION);
+    return (g->consumer || g->kind) && (error == KERR_STALE_MEMBER_EPOCH || error == KERR_ILLEGAL_GENERATION);
+}
+static bool member_had(const struct grp_ctx *c, const struct grp_group *g, struct slice member_id,
+                       int32_t epoch, struct slice topic, int32_t partition)
+{
+    return g->kind ? g->kind->had(g, member_id, epoch, topic, partition)
+                   : grp_consumer_had(c, g, member_id, epoch, topic, partition);
 }
 static bool had_all(const struct grp_ctx *c, const struct grp_group *g,
                     const struct kp_offset_commit_request *q)
 {
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t p = 0; p < q->topics[t].partitions_n; p++)
-            if (!grp_consumer_had(c, g, q->member_id, q->generation_id_or_member_epoch, q->topics[t].name,
-                                  q->topics[t].partitions[p].partition_index))
+            if (!member_had(c, g, q->member_id, q->generation_id_or_member_epoch, q->topics[t].name,
+                            q->topics[t].partitions[p].partition_index))
                 return false;
     return true;
 }
@@ -263,8 +272,8 @@ static bool had_all_txn(const struct grp_ctx *c, const struct grp_group *g,
 {
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t p = 0; p < q->topics[t].partitions_n; p++)
-            if (!grp_consumer_had(c, g, q->member_id, q->generation_id, q->topics[t].name,
-                                  q->topics[t].partitions[p].partition_index))
+            if (!member_had(c, g, q->member_id, q->generation_id, q->topics[t].name,
+                            q->topics[t].partitions[p].partition_index))
                 return false;
     return true;
 }
@@ -445,9 +454,8 @@ void grp_on_offset_fetch(struct grp_ctx *c)
     fetched_group *r = arena_alloc(w->arena, sizeof *r);
     kp_offset_fetch_response_group_init(r);
     r->group_id = arena_slice_dup(w->arena, q->group_id);
-    if (g && g->consumer && (q->member_id.p || q->member_epoch >= 0)) {
-        r->error_code =
-            (int16_t)grp_consumer_commit_error(g, q->member_id, (struct slice){0}, q->member_epoch, false);
+    if (g && (g->consumer || g->kind) && grp_has_offsets(g) && (q->member_id.p || q->member_epoch >= 0)) {
+        r->error_code = (int16_t)commit_error(g, q->member_id, (struct slice){0}, q->member_epoch, false);
         if (r->error_code) {
             grp_reply(c, w, r);
             return;
@@ -490,8 +498,9 @@ void grp_on_offset_delete(struct grp_ctx *c)
     struct grp_group *g = grp_find(c->s, q->group_id);
     int error = KERR_NONE;
     if (q->group_id.n == 0) error = KERR_INVALID_GROUP_ID;
-    else if (!g) error = KERR_GROUP_ID_NOT_FOUND;
-    else if (!grp_is_empty(g) && !g->consumer && !grp_uses_consumer_protocol(g)) error = KERR_NON_EMPTY_GROUP;
+    else if (!g || !grp_has_offsets(g)) error = KERR_GROUP_ID_NOT_FOUND;
+    else if (!grp_is_empty(g) && !g->consumer && !g->kind && !grp_uses_consumer_protocol(g))
+        error = KERR_NON_EMPTY_GROUP;
     if (error) {
         grp_reject(c, (int16_t)error);
         return;
@@ -577,7 +586,7 @@ void grp_on_cleanup(struct grp_ctx *c)
     struct grp_group **groups = xcalloc(c->s->groups.n + 1, sizeof(struct grp_group *));
     MAP_FOREACH(it, struct grp_group, g, &c->s->groups)
     {
-        if (!g->deleted) groups[n++] = g;
+        if (!g->deleted && grp_has_offsets(g)) groups[n++] = g;
     }
     for (size_t i = 0; i < n; i++) {
         struct grp_group *g = groups[i];

@@ -3,6 +3,7 @@
  * a topic id). */
 #include "grp/grp_consumer.h"
 #include "base/grow.h"
+#include "grp/grp_kind.h"
 #include "kp/group_metadata_record.h"
 #include "kp/legacy_offset_commit_record.h"
 #include "kp/offset_commit_record.h"
@@ -94,6 +95,7 @@ void grp_record_new_group(struct grp_ctx *c, struct grp_group *g)
 void grp_record_group_tombstone(struct grp_ctx *c, struct grp_group *g)
 {
     if (g->consumer) grp_consumer_log_tombstones(c, g);
+    else if (g->kind) g->kind->tombstones(c, g);
     else grp_record_classic_tombstone(c, g);
 }
 
@@ -183,7 +185,7 @@ static int group_load(struct grp_ctx *c, struct slice id, struct slice value, st
 {
     struct grp_group *g = grp_find(c->s, id);
     if (!value.p) {
-        if (!g || g->consumer) return 0;
+        if (!g || g->consumer || g->kind) return 0;
         grp_clear_members(c->s, g);
         g->deleted = true;
         grp_maybe_free(c->s, g);
@@ -194,7 +196,7 @@ static int group_load(struct grp_ctx *c, struct slice id, struct slice value, st
     int16_t version = kp_read_i16(&r);
     if (r.err || kp_group_metadata_value_read(&r, a, version, &v)) return ERR_FORMAT;
     if (!g) g = grp_create(c, id);
-    grp_consumer_free(c->s, g); /* it was a consumer group until here */
+    grp_become_classic(c->s, g); /* it may have been of another kind until here */
     grp_clear_members(c->s, g);
     g->recorded = true;
     g->generation = v.generation;

@@ -222,7 +222,8 @@ static void ask_write(struct probe *to, int32_t partition)
 static void ask_offset(struct probe *to)
 {
     struct kp_txn_offset_commit_request_partition p = {0, loop.number, -1, slice_cstr("")};
-    struct kp_txn_offset_commit_request_topic t = {slice_cstr(SUMS), &p, 1};
+    struct kp_txn_offset_commit_request_topic t = {
+        .name = slice_cstr(SUMS), .partitions = &p, .partitions_n = 1};
     struct kp_txn_offset_commit_request q;
     kp_txn_offset_commit_request_init(&q);
     q.transactional_id = slice_cstr(ID);

@@ -5,7 +5,7 @@
 
 #include "base/base.h"
 
-/* X(NAME, kafka code, retriable, text). The Kafka codes are those of org.apache.kafka Errors 4.3. */
+/* X(NAME, kafka code, retriable, text). The Kafka codes are those of org.apache.kafka Errors 4.4. */
 #define ERR_TABLE(X)                                                                                         \
     X(UNKNOWN_SERVER_ERROR, -1, 0, "the broker hit an unexpected error; see its log")                        \
     X(OFFSET_OUT_OF_RANGE, 1, 0, "the offset is out of range")                                               \
@@ -142,7 +142,10 @@
     X(STREAMS_INVALID_TOPOLOGY, 130, 0, "the streams topology is not valid")                                 \
     X(STREAMS_INVALID_TOPOLOGY_EPOCH, 131, 0, "the streams topology's epoch is not valid")                   \
     X(STREAMS_TOPOLOGY_FENCED, 132, 0, "the streams topology's epoch is out of date")                        \
-    X(SHARE_SESSION_LIMIT_REACHED, 133, 1, "the share session limit has been reached")
+    X(SHARE_SESSION_LIMIT_REACHED, 133, 1, "the share session limit has been reached")                       \
+    X(GROUP_DELETION_FAILED, 134, 0, "the group could not be deleted")                                       \
+    X(STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED, 135, 0, "the topology description could not be stored")    \
+    X(CONTROLLER_ID_NOT_REGISTERED, 136, 0, "the controller is not registered")
 
 /* KERR_x is the code on the wire; ERR_x is what functions return. */
 enum kafka_error {

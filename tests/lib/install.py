@@ -121,7 +121,7 @@ def java_command(libs, *folders):
 
 def java_libs():
     sh(ROOT + "/tests/peer/kafka-peer", "install", timeout=900)
-    return CACHE + "/kafka-4.3.1/libs"
+    return CACHE + "/kafka-4.4.0/libs"
 
 
 def java():

@@ -9,13 +9,14 @@ static const struct feature_release releases[] = {
     {19, "3.7-IV4", false}, {20, "3.8-IV0", false}, {21, "3.9-IV0", false}, {22, "4.0-IV0", false},
     {23, "4.0-IV1", true},  {24, "4.0-IV2", false}, {25, "4.0-IV3", false}, {26, "4.1-IV0", false},
     {27, "4.1-IV1", false}, {28, "4.2-IV0", false}, {29, "4.2-IV1", false}, {30, "4.3-IV0", true},
+    {31, "4.4-IV0", false}, {32, "4.4-IV1", true},  {33, "4.4-IV2", true},
 };
 
 static const struct feature features[] = {
     {"eligible.leader.replicas.version", 0, 1, 1, 26},
     {"group.version", 0, 1, 1, 22},
     {"kraft.version", 0, 1, 0, INT16_MAX}, /* its level is a control record, not a feature record */
-    {"share.version", 0, 1, 1, 28},
+    {"share.version", 0, 2, 1, 28},
     {"streams.version", 0, 1, 1, 29},
     {"transaction.version", 0, 2, 2, 24},
 };
@@ -43,6 +44,7 @@ const struct feature *features_known(size_t *n)
 int16_t feature_default(const struct feature *f, int16_t mv)
 {
     if (strcmp(f->name, "kraft.version") == 0) return mv >= MV_DYNAMIC_QUORUM;
+    if (strcmp(f->name, "share.version") == 0 && mv >= MV_DEAD_LETTERS) return 2;
     return f->since <= mv ? f->level : 0;
 }
 

@@ -30,7 +30,7 @@ int16_t feature_default(const struct feature *f, int16_t mv);
 /* The metadata.version that a level of a feature depends on, 0 if on none. */
 int16_t feature_needs(const struct feature *f, int16_t level);
 /* The one after MV_LATEST: known by name, not stable. */
-#define FEATURE_NEXT_RELEASE "4.4-IV0"
+#define FEATURE_NEXT_RELEASE "4.5-IV0"
 
 /* Levels of metadata.version from which records look different. */
 enum {
@@ -44,7 +44,10 @@ enum {
     MV_DYNAMIC_QUORUM = 21, /* 3.9-IV0 */
     MV_ELR = 23,            /* 4.0-IV1: eligible leader replicas */
     MV_CORDON = 30,         /* 4.3-IV0: log directories that take no new partitions */
-    MV_LATEST = 30,
+    MV_DEAD_LETTERS = 31,   /* 4.4-IV0: share.version 2 is the default */
+    MV_CIDR = 32,           /* 4.4-IV1: an ACL's host may be a range of addresses */
+    MV_UNREGISTER = 33,     /* 4.4-IV2: controllers can be unregistered */
+    MV_LATEST = 33,
 };
 
 /* ERR_UNSUPPORTED_VERSION with a sentence in why if this code cannot work at that level. */

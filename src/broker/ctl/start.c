@@ -29,7 +29,7 @@ void ctl_bootstrap_features(int16_t mv, struct ctl_records *rs)
     const struct feature *f = features_known(&n);
     put_feature("metadata.version", mv, rs);
     for (size_t i = 0; i < n; i++)
-        if (f[i].level && f[i].since <= mv) put_feature(f[i].name, f[i].level, rs);
+        if (f[i].level && f[i].since <= mv) put_feature(f[i].name, feature_default(&f[i], mv), rs);
 }
 
 struct levels {

@@ -258,10 +258,12 @@ struct conf_topic {
     bool preallocate, unclean_leader_election_enable;
     bool remote_storage_enable, remote_log_copy_disable, remote_log_delete_on_disable;
     bool message_timestamp_log_append; /* message.timestamp.type */
+    bool errors_deadletterqueue_group_enable;
     enum conf_compression compression;
     int32_t compression_gzip_level, compression_lz4_level, compression_zstd_level;
     int32_t segment_bytes; /* internal.segment.bytes where that is set */
     int32_t segment_index_bytes, index_interval_bytes, max_message_bytes, min_insync_replicas;
+    int32_t max_decompressed_message_bytes;
     int64_t segment_ms, segment_jitter_ms, retention_ms, retention_bytes;
     int64_t local_retention_ms, local_retention_bytes; /* -2 already replaced by the retention */
     int64_t delete_retention_ms, file_delete_delay_ms, flush_messages, flush_ms;
@@ -279,7 +281,8 @@ int conf_topic_validate(struct slice name, struct slice value, struct strbuf *er
 int conf_topic_check(const struct conf *c, const struct conf_override *overrides, size_t n,
                      struct strbuf *err) MUST_USE;
 
-/* Effective settings of one consumer, share or streams group. */
+/* Effective settings of one consumer, share or streams group. The slices borrow from the overrides or from
+ * the broker's settings. */
 struct conf_group {
     int32_t consumer_session_timeout_ms, consumer_heartbeat_interval_ms, consumer_assignment_interval_ms;
     int32_t share_session_timeout_ms, share_heartbeat_interval_ms, share_assignment_interval_ms;
@@ -289,6 +292,12 @@ struct conf_group {
     bool share_read_committed, share_renew_acknowledge_enable;
     enum { CONF_RESET_LATEST, CONF_RESET_EARLIEST, CONF_RESET_BY_DURATION } share_auto_offset_reset;
     int64_t share_auto_offset_reset_ms; /* of CONF_RESET_BY_DURATION */
+    struct slice errors_deadletterqueue_topic_name; /* empty: none */
+    bool errors_deadletterqueue_copy_record_enable;
+    int32_t streams_task_offset_interval_ms, streams_num_warmup_replicas;
+    int64_t streams_acceptable_recovery_lag;
+    struct slice streams_assignor_name;
+    struct slice streams_rack_aware_assignment_tags; /* for conf_split */
 };
 void conf_group_init(struct conf_group *g, const struct conf *c, const struct conf_override *overrides,
                      size_t n);

@@ -1,4 +1,4 @@
-/* Every setting of Apache Kafka 4.3 and moldau's own, one line each:
+/* Every setting of Apache Kafka 4.4 and moldau's own, one line each:
  *   X(id, name, type, default as text or NULL, rule, scope, flags, what it does)
  * The id becomes CONF_<id>. Flags: EFFECT where moldau acts on the setting, NO_EFFECT where it only accepts
  * it, HIDDEN where Kafka leaves it out of descriptions unless it is set, DYNAMIC_ONLY where a file cannot set
@@ -38,6 +38,7 @@
     Y(TOPIC_LOCAL_RETENTION_BYTES, LOG_LOCAL_RETENTION_BYTES, 1)                                             \
     Y(TOPIC_LOCAL_RETENTION_MS, LOG_LOCAL_RETENTION_MS, 1)                                                   \
     Y(TOPIC_MAX_COMPACTION_LAG_MS, LOG_CLEANER_MAX_COMPACTION_LAG_MS, 1)                                     \
+    Y(TOPIC_MAX_DECOMPRESSED_MESSAGE_BYTES, MAX_DECOMPRESSED_MESSAGE_BYTES, 1)                               \
     Y(TOPIC_MAX_MESSAGE_BYTES, MESSAGE_MAX_BYTES, 1)                                                         \
     Y(TOPIC_MESSAGE_TIMESTAMP_AFTER_MAX_MS, LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS, 1)                           \
     Y(TOPIC_MESSAGE_TIMESTAMP_BEFORE_MAX_MS, LOG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS, 1)                         \
@@ -46,6 +47,8 @@
     Y(TOPIC_MIN_COMPACTION_LAG_MS, LOG_CLEANER_MIN_COMPACTION_LAG_MS, 1)                                     \
     Y(TOPIC_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, 1)                                                     \
     Y(TOPIC_PREALLOCATE, LOG_PREALLOCATE, 1)                                                                 \
+    Y(TOPIC_REMOTE_COPY_LAG_BYTES, LOG_REMOTE_COPY_LAG_BYTES, 1)                                             \
+    Y(TOPIC_REMOTE_COPY_LAG_MS, LOG_REMOTE_COPY_LAG_MS, 1)                                                   \
     Y(TOPIC_RETENTION_BYTES, LOG_RETENTION_BYTES, 1)                                                         \
     Y(TOPIC_RETENTION_MS, LOG_RETENTION_MS, 1)                                                               \
     Y(TOPIC_RETENTION_MS, LOG_RETENTION_MINUTES, 60000)                                                      \
@@ -59,17 +62,25 @@
     Y(TOPIC_UNCLEAN_LEADER_ELECTION_ENABLE, UNCLEAN_LEADER_ELECTION_ENABLE, 1)                               \
     Y(PERGROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS, GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS, 1)                    \
     Y(PERGROUP_CONSUMER_HEARTBEAT_INTERVAL_MS, GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS, 1)                      \
+    Y(PERGROUP_CONSUMER_ASSIGNOR_OFFLOAD_ENABLE, GROUP_CONSUMER_ASSIGNOR_OFFLOAD_ENABLE, 1)                  \
     Y(PERGROUP_CONSUMER_SESSION_TIMEOUT_MS, GROUP_CONSUMER_SESSION_TIMEOUT_MS, 1)                            \
     Y(PERGROUP_SHARE_ASSIGNMENT_INTERVAL_MS, GROUP_SHARE_ASSIGNMENT_INTERVAL_MS, 1)                          \
     Y(PERGROUP_SHARE_DELIVERY_COUNT_LIMIT, GROUP_SHARE_DELIVERY_COUNT_LIMIT, 1)                              \
     Y(PERGROUP_SHARE_HEARTBEAT_INTERVAL_MS, GROUP_SHARE_HEARTBEAT_INTERVAL_MS, 1)                            \
     Y(PERGROUP_SHARE_PARTITION_MAX_RECORD_LOCKS, GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS, 1)                  \
     Y(PERGROUP_SHARE_RECORD_LOCK_DURATION_MS, GROUP_SHARE_RECORD_LOCK_DURATION_MS, 1)                        \
+    Y(PERGROUP_SHARE_ASSIGNOR_OFFLOAD_ENABLE, GROUP_SHARE_ASSIGNOR_OFFLOAD_ENABLE, 1)                        \
     Y(PERGROUP_SHARE_SESSION_TIMEOUT_MS, GROUP_SHARE_SESSION_TIMEOUT_MS, 1)                                  \
     Y(PERGROUP_STREAMS_ASSIGNMENT_INTERVAL_MS, GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS, 1)                      \
+    Y(PERGROUP_STREAMS_ASSIGNOR_NAME, GROUP_STREAMS_ASSIGNORS, 1)                                            \
     Y(PERGROUP_STREAMS_HEARTBEAT_INTERVAL_MS, GROUP_STREAMS_HEARTBEAT_INTERVAL_MS, 1)                        \
     Y(PERGROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS, GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS, 1)              \
     Y(PERGROUP_STREAMS_NUM_STANDBY_REPLICAS, GROUP_STREAMS_NUM_STANDBY_REPLICAS, 1)                          \
+    Y(PERGROUP_STREAMS_ASSIGNOR_OFFLOAD_ENABLE, GROUP_STREAMS_ASSIGNOR_OFFLOAD_ENABLE, 1)                    \
+    Y(PERGROUP_STREAMS_ACCEPTABLE_RECOVERY_LAG, GROUP_STREAMS_ACCEPTABLE_RECOVERY_LAG, 1)                    \
+    Y(PERGROUP_STREAMS_NUM_WARMUP_REPLICAS, GROUP_STREAMS_NUM_WARMUP_REPLICAS, 1)                            \
+    Y(PERGROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS, GROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS, 1)              \
+    Y(PERGROUP_STREAMS_TASK_OFFSET_INTERVAL_MS, GROUP_STREAMS_TASK_OFFSET_INTERVAL_MS, 1)                    \
     Y(PERGROUP_STREAMS_SESSION_TIMEOUT_MS, GROUP_STREAMS_SESSION_TIMEOUT_MS, 1)
 
 #endif

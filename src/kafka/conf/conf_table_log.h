@@ -45,7 +45,10 @@
     X(LOG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS, "log.message.timestamp.before.max.ms", LONG, "9223372036854775807", MIN(0), CLUSTER, EFFECT, "How far in the past a producer's timestamp may be.") \
     X(LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS, "log.message.timestamp.after.max.ms", LONG, "3600000", MIN(0), CLUSTER, EFFECT, "How far in the future a producer's timestamp may be.") \
     X(LOG_LOCAL_RETENTION_MS, "log.local.retention.ms", LONG, "-2", MIN(-2), CLUSTER, NO_EFFECT, "With tiered storage, how long records stay on this disk; -2 follows the retention.") \
+    X(LOG_REMOTE_COPY_LAG_BYTES, "log.remote.copy.lag.bytes", LONG, "-1", MIN(-1), CLUSTER, NO_EFFECT, "With tiered storage, bytes of newer data after which a segment is copied; -1 follows the local retention.") \
+    X(LOG_REMOTE_COPY_LAG_MS, "log.remote.copy.lag.ms", LONG, "0", MIN(-1), CLUSTER, NO_EFFECT, "With tiered storage, age at which a segment is copied; -1 follows the local retention.") \
     X(LOG_LOCAL_RETENTION_BYTES, "log.local.retention.bytes", LONG, "-2", MIN(-2), CLUSTER, NO_EFFECT, "With tiered storage, how many bytes stay on this disk; -2 follows the retention.") \
+    X(MAX_DECOMPRESSED_MESSAGE_BYTES, "max.decompressed.message.bytes", INT, "2147483639", RANGE(1, 2147483639), CLUSTER, EFFECT, "Maximum size, after decompression, of one record in a compressed batch from a producer; larger ones are rejected.") \
     X(MESSAGE_MAX_BYTES, "message.max.bytes", INT, "1048588", MIN(0), CLUSTER, EFFECT, "Maximum record batch a producer may send.") \
     X(COMPRESSION_TYPE, "compression.type", STRING, "producer", ONE_OF("uncompressed, zstd, lz4, snappy, gzip, producer"), CLUSTER, EFFECT, "Compression of the stored batches; producer keeps the original codec.") \
     X(COMPRESSION_GZIP_LEVEL, "compression.gzip.level", INT, "-1", GZIP_LEVEL, CLUSTER, EFFECT, "Level used when the broker compresses with gzip.") \

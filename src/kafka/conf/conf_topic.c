@@ -6,6 +6,12 @@
 #include <stdlib.h>
 #include <strings.h>
 
+/* The text that a setting takes from the broker's value. A single value takes the first item of a list. */
+static struct slice inherited(const struct conf_def *d, const struct conf_value *v)
+{
+    return d->type != CONF_TYPE_LIST && v->items_n ? v->items[0] : conf_value_slice(v);
+}
+
 void conf_value_fallback(const struct conf *c, const struct conf_def *d, struct conf_value *out)
 {
     int64_t factor;
@@ -13,8 +19,9 @@ void conf_value_fallback(const struct conf *c, const struct conf_def *d, struct 
     for (int i = 0; c && (s = conf_def_synonym(d, i, &factor)) != NULL; i++) {
         const struct conf_value *v = &c->settings[s->id].value;
         if (!v->text) continue;
+        struct slice from = inherited(d, v);
         *out = (struct conf_value){
-            .i = v->i, .d = v->d, .text = xstrndup(v->text, v->text_n), .text_n = v->text_n};
+            .i = v->i, .d = v->d, .text = xstrndup((const char *)from.p, from.n), .text_n = from.n};
         if (d->type == CONF_TYPE_LIST) {
             out->items = xcalloc(v->items_n + 1, sizeof *out->items);
             out->items_n = conf_split(conf_value_slice(out), out->items);
@@ -98,7 +105,9 @@ static struct slice get_borrowed(const struct source *s, enum conf_id id)
 {
     for (size_t i = s->n; i-- > 0;)
         if (slice_eq_cstr(s->overrides[i].name, conf_def(id)->name)) return java_trim(s->overrides[i].value);
-    return slice_cstr("");
+    int64_t factor;
+    const struct conf_def *broker = conf_def_synonym(conf_def(id), 0, &factor);
+    return broker ? inherited(conf_def(id), &s->c->settings[broker->id].value) : slice_cstr("");
 }
 
 static enum conf_compression get_compression(const struct source *s)
@@ -130,6 +139,8 @@ void conf_topic_init(struct conf_topic *t, const struct conf *c, const struct co
         .segment_index_bytes = get_i32(&s, CONF_TOPIC_SEGMENT_INDEX_BYTES),
         .index_interval_bytes = get_i32(&s, CONF_TOPIC_INDEX_INTERVAL_BYTES),
         .max_message_bytes = get_i32(&s, CONF_TOPIC_MAX_MESSAGE_BYTES),
+        .max_decompressed_message_bytes = get_i32(&s, CONF_TOPIC_MAX_DECOMPRESSED_MESSAGE_BYTES),
+        .errors_deadletterqueue_group_enable = get_bool(&s, CONF_TOPIC_ERRORS_DEADLETTERQUEUE_GROUP_ENABLE),
         .min_insync_replicas = get_i32(&s, CONF_TOPIC_MIN_INSYNC_REPLICAS),
         .segment_ms = get_i64(&s, CONF_TOPIC_SEGMENT_MS),
         .segment_jitter_ms = get_i64(&s, CONF_TOPIC_SEGMENT_JITTER_MS),
@@ -263,6 +274,9 @@ static const struct bound bounds[] = {
     {CONF_PERGROUP_SHARE_PARTITION_MAX_RECORD_LOCKS, CONF_GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS,
      CONF_GROUP_SHARE_MAX_PARTITION_MAX_RECORD_LOCKS},
     {CONF_PERGROUP_STREAMS_NUM_STANDBY_REPLICAS, CONF_COUNT, CONF_GROUP_STREAMS_MAX_STANDBY_REPLICAS},
+    {CONF_PERGROUP_STREAMS_TASK_OFFSET_INTERVAL_MS, CONF_GROUP_STREAMS_MIN_TASK_OFFSET_INTERVAL_MS,
+     CONF_COUNT},
+    {CONF_PERGROUP_STREAMS_NUM_WARMUP_REPLICAS, CONF_COUNT, CONF_GROUP_STREAMS_MAX_WARMUP_REPLICAS},
 };
 
 static const struct bound *bound_of(enum conf_id id)
@@ -278,7 +292,7 @@ static int32_t get_bounded(const struct source *s, enum conf_id id)
     const struct bound *b = bound_of(id);
     int64_t v = get_i64(s, id);
     if (b && b->min != CONF_COUNT) v = max_i64(v, conf_i64(s->c, b->min));
-    if (b) v = min_i64(v, conf_i64(s->c, b->max));
+    if (b && b->max != CONF_COUNT) v = min_i64(v, conf_i64(s->c, b->max));
     return (int32_t)v;
 }
 
@@ -304,6 +318,16 @@ void conf_group_init(struct conf_group *g, const struct conf *c, const struct co
             get_bounded(&s, CONF_PERGROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS),
         .share_read_committed = get_is(&s, CONF_PERGROUP_SHARE_ISOLATION_LEVEL, "read_committed"),
         .share_renew_acknowledge_enable = get_bool(&s, CONF_PERGROUP_SHARE_RENEW_ACKNOWLEDGE_ENABLE),
+        .errors_deadletterqueue_topic_name =
+            get_borrowed(&s, CONF_PERGROUP_ERRORS_DEADLETTERQUEUE_TOPIC_NAME),
+        .errors_deadletterqueue_copy_record_enable =
+            get_bool(&s, CONF_PERGROUP_ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE),
+        .streams_task_offset_interval_ms = get_bounded(&s, CONF_PERGROUP_STREAMS_TASK_OFFSET_INTERVAL_MS),
+        .streams_num_warmup_replicas = get_bounded(&s, CONF_PERGROUP_STREAMS_NUM_WARMUP_REPLICAS),
+        .streams_acceptable_recovery_lag = get_i64(&s, CONF_PERGROUP_STREAMS_ACCEPTABLE_RECOVERY_LAG),
+        .streams_assignor_name = get_borrowed(&s, CONF_PERGROUP_STREAMS_ASSIGNOR_NAME),
+        .streams_rack_aware_assignment_tags =
+            get_borrowed(&s, CONF_PERGROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS),
     };
     struct conf_value v;
     conf_value_effective(c, conf_def(CONF_PERGROUP_SHARE_AUTO_OFFSET_RESET), overrides, n, &v);
@@ -321,6 +345,42 @@ static int must_be(struct strbuf *err, enum conf_id a, const char *relation, enu
     return ERR_INVALID_CONFIG;
 }
 
+static int bound_check(const struct source *s, const struct bound *b, struct strbuf *err)
+{
+    if (get_i64(s, b->id) == get_bounded(s, b->id)) return 0;
+    strbuf_printf(err, "%s must be ", conf_def(b->id)->name);
+    if (b->min == CONF_COUNT) strbuf_printf(err, "less than or equal to %d", (int)conf_i64(s->c, b->max));
+    else if (b->max == CONF_COUNT)
+        strbuf_printf(err, "greater than or equal to %d", (int)conf_i64(s->c, b->min));
+    else
+        strbuf_printf(err, "in the range %d to %d inclusive.", (int)conf_i64(s->c, b->min),
+                      (int)conf_i64(s->c, b->max));
+    return ERR_INVALID_CONFIG;
+}
+
+/* Checks the names of the task assignor and the dead-letter topic. */
+static int group_names_check(const struct source *s, struct strbuf *err)
+{
+    size_t n, i = 0;
+    const struct slice *known = conf_list(s->c, CONF_GROUP_STREAMS_ASSIGNORS, &n);
+    struct slice name = get_borrowed(s, CONF_PERGROUP_STREAMS_ASSIGNOR_NAME);
+    while (i < n && !slice_eq(known[i], name)) i++;
+    if (i == n) {
+        strbuf_add_cstr(err, "streams.assignor.name '");
+        strbuf_add_slice(err, name);
+        strbuf_add_cstr(err, "' is not a registered task assignor. Registered assignors are: [");
+        for (i = 0; i < n; i++) {
+            strbuf_add_slice(err, known[i]);
+            strbuf_add_cstr(err, i + 1 < n ? ", " : "].");
+        }
+        return ERR_INVALID_CONFIG;
+    }
+    name = get_borrowed(s, CONF_PERGROUP_ERRORS_DEADLETTERQUEUE_TOPIC_NAME);
+    if (name.n < 2 || memcmp(name.p, "__", 2) != 0) return 0;
+    strbuf_add_cstr(err, "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
+    return ERR_INVALID_CONFIG;
+}
+
 int conf_group_check(const struct conf *c, const struct conf_override *overrides, size_t n,
                      struct strbuf *err)
 {
@@ -330,11 +390,8 @@ int conf_group_check(const struct conf *c, const struct conf_override *overrides
         if (rc) return rc;
     }
     for (size_t i = 0; i < NELEMS(bounds); i++) {
-        const struct bound *b = &bounds[i];
-        int64_t v = get_i64(&s, b->id);
-        if (b->min != CONF_COUNT && v < conf_i64(c, b->min))
-            return must_be(err, b->id, "greater than or equal to", b->min);
-        if (v > conf_i64(c, b->max)) return must_be(err, b->id, "less than or equal to", b->max);
+        int rc = bound_check(&s, &bounds[i], err);
+        if (rc) return rc;
     }
     static const enum conf_id pairs[][2] = {
         {CONF_PERGROUP_CONSUMER_SESSION_TIMEOUT_MS, CONF_PERGROUP_CONSUMER_HEARTBEAT_INTERVAL_MS},
@@ -344,7 +401,7 @@ int conf_group_check(const struct conf *c, const struct conf_override *overrides
     for (size_t i = 0; i < NELEMS(pairs); i++)
         if (get_i64(&s, pairs[i][0]) <= get_i64(&s, pairs[i][1]))
             return must_be(err, pairs[i][0], "greater than", pairs[i][1]);
-    return 0;
+    return group_names_check(&s, err);
 }
 
 int conf_client_metrics_validate(struct slice name, struct slice value, struct strbuf *err)

@@ -18,7 +18,7 @@
     X(FETCH, api_fetch, 4, 18)                                                                               \
     X(LIST_OFFSETS, api_list_offsets, 1, 11)                                                                 \
     X(METADATA, api_metadata, 0, 13)                                                                         \
-    X(API_VERSIONS, api_api_versions, 0, 4)                                                                  \
+    X(API_VERSIONS, api_api_versions, 0, 5)                                                                  \
     X(CREATE_TOPICS, api_create_topics, 2, 7)                                                                \
     X(DELETE_TOPICS, api_delete_topics, 1, 6)                                                                \
     X(DELETE_RECORDS, api_delete_records, 0, 2)                                                              \
@@ -69,7 +69,7 @@
     X(SYNC_GROUP, api_sync_group, 0, 5)                                                                      \
     X(DESCRIBE_GROUPS, api_describe_groups, 0, 6)                                                            \
     X(LIST_GROUPS, api_list_groups, 0, 5)                                                                    \
-    X(DELETE_GROUPS, api_delete_groups, 0, 2)                                                                \
+    X(DELETE_GROUPS, api_delete_groups, 0, 3)                                                                \
     X(CONSUMER_GROUP_HEARTBEAT, api_consumer_group_heartbeat, 0, 1)                                          \
     X(CONSUMER_GROUP_DESCRIBE, api_consumer_group_describe, 0, 1)                                            \
     X(OFFSET_DELETE, api_offset_delete, 0, 0)                                                                \

@@ -18,7 +18,7 @@ void api_api_versions(struct req *r)
     int n;
     const struct api_handler *h = api_handlers(&n);
     kp_api_versions_response_init(&out);
-    bool known = r->version >= 0 && r->version <= 4;
+    bool known = r->version >= 0 && r->version <= 5;
     if (!known) {
         out.error_code = KERR_UNSUPPORTED_VERSION;
         r->version = 0;

@@ -16,6 +16,7 @@ static inline struct conf_topic part_test_conf(int32_t segment_bytes, int32_t in
                                .retention_ms = -1,
                                .retention_bytes = -1,
                                .max_message_bytes = 1 << 20,
+                               .max_decompressed_message_bytes = INT32_MAX,
                                .message_timestamp_before_max_ms = INT64_MAX,
                                .message_timestamp_after_max_ms = INT64_MAX,
                                .compression = CONF_COMPRESSION_PRODUCER,

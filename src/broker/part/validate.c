@@ -322,6 +322,8 @@ static int scan_records(const struct part *p, struct part_append *a, struct batc
     int err = 0, rc = record_scan_init(s, ps->unpack, a->records.p, h, (size_t)BODY_MAX);
     for (int32_t i = 0; rc == 0 && record_scan_next(s, &o); i++) {
         int64_t t = time_of(h, o.time_delta_ms);
+        if (o.bytes > p->cfg.max_decompressed_message_bytes)
+            return malformed(a, "a record is larger than max.decompressed.message.bytes allows");
         if (o.offset_delta != i) in_order = false;
         if (o.key_bytes < 0 && p->cfg.cleanup_compact) err = blame(a, i, ERR_INVALID_RECORD, NO_KEY);
         int late = check_time(&p->cfg, a, h, i, t, now_ms);

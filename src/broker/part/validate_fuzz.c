@@ -74,6 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     part.home = &parts;
     part.cfg =
         (struct conf_topic){.max_message_bytes = INT32_MAX,
+                            .max_decompressed_message_bytes = INT32_MAX,
                             .segment_bytes = INT32_MAX,
                             .cleanup_compact = data[1] & 1,
                             .compression = data[1] & 64 ? CONF_COMPRESSION_GZIP : CONF_COMPRESSION_PRODUCER,

@@ -202,6 +202,7 @@ bool record_scan_next(struct record_scan *s, struct record_outline *out)
     }
     int64_t any = 10, left = scan_varint(s, &any);
     if (left < 0 || left > INT32_MAX) s->err = ERR_FORMAT;
+    out->bytes = left;
     scan_skip(s, &left, 1);
     out->time_delta_ms = scan_varlong(s, &left);
     out->offset_delta = scan_varint(s, &left);

@@ -71,6 +71,7 @@ int batch_body(const uint8_t *batch, const struct batch_head *h, size_t max_out,
 /* The outline of records in a compressed batch, without ever holding them whole: for checking what producers
  * send. */
 struct record_outline {
+    int64_t bytes; /* without the length in front */
     int64_t offset_delta, time_delta_ms;
     int64_t key_bytes, value_bytes; /* -1: null */
     int32_t headers_n;

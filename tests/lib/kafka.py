@@ -70,7 +70,7 @@ class Tools:
             "reassign-partitions": "reassign.ReassignPartitionsCommand", "broker-api-versions": "BrokerApiVersionsCommand",
             "producer-perf-test": "ProducerPerformance", "consumer-perf-test": "ConsumerPerformance", "e2e-latency": "EndToEndLatency",
             "client-metrics": "ClientMetricsCommand", "streams-application-reset": "StreamsResetter",
-            "metadata-shell": "org.apache.kafka.shell.MetadataShell", "topics": "TopicCommand", "configs": "kafka.admin.ConfigCommand",
+            "metadata-shell": "org.apache.kafka.shell.MetadataShell", "topics": "TopicCommand", "configs": "ConfigCommand",
             "storage": "kafka.tools.StorageTool", "dump-log": "DumpLogSegments", "acls": "AclCommand", "features": "FeatureCommand",
             "consumer-groups": "consumer.group.ConsumerGroupCommand", "groups": "GroupsCommand", "transactions": "TransactionsCommand",
             "get-offsets": "GetOffsetShell", "log-dirs": "LogDirsCommand", "delete-records": "DeleteRecordsCommand"}

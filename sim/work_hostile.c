@@ -271,7 +271,7 @@ static void look(struct arena *a, int16_t version, const struct kp_field *f, uin
 static bool harmless(const struct kp_writer *w)
 {
     static const int16_t of_the_cluster[] = {KP_API_ALTER_CLIENT_QUOTAS, KP_API_UPDATE_FEATURES,
-                                             KP_API_UNREGISTER_BROKER};
+                                             KP_API_UNREGISTER_BROKER, KP_API_UNREGISTER_CONTROLLER};
     struct kp_reader r = kp_reader_of(kp_writer_slice(w));
     struct kp_request_header h;
     struct arena a;

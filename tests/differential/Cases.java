@@ -964,6 +964,14 @@ class Cases extends Differential {
         for (String n : List.of("-a", "a-", ".a", "a", "a--b", "a_b", "é", "1")) all(api, "software " + n, "{clientSoftwareName:'" + n + "',clientSoftwareVersion:'" + n + "'}");
         all(api, "bad software", "{clientSoftwareName:'a b',clientSoftwareVersion:'1'}");
         all(api, "empty software", "{clientSoftwareName:'',clientSoftwareVersion:''}");
+        top("Metadata", "for the cluster's id", "{topics:[]}");
+        keep("cluster", "/clusterId");
+        for (String cluster : List.of("'$cluster'", "'other'", "''", "null")) for (int node : new int[] {1, 2, -1, -2})
+            top(api, "meant for " + cluster + " " + node, "{clientSoftwareName:'a',clientSoftwareVersion:'1',clusterId:" + cluster + ",nodeId:" + node + "}");
+        for (int limit : new int[] {5, 1000}) {
+            create("unpacked" + limit, 1, "{name:'max.decompressed.message.bytes',value:'" + limit + "'}");
+            for (String b : List.of("three", "gzip")) top("Produce", b + " with records of at most " + limit, produce("unpacked" + limit, 0, b, -1));
+        }
     }
 
     static String marker(int producer, int epoch, boolean commit, String topic, String partitions, int coordinatorEpoch, String more) {
@@ -1068,6 +1076,7 @@ class Cases extends Differential {
             all(api, "of " + f, "{" + f + "}");
         for (String t : List.of("", "'x'", "'x','x'", "''", "'x','','y'")) all("DescribeTransactions", "of [" + t + "]", "{transactionalIds:[" + t + "]}");
         for (int b : new int[] {0, 99, -1}) all("UnregisterBroker", "broker " + b, "{brokerId:" + b + "}");
+        for (int c : new int[] {1, 99, -1}) all("UnregisterController", "controller " + c, "{controllerId:" + c + "}");
     }
     static String quota(String entity, String... ops) {
         String e = "", o = "";
@@ -1132,10 +1141,10 @@ class Cases extends Differential {
             all(api, "nothing" + validate, "{featureUpdates:[]" + validate + "}");
             for (String name : List.of("metadata.version", "group.version", "transaction.version", "eligible.leader.replicas.version", "share.version", "streams.version", "nope", ""))
                 for (int type = 0; type <= 4; type++) {
-                    for (int level : new int[] {-1, 31, 99, 6, 2000}) all(api, name + " " + level + " by " + type + validate, "{featureUpdates:[" + feature(name, level, type) + "]" + validate + "}");
-                    int now = name.equals("metadata.version") ? 30 : name.equals("transaction.version") ? 2 : 1;
+                    for (int level : new int[] {-1, 34, 99, 6, 2000}) all(api, name + " " + level + " by " + type + validate, "{featureUpdates:[" + feature(name, level, type) + "]" + validate + "}");
+                    int now = name.equals("metadata.version") ? 33 : name.equals("transaction.version") || name.equals("share.version") ? 2 : 1;
                     all(api, name + " as it is by " + type + validate, "{featureUpdates:[" + feature(name, now, type) + "]" + validate + "}");
-                    if (now == 30) for (int level : new int[] {29, 17, 7}) all(api, name + " " + level + " by " + type + validate, "{featureUpdates:[" + feature(name, level, type) + "]" + validate + "}");
+                    if (now == 33) for (int level : new int[] {32, 29, 17, 7}) all(api, name + " " + level + " by " + type + validate, "{featureUpdates:[" + feature(name, level, type) + "]" + validate + "}");
                 }
         }
         all(api, "downgrade by the old flag", "{featureUpdates:[{feature:'transaction.version',maxVersionLevel:1,allowDowngrade:true}],validateOnly:true}");
@@ -1171,7 +1180,15 @@ class Cases extends Differential {
             calm("TxnOffsetCommit", commit, "one" + name, txn(id, offset));
             calm("TxnOffsetCommit", commit, "of another group" + name, txn(id, offset.replace("'txg", "'no")));
             calm("TxnOffsetCommit", commit, "unknown" + name, txn("no" + id, offset));
-            if (v >= 3) calm("TxnOffsetCommit", commit, "by nobody" + name, txn(id, offset + ",generationId:3,memberId:'x'"));
+            if (v >= 3) calm("TxnOffsetCommit", commit, "by nobody" + name, txn(id, offset + ",generationIdOrMemberEpoch:3,memberId:'x'"));
+            if (v == 5) {
+                String byId = offset.replace("name:'txt'", "topicId:'$id:txt'").replace("Offset:7", "Offset:8");
+                calm("TxnOffsetCommit", 6, "by id", txn(id, byId));
+                calm("TxnOffsetCommit", 6, "without an id", txn(id, offset));
+                calm("TxnOffsetCommit", 6, "by nobody", txn(id, byId + ",generationIdOrMemberEpoch:3,memberId:'x'"));
+                for (int c : new int[] {5, 6})
+                    calm("TxnOffsetCommit", c, "in no group", txn(id, (c == 5 ? offset : byId).replace("'txg", "'gone") + ",generationIdOrMemberEpoch:3,memberId:'x'"));
+            }
             top("OffsetFetch", "before the end" + name, "{requireStable:true,groups:[{groupId:'txg" + v + "',topics:[{topicId:'$id:txt',partitionIndexes:[0]}]}]}");
             calm("EndTxn", v, "by another producer" + name, "{transactionalId:'" + id + "',producerId:123456,producerEpoch:0,committed:true}");
             calm("EndTxn", v, "with another epoch" + name, "{transactionalId:'" + id + "',producerId:'$pid',producerEpoch:9,committed:true}");

@@ -31,6 +31,8 @@ public class Rights extends Differential {
         for (int o : new int[] {ALL, READ, DESCRIBE, WRITE})
             person("all but " + o + " of one topic", all[0], all[1], all[2], all[3], new Entry(TOPIC, LITERAL, "r-one", o, DENY, "*"));
         person("from elsewhere", new Entry(TOPIC, PREFIXED, "r", ALL, ALLOW, "10.9.8.7"), new Entry(CLUSTER, LITERAL, "kafka-cluster", ALL, ALLOW, "127.0.0.1"));
+        person("from a range", new Entry(TOPIC, PREFIXED, "r", ALL, ALLOW, "127.0.0.0/8"), new Entry(TOPIC, PREFIXED, "r", WRITE, DENY, "127.0.0.0/31"),
+            new Entry(TOPIC, PREFIXED, "r", READ, DENY, "127.0.0.2/31"), new Entry(GROUP, PREFIXED, "r", ALL, ALLOW, "::/0"));
         for (int o : new int[] {MAKE_TOKENS, SEE_TOKENS, ALL}) person("user " + o, new Entry(USER, LITERAL, "User:admin", o, ALLOW, "*"));
         person("tokens", new Entry(TOKEN, LITERAL, "*", DESCRIBE, ALLOW, "*"));
         person("any topic", new Entry(TOPIC, LITERAL, "*", WRITE, ALLOW, "*"), new Entry(TOPIC, PREFIXED, "r-o", WRITE, DENY, "*"));
@@ -109,6 +111,7 @@ public class Rights extends Differential {
         all("DescribeQuorum", "of nothing", "{topics:[]}");
         all("ElectLeaders", "of one", "{electionType:0,topicPartitions:[{topic:'r-one',partitions:[0]}],timeoutMs:1000}");
         all("UnregisterBroker", "77", "{brokerId:77}");
+        all("UnregisterController", "77", "{controllerId:77}");
         all("UpdateFeatures", "of what is not there", "{timeoutMs:1000,featureUpdates:[{feature:'no.such',maxVersionLevel:1,upgradeType:1}],validateOnly:true}");
         all("ListConfigResources", "all", "{resourceTypes:[16]}");
         all("WriteTxnMarkers", "for nobody", "{markers:[{producerId:-1,producerEpoch:0,transactionResult:false,topics:[{name:'r-one',partitionIndexes:[0]}],coordinatorEpoch:0}]}");
@@ -209,6 +212,8 @@ public class Rights extends Differential {
         settle(entries);
         all("DescribeAcls", "of topics", "{resourceTypeFilter:2,resourceNameFilter:'r-one',patternTypeFilter:2,principalFilter:null,hostFilter:null,operation:1,permissionType:1}");
         all("DescribeAcls", "of one user", "{resourceTypeFilter:1,resourceNameFilter:null,patternTypeFilter:1,principalFilter:'User:u5',hostFilter:null,operation:1,permissionType:1}");
+        for (String host : new String[] {"", "/", "10.0.0.0/33", "::/129", "010.0.0.0/8", "[::1]/128"})
+            top("CreateAcls", "from " + host, "{creations:[{resourceType:3,resourceName:'h',resourcePatternType:3,principal:'User:a',host:'" + host + "',operation:3,permissionType:3}]}");
         for (int v = 1; v <= 3; v++)
             for (String bad : new String[] {"9,'r',3,'User:a'", "2,'r',1,'User:a'", "2,'r',2,'User:a'", "4,'r',3,'User:a'", "2,'',3,'User:a'", "2,'r',3,'a'", "2,'r',3,''", "2,'r',3,'User:'"}) {
                 String[] f = bad.split(",");

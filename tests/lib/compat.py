@@ -52,7 +52,7 @@ def write(port, matrix):
     have, want = advertised(port), kafka()
     out = ["# Compatibility", "", "Use this page to check whether an upgrade, an API version or a client is supported. `./test clients` generates it; do not edit it.", "", *PROMISES.split("\n"), "## APIs", "",
            "The table compares moldau's API versions with Apache Kafka's. A dash marks an API that moldau neither supports nor advertises.", "",
-           "| Key | API | moldau | Apache Kafka 4.3.1 |", "|---|---|---|---|"]
+           "| Key | API | moldau | Apache Kafka 4.4.0 |", "|---|---|---|---|"]
     for key in sorted(want):
         name, (lo, hi), on_broker = want[key]
         if not on_broker or hi < lo:

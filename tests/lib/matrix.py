@@ -13,7 +13,7 @@ def clients():
     py = install.python()
     yield "confluent-kafka 2.11.1 (Python)", [py, HERE + "/confluent_scenario.py"], {}
     yield "kafka-python 2.2.15", [py, HERE + "/kafka_python_scenario.py"], {}
-    yield "Java 4.3.1", install.java(), {}
+    yield "Java 4.4.0", install.java(), {}
     yield "franz-go 1.17.1 and Sarama 1.43.3 (Go)", [install.go() + "/scenario"], {}
     yield ("kafkajs 2.2.4 and confluent-kafka-javascript 1.10.1", ["node", HERE + "/js/main.js"],
            {"NODE_PATH": install.node() + "/node_modules"})

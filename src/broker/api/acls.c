@@ -2,6 +2,8 @@
  */
 #include "api/handlers.h"
 #include "api/seen.h"
+#include "auth/cidr.h"
+#include "ctl/feature.h"
 #include "kp/access_control_entry_record.h"
 #include "kp/create_acls.h"
 #include "kp/delete_acls.h"
@@ -128,7 +130,20 @@ static const char *entry_fault(const struct acl *e)
     if (e->permission != ACL_DENY && e->permission != ACL_ALLOW) return "Invalid permissionType";
     if (!colon || colon == e->principal.p)
         return "expected a string in format principalType:principalName, such as User:alice";
-    return NULL;
+    return e->host.n ? NULL : "Host pattern cannot be null or empty";
+}
+
+/* A host with a slash is a range of addresses, which older brokers would ignore. */
+static int16_t range_error(const struct image *im, struct slice host, struct slice *message)
+{
+    if (!memchr(host.p, '/', host.n)) return KERR_NONE;
+    if (image_metadata_version(im) < MV_CIDR) {
+        *message = slice_cstr("CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.");
+        return KERR_UNSUPPORTED_VERSION;
+    }
+    if (cidr_valid(host)) return KERR_NONE;
+    *message = slice_cstr("Invalid CIDR notation: expected a range such as 10.0.0.0/8 or 2001:db8::/32");
+    return KERR_INVALID_REQUEST;
 }
 
 static bool found_one(void *arg, const struct acl_id *id, const struct acl *e)
@@ -149,6 +164,9 @@ static void create_acls_build(struct ctl_op *op, struct broker *zero, struct ctl
     for (int32_t i = 0; i < x->in.creations_n; i++) {
         const struct acl e = asked_entry(&x->in.creations[i]);
         bool there = false;
+        if (!x->out.results[i].error_code)
+            x->out.results[i].error_code =
+                range_error(&zero->image, e.host, &x->out.results[i].error_message);
         if (x->out.results[i].error_code) continue;
         strbuf_reset(&key);
         strbuf_printf(&key, "%d %d %d %d %zu %zu ", e.resource, e.pattern, e.operation, e.permission,

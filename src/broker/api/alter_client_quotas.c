@@ -132,6 +132,7 @@ static bool value_check(struct slice key, double value, bool of_ip, struct strbu
     int n = (int)key.n;
     const char *name = (const char *)key.p;
     if (i == NELEMS(settings)) strbuf_printf(why, "Invalid configuration key %.*s", n, name);
+    else if (!__builtin_isfinite(value)) strbuf_printf(why, "Quota %.*s must be a finite number", n, name);
     else if (!(value > 0)) strbuf_printf(why, "Quota %.*s must be greater than 0", n, name);
     else if (settings[i].whole && value > settings[i].most)
         strbuf_printf(why, "Proposed value for %.*s is too large for %s.", n, name, settings[i].type);

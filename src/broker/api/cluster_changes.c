@@ -1,7 +1,8 @@
-/* UnregisterBroker and UpdateFeatures: decided by the controller (ctl/cluster.c). */
+/* UnregisterBroker, UnregisterController and UpdateFeatures: decided by the controller (ctl/cluster.c). */
 #include "api/handlers.h"
 #include "controller/kraft.h"
 #include "kp/unregister_broker.h"
+#include "kp/unregister_controller.h"
 #include "kp/update_features.h"
 
 struct cluster_change {
@@ -10,6 +11,7 @@ struct cluster_change {
     int16_t error;
     struct slice message;
     struct kp_unregister_broker_request unregister;
+    struct kp_unregister_controller_request retire;
     struct kp_update_features_request update;
     struct kraft_asked upgrade; /* of the quorum */
     bool trial;                 /* then first of all it is seen whether the features will do */
@@ -78,6 +80,38 @@ void api_unregister_broker(struct req *r)
     if (!API_READ(r, unregister_broker, &x->unregister)) return;
     x->op.build = unregister_build;
     x->op.done = unregister_done;
+    change_submit(x);
+}
+
+/* ---- UnregisterController ---- */
+static void retire_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
+{
+    struct cluster_change *x = CONTAINER_OF(op, struct cluster_change, op);
+    struct strbuf why;
+    int rc = ERR_INVALID_REQUEST;
+    strbuf_init(&why);
+    if (x->retire.controller_id == now->node_id)
+        strbuf_add_cstr(&why, "Controller cannot unregister itself while it is active.");
+    else rc = ctl_unregister_controller(&zero->image, x->retire.controller_id, rs, &why);
+    change_result(x, rc, &why);
+}
+
+static void retire_done(struct ctl_op *op, struct shard *home)
+{
+    struct cluster_change *x = CONTAINER_OF(op, struct cluster_change, op);
+    (void)home;
+    if (api_passed_back(x->r, op)) return;
+    change_done(x);
+    struct kp_unregister_controller_response out = {.error_code = x->error, .error_message = x->message};
+    API_REPLY(x->r, unregister_controller, &out);
+}
+
+void api_unregister_controller(struct req *r)
+{
+    struct cluster_change *x = change_new(r);
+    if (!API_READ(r, unregister_controller, &x->retire)) return;
+    x->op.build = retire_build;
+    x->op.done = retire_done;
     change_submit(x);
 }
 

@@ -27,7 +27,7 @@
     X(ADD_PARTITIONS_TO_TXN, api_add_partitions_to_txn, 0, 5)                                                \
     X(ADD_OFFSETS_TO_TXN, api_add_offsets_to_txn, 0, 4)                                                      \
     X(END_TXN, api_end_txn, 0, 5)                                                                            \
-    X(TXN_OFFSET_COMMIT, api_txn_offset_commit, 0, 5)                                                        \
+    X(TXN_OFFSET_COMMIT, api_txn_offset_commit, 0, 6)                                                        \
     X(WRITE_TXN_MARKERS, api_write_txn_markers, 1, 2)                                                        \
     X(DESCRIBE_CONFIGS, api_describe_configs, 1, 4)                                                          \
     X(ALTER_CONFIGS, api_alter_configs, 0, 2)                                                                \
@@ -54,6 +54,7 @@
     X(LIST_TRANSACTIONS, api_list_transactions, 0, 2)                                                        \
     X(DESCRIBE_TRANSACTIONS, api_describe_transactions, 0, 0)                                                \
     X(UNREGISTER_BROKER, api_unregister_broker, 0, 0)                                                        \
+    X(UNREGISTER_CONTROLLER, api_unregister_controller, 0, 0)                                                \
     X(UPDATE_FEATURES, api_update_features, 0, 2)                                                            \
     X(DESCRIBE_CLUSTER, api_describe_cluster, 0, 2)                                                          \
     X(DESCRIBE_PRODUCERS, api_describe_producers, 0, 0)                                                      \

@@ -10,6 +10,16 @@
 
 #define SOFTWARE_BYTES_MAX 256 /* of the name and version that client metrics subscriptions match */
 
+/* KIP-1242: a client may name the cluster and the broker that it expects at this address. */
+static int16_t destination_error(struct req *r, const struct kp_api_versions_request *in)
+{
+    const struct broker *b = req_broker(r);
+    if ((in->cluster_id.p == NULL) != (in->node_id == -1)) return KERR_INVALID_REQUEST;
+    if (!in->cluster_id.p || r->conn->listener->controller || !r->conn->known) return KERR_NONE;
+    bool here = in->node_id == b->node->id && slice_eq_cstr(in->cluster_id, b->node->cluster_id);
+    return here ? KERR_NONE : KERR_REBOOTSTRAP_REQUIRED;
+}
+
 void api_api_versions(struct req *r)
 {
     struct broker *b = req_broker(r);
@@ -24,6 +34,7 @@ void api_api_versions(struct req *r)
         r->version = 0;
     } else if (!API_READ(r, api_versions, &in)) return;
     else if (r->version >= 3) {
+        out.error_code = destination_error(r, &in);
         for (int i = 0; i < 2; i++) {
             struct slice s = i ? in.client_software_version : in.client_software_name;
             bool ok = s.n > 0;

@@ -70,6 +70,7 @@
     X(DESCRIBE_TRANSACTIONS, DESCRIBE, TRANSACTIONAL_ID)                                                     \
     X(DESCRIBE_TRANSACTIONS, DESCRIBE, TOPIC)                                                                \
     X(UNREGISTER_BROKER, ALTER, CLUSTER)                                                                     \
+    X(UNREGISTER_CONTROLLER, ALTER, CLUSTER)                                                                 \
     X(UPDATE_FEATURES, ALTER, CLUSTER)                                                                       \
     X(DESCRIBE_CLUSTER, DESCRIBE, CLUSTER) /* to be told what one may do */                                  \
     X(DESCRIBE_PRODUCERS, READ, TOPIC)                                                                       \

@@ -48,6 +48,20 @@ static void committed(struct group_request *g)
     }
     API_REPLY(g->r, txn_offset_commit, &x->out);
 }
+/* A request has a topic's name or its id (KIP-1319); this fills in the other. */
+static int16_t commit_topic_find(struct req *r, offset_topic *t, int32_t *parts_n)
+{
+    const struct image *im = &req_broker(r)->image;
+    bool by_id = r->version >= 6;
+    const struct image_topic *it = by_id ? image_topic_by_id(im, t->topic_id) : image_topic(im, t->name);
+    if (by_id && !it) return KERR_UNKNOWN_TOPIC_ID;
+    if (by_id) t->name = arena_slice_dup(&r->arena, slice_cstr(it->name));
+    if (!api_authorize(r, ACL_READ, ACL_TOPIC, t->name)) return KERR_TOPIC_AUTHORIZATION_FAILED;
+    if (!it) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    t->topic_id = it->id;
+    *parts_n = it->parts_n;
+    return KERR_NONE;
+}
 /* Fills known with what may be committed, and out with the errors of the rest; the number of partitions. */
 static int32_t commit_check(struct txn_commit *x, struct req *r)
 {
@@ -59,23 +73,21 @@ static int32_t commit_check(struct txn_commit *x, struct req *r)
     x->out.topics_n = x->in.topics_n;
     for (int32_t i = 0; i < x->in.topics_n; i++) {
         const offset_topic *t = &x->in.topics[i];
-        const struct image_topic *it = image_topic(&req_broker(r)->image, t->name);
-        bool may = api_authorize(r, ACL_READ, ACL_TOPIC, t->name);
         offset_topic k = *t;
+        int32_t parts_n = 0;
+        int16_t error = commit_topic_find(r, &k, &parts_n);
         k.partitions = arena_zalloc(&r->arena, (size_t)t->partitions_n, sizeof *k.partitions);
         k.partitions_n = 0;
         x->out.topics[i].name = t->name;
+        x->out.topics[i].topic_id = t->topic_id;
         x->out.topics[i].partitions_n = t->partitions_n;
         x->out.topics[i].partitions =
             arena_zalloc(&r->arena, (size_t)t->partitions_n, sizeof *x->out.topics[i].partitions);
         for (int32_t p = 0; p < t->partitions_n; p++) {
             int32_t index = t->partitions[p].partition_index;
-            bool there = it && index >= 0 && index < it->parts_n;
             x->out.topics[i].partitions[p].partition_index = index;
-            x->out.topics[i].partitions[p].error_code = !may     ? KERR_TOPIC_AUTHORIZATION_FAILED
-                                                        : !there ? KERR_UNKNOWN_TOPIC_OR_PARTITION
-                                                                 : 0;
-            if (may && there) k.partitions[k.partitions_n++] = t->partitions[p];
+            if (index >= 0 && index < parts_n) k.partitions[k.partitions_n++] = t->partitions[p];
+            else x->out.topics[i].partitions[p].error_code = error ? error : KERR_UNKNOWN_TOPIC_OR_PARTITION;
         }
         good += k.partitions_n;
         if (k.partitions_n) x->known.topics[x->known.topics_n++] = k;

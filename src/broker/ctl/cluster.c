@@ -32,6 +32,23 @@ int ctl_unregister_broker(const struct image *im, struct ctl_now *now, int32_t i
     return 0;
 }
 
+int ctl_unregister_controller(const struct image *im, int32_t id, struct ctl_records *rs, struct strbuf *err)
+{
+    uint8_t key[4];
+    store_be32(key, (uint32_t)id);
+    if (image_metadata_version(im) < MV_UNREGISTER) {
+        strbuf_add_cstr(err, "The current MetadataVersion is too old to support controller unregistration.");
+        return ERR_UNSUPPORTED_VERSION;
+    }
+    if (!image_fact(im, IMAGE_CONTROLLER, slice_of(key, sizeof key))) {
+        strbuf_printf(err, "Controller ID %d is not currently registered.", id);
+        return ERR_CONTROLLER_ID_NOT_REGISTERED;
+    }
+    struct kp_unregister_controller_record r = {.controller_id = id};
+    ctl_put(rs, &kp_unregister_controller_record_message, 0, &r);
+    return 0;
+}
+
 /* ---- features ---- */
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 #define METADATA_VERSION "metadata.version"

@@ -122,6 +122,11 @@ int ctl_check_replicas(const struct image *im, const int32_t *ids, int32_t n, st
             strbuf_printf(
                 why, "The manual partition assignment includes broker %d, but no such broker is registered.",
                 v[i]);
+        else if (!placement_has_dir(image_broker(im, v[i])))
+            strbuf_printf(why,
+                          "The manual partition assignment includes broker %d, but all its log directories "
+                          "are cordoned.",
+                          v[i]);
         else continue;
         rc = ERR_INVALID_REPLICA_ASSIGNMENT;
     }

@@ -100,7 +100,7 @@ int ctl_update_features(const struct image *im, const struct ctl_now *now,
 /* A broker that will not come back; never this one. */
 int ctl_unregister_broker(const struct image *im, struct ctl_now *now, int32_t id, struct ctl_records *rs,
                           struct strbuf *why) MUST_USE;
-/* Removes a controller's registration. The caller checks that it is not a voter. */
+/* Removes a controller's registration. The caller checks that it is not the active one. */
 int ctl_unregister_controller(const struct image *im, int32_t id, struct ctl_records *rs,
                               struct strbuf *err) MUST_USE;
 

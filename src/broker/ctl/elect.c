@@ -10,7 +10,7 @@
  * 3. Every change of the leader is a new leader epoch; so is the loss of a replica, which makes the others
  *    forget it.
  *
- * Source: KIP-631, KIP-966, and what Apache Kafka 4.3 does. */
+ * Source: KIP-631, KIP-966, and what Apache Kafka 4.4 does. */
 #include "ctl/elect.h"
 #include "ctl/feature.h"
 #include "ctl/placement.h"

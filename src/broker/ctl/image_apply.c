@@ -441,7 +441,7 @@ static int end(struct image_draft *d, struct image *im, bool commit, char why[16
     }
 #define NOTHING (void)r
 
-/* Every type of record there is in Kafka 4.3. im NULL: it is only judged. */
+/* Every type of record there is in Kafka 4.4. im NULL: it is only judged. */
 static int judge_type(struct image_draft *d, struct image *im, uint32_t type, uint32_t version,
                       struct kp_reader *in, struct arena *a, struct slice record, char why[160])
 {
@@ -471,6 +471,8 @@ static int judge_type(struct image_draft *d, struct image *im, uint32_t type, ui
                set_fenced(im, r.id, false))
         RECORD(register_controller_record, KP_REGISTER_CONTROLLER_RECORD, 0, NOTHING,
                controller_fact(im, r.controller_id, record))
+        RECORD(unregister_controller_record, KP_UNREGISTER_CONTROLLER_RECORD, 0, NOTHING,
+               controller_fact(im, r.controller_id, gone))
         RECORD(feature_level_record, KP_FEATURE_LEVEL_RECORD, feature_check(r.name, r.feature_level, why),
                NOTHING, apply_feature(im, &r))
         RECORD(producer_ids_record, KP_PRODUCER_IDS_RECORD, 0, NOTHING,
@@ -531,6 +533,7 @@ static bool known(uint32_t type, uint32_t version)
         &kp_fence_broker_record_message,
         &kp_unfence_broker_record_message,
         &kp_register_controller_record_message,
+        &kp_unregister_controller_record_message,
         &kp_feature_level_record_message,
         &kp_producer_ids_record_message,
         &kp_client_quota_record_message,

@@ -50,6 +50,9 @@ static void drop_fact(const struct image_fact *f, struct ctl_records *rs)
     } else if (f->kind == IMAGE_SCRAM) { /* its key: the mechanism in a byte, the user */
         struct kp_remove_user_scram_credential_record r = {slice_of(key.p + 1, key.n - 1), (int8_t)key.p[0]};
         ctl_put(rs, &kp_remove_user_scram_credential_record_message, 0, &r);
+    } else if (f->kind == IMAGE_CONTROLLER) {
+        struct kp_unregister_controller_record r = {.controller_id = (int32_t)load_be32(key.p)};
+        ctl_put(rs, &kp_unregister_controller_record_message, 0, &r);
     } else if (f->kind == IMAGE_TOKEN) {
         struct kp_remove_delegation_token_record r = {.token_id = key};
         ctl_put(rs, &kp_remove_delegation_token_record_message, 0, &r);
@@ -63,17 +66,14 @@ static void drop_fact(const struct image_fact *f, struct ctl_records *rs)
     arena_fini(&a);
 }
 
-/* No record removes a controller. */
-static void drop_facts(struct image *im, const struct image *to, struct ctl_records *rs)
+static void drop_facts(const struct image *im, const struct image *to, struct ctl_records *rs)
 {
     for (int kind = 0; kind < IMAGE_KINDS_N; kind++) {
         int n;
         struct image_fact **v = image_facts(im, (enum image_kind)kind, &n);
         for (int i = 0; i < n; i++) {
             const struct slice key = slice_of(v[i]->bytes, v[i]->key_n);
-            if (image_fact(to, (enum image_kind)kind, key)) continue;
-            if (kind == IMAGE_CONTROLLER) image_fact_set(im, IMAGE_CONTROLLER, key, (struct slice){0});
-            else drop_fact(v[i], rs);
+            if (!image_fact(to, (enum image_kind)kind, key)) drop_fact(v[i], rs);
         }
         free(v);
     }

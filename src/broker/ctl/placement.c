@@ -3,7 +3,7 @@
  * each ring further than the one before. When as many partitions are placed as brokers live, the order has
  * come around, and the rings are shuffled so that the same brokers do not meet in every partition.
  *
- * Source: KIP-36, KIP-631, and what Apache Kafka 4.3 does. */
+ * Source: KIP-36, KIP-631, and what Apache Kafka 4.4 does. */
 #include "ctl/placement.h"
 
 #include <stdlib.h>
@@ -19,16 +19,20 @@ struct placement_rack {
     struct ring live, fenced;
 };
 
-bool placement_usable(const struct image_broker *b)
+bool placement_has_dir(const struct image_broker *b)
 {
     int left = 0;
-    if (b->shutting_down) return false;
     for (int i = 0; i < b->dirs_n; i++) {
         bool cordoned = false;
         for (int k = 0; k < b->cordoned_n; k++) cordoned |= uuid_eq(b->dirs[i], b->cordoned[k]);
         left += !cordoned;
     }
     return left > 0 || b->dirs_n == 0; /* before directories were told, none could be cordoned */
+}
+
+bool placement_usable(const struct image_broker *b)
+{
+    return !b->shutting_down && placement_has_dir(b);
 }
 
 static int cmp_id(const void *a, const void *b)

@@ -27,6 +27,8 @@ void placement_next(struct placement *p, int32_t replicas_n, int32_t *out);
 /* Whether a broker may get replicas of new partitions: it does not shut down, and not all of its log
  * directories are cordoned. It may be fenced. */
 bool placement_usable(const struct image_broker *b);
+/* Whether it has a log directory that is not cordoned. */
+bool placement_has_dir(const struct image_broker *b);
 /* The log directory of a new replica on this broker: its only one; of this node the one with the fewest
  * partitions, which is counted in now; DIR_UNASSIGNED: the broker chooses and tells by AssignReplicasToDirs.
  */

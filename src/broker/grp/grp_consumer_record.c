@@ -1,4 +1,4 @@
-/* The records of consumer groups in __consumer_offsets, as Kafka 4.3 has them: the epoch, then for each
+/* The records of consumer groups in __consumer_offsets, as Kafka 4.4 has them: the epoch, then for each
  * member what it said, what it shall have and what it has. */
 #include "grp/grp_consumer.h"
 #include "kp/consumer_group_current_member_assignment_record.h"

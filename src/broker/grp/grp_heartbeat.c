@@ -550,8 +550,7 @@ int grp_consumer_commit_error(const struct grp_group *g, struct slice member_id,
     const struct grp_reader *m = grp_reader_find(g, member_id);
     if (!m) return KERR_UNKNOWN_MEMBER_ID;
     if (epoch == m->epoch) return KERR_NONE;
-    /* TxnOffsetCommit is older than consumer groups: its clients know only the one error. */
-    return m->classic || transactional ? KERR_ILLEGAL_GENERATION : KERR_STALE_MEMBER_EPOCH;
+    return m->classic ? KERR_ILLEGAL_GENERATION : KERR_STALE_MEMBER_EPOCH;
 }
 bool grp_consumer_had(const struct grp_ctx *c, const struct grp_group *g, struct slice member_id,
                       int32_t epoch, struct slice topic, int32_t partition)

@@ -340,12 +340,15 @@ void grp_on_txn_offset_commit(struct grp_ctx *c)
     struct grp_waiter *w = c->ev->waiter;
     struct grp_group *g = grp_find(c->s, q->group_id);
     if (!g && q->generation_id >= 0) {
-        grp_reject(c, KERR_ILLEGAL_GENERATION);
+        grp_reject(c, w->version >= 6 ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION);
         return;
     }
     if (!g) g = grp_create(c, q->group_id);
     int error = commit_error(g, q->member_id, q->group_instance_id, q->generation_id, true);
     if (is_behind(g, error) && had_all_txn(c, g, q)) error = KERR_NONE;
+    /* Before version 6, clients know only one error for an old epoch. */
+    if (error == KERR_STALE_MEMBER_EPOCH || (g->kind && is_behind(g, error)))
+        error = w->version >= 6 ? KERR_STALE_MEMBER_EPOCH : KERR_ILLEGAL_GENERATION;
     if (error) {
         grp_note(c, GRP_COMMIT_REFUSED, q->group_id, grp_member_find(g, q->member_id), error, 1);
         grp_reject(c, (int16_t)error);
@@ -373,7 +376,8 @@ void grp_on_txn_offset_commit(struct grp_ctx *c)
                                          .metadata = part->committed_metadata.p ? part->committed_metadata
                                                                                 : slice_cstr(""),
                                          .commit_ms = c->now_ms,
-                                         .expire_ms = -1};
+                                         .expire_ms = -1,
+                                         .topic_id = from->topic_id};
             grp_record_offset(c, grp_offset_get(c->s, g, from->name, part->partition_index), &v,
                               q->producer_id);
         }

@@ -1,5 +1,5 @@
 /* Records of __consumer_offsets: a key of int16 type and the key's fields, a value of int16 version and the
- * value's fields. Versions as Kafka 4.3 writes them: groups 3, offsets 1 with an expiry and else 3 or 4 (with
+ * value's fields. Versions as Kafka 4.4 writes them: groups 3, offsets 1 with an expiry and else 3 or 4 (with
  * a topic id). */
 #include "grp/grp_consumer.h"
 #include "base/grow.h"

@@ -1,4 +1,4 @@
-/* moldau acls: what kafka-acls.sh of Apache Kafka 4.3 does. Entries come sorted, where Kafka's tool has them
+/* moldau acls: what kafka-acls.sh of Apache Kafka 4.4 does. Entries come sorted, where Kafka's tool has them
  * in the order of a hash table. moldau acl explain says what the entries of a cluster decide, and which one.
  */
 #include "admin/acls_int.h"

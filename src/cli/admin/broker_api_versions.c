@@ -1,7 +1,7 @@
-/* moldau broker-api-versions: what kafka-broker-api-versions.sh of Apache Kafka 4.3 prints: for every broker
+/* moldau broker-api-versions: what kafka-broker-api-versions.sh of Apache Kafka 4.4 prints: for every broker
  * the versions it offers of each API and the newest one that this client can use too. */
+#include "admin/nodes.h"
 #include "cli/report.h"
-#include "cli/tools.h"
 #include "base/hash.h"
 
 #include <stdio.h>
@@ -36,14 +36,20 @@ static void print_api(const char *comma, const struct kp_api *api, int16_t key,
     else printf(" [usable: %d]", usable);
 }
 
-static void print_versions(const struct kp_metadata_response_broker *b,
-                           const struct kp_api_versions_response *r)
+void nodes_print_versions(struct admin *a, const struct kp_metadata_response_broker *b)
 {
+    const struct kp_api_versions_response *r;
     const char *comma = "";
     printf("%.*s:%d (id: %d rack: ", (int)b->host.n, (const char *)b->host.p, b->port, b->node_id);
     if (b->rack.p) printf("%.*s", (int)b->rack.n, (const char *)b->rack.p);
     else printf("null");
-    printf(" isFenced: false) -> (");
+    printf(" isFenced: false) -> ");
+    strbuf_reset(&a->why);
+    if (caller_api_versions(&a->c, b->node_id, &r, &a->why)) {
+        printf("ERROR: %s\n", strbuf_cstr(&a->why));
+        return;
+    }
+    printf("(");
     for (int16_t key = 0; key <= KP_API_KEY_MAX; key++) {
         const struct kp_api *api = kp_api_find(key);
         const struct kp_api_versions_response_version *v = find(r, key);
@@ -115,20 +121,9 @@ int broker_api_versions_main(int argc, char **argv)
     if (rc) fprintf(stderr, "Request METADATA failed on brokers [%s]: %s\n", bootstrap, strbuf_cstr(&a.why));
     if (rc == 0) sort_brokers(&meta);
     for (int32_t i = 0; rc == 0 && i < meta.brokers_n; i++) {
-        const struct kp_api_versions_response *r;
-        const struct kp_metadata_response_broker *b = &meta.brokers[i];
         strbuf_reset(&a.why);
-        if (json) {
-            report_versions(json, &a, b);
-            continue;
-        }
-        if (caller_api_versions(&a.c, b->node_id, &r, &a.why) == 0) {
-            print_versions(b, r);
-            continue;
-        }
-        printf("%.*s:%d (id: %d rack: ", (int)b->host.n, (const char *)b->host.p, b->port, b->node_id);
-        printf("%.*s isFenced: false) -> ERROR: %s\n", b->rack.p ? (int)b->rack.n : 4,
-               b->rack.p ? (const char *)b->rack.p : "null", strbuf_cstr(&a.why));
+        if (json) report_versions(json, &a, &meta.brokers[i]);
+        else nodes_print_versions(&a, &meta.brokers[i]);
     }
     report_end(json, "brokers", rc);
     admin_close(&a);

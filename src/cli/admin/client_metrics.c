@@ -1,4 +1,4 @@
-/* moldau client-metrics: kafka-client-metrics.sh of Apache Kafka 4.3. A subscription is a resource with three
+/* moldau client-metrics: kafka-client-metrics.sh of Apache Kafka 4.4. A subscription is a resource with three
  * settings. */
 #include "cli/commands.h"
 #include "cli/report.h"

@@ -1,10 +1,12 @@
-/* moldau cluster: what kafka-cluster.sh of Apache Kafka 4.3 does: tells a cluster's id and where its nodes
- * are, and has it forget a broker that is gone. */
+/* moldau cluster: what kafka-cluster.sh of Apache Kafka 4.4 does: tells a cluster's id and where its nodes
+ * are, and has it forget a node that is gone. */
+#include "admin/nodes.h"
 #include "cli/args.h"
 #include "cli/report.h"
 #include "cli/tools.h"
 #include "kp/describe_cluster.h"
 #include "kp/unregister_broker.h"
+#include "kp/unregister_controller.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +16,8 @@
 
 static bool wants_json(const struct arg_command *c)
 {
-    return strcmp(c->name, "unregister") != 0 && report_wanted(args_value(c, "output"), true);
+    return (strcmp(c->name, "cluster-id") == 0 || strcmp(c->name, "list-endpoints") == 0) &&
+           report_wanted(args_value(c, "output"), true);
 }
 
 static int cluster_id(struct admin *a, const struct arg_command *c)
@@ -45,6 +48,51 @@ static int unregister(struct admin *a, const struct arg_command *c)
     if (rc == 0 && r.error_code) rc = admin_fail_code(a, r.error_code, r.error_message);
     if (rc) return admin_uncaught(a);
     printf("Broker %d is no longer registered.\n", q.broker_id);
+    return 0;
+}
+
+static int16_t controller_code(const void *resp)
+{
+    return ((const struct kp_unregister_controller_response *)resp)->error_code;
+}
+
+int nodes_unregister_controller(struct admin *a, int32_t id)
+{
+    struct kp_unregister_controller_request q = {.controller_id = id};
+    struct kp_unregister_controller_response r;
+    int rc = admin_decide(a, KP_API_UNREGISTER_CONTROLLER, &q, &r, controller_code);
+    return rc == 0 && r.error_code ? admin_fail_code(a, r.error_code, r.error_message) : rc;
+}
+
+static int unregister_controller(struct admin *a, const struct arg_command *c)
+{
+    int32_t id = args_int(PROGRAM, c, "id", 0);
+    int rc = nodes_unregister_controller(a, id);
+    if (rc == ERR_UNSUPPORTED_VERSION)
+        printf("The target cluster does not support the controller unregistration API.\n");
+    else if (rc) return admin_uncaught(a);
+    else printf("Controller %d is no longer registered.\n", id);
+    return 0;
+}
+
+static int node_id_cmp(const void *a, const void *b)
+{
+    const struct kp_describe_cluster_response_broker *x = a, *y = b;
+    return (x->broker_id > y->broker_id) - (x->broker_id < y->broker_id);
+}
+
+static int api_versions(struct admin *a, const struct arg_command *c)
+{
+    struct kp_describe_cluster_response r;
+    (void)c;
+    if (admin_cluster(a, false, &r)) return admin_uncaught(a);
+    if (r.brokers_n > 1) qsort(r.brokers, (size_t)r.brokers_n, sizeof *r.brokers, node_id_cmp);
+    for (int32_t i = 0; i < r.brokers_n; i++) {
+        const struct kp_describe_cluster_response_broker *b = &r.brokers[i];
+        struct kp_metadata_response_broker node = {
+            .node_id = b->broker_id, .host = b->host, .port = b->port, .rack = b->rack};
+        nodes_print_versions(a, &node);
+    }
     return 0;
 }
 
@@ -135,6 +183,15 @@ int cluster_main(int argc, char **argv)
                                      .required = true,
                                      .help = "the broker to unregister"},
                                     {0}};
+    struct arg controller_args[] = {TO,
+                                    CONFIG,
+                                    {.name = "id",
+                                     .letter = 'i',
+                                     .takes_value = true,
+                                     .required = true,
+                                     .help = "the controller to unregister"},
+                                    {0}};
+    struct arg versions_args[] = {TO, CONFIG, {0}};
     struct arg list_args[] = {
         TO, CONFIG, {.name = "include-fenced-brokers", .help = "include fenced brokers"}, REPORT_OPTION, {0}};
     const struct arg_command commands[] = {
@@ -142,17 +199,25 @@ int cluster_main(int argc, char **argv)
          id_args},
         {"unregister", "usage: kafka-cluster unregister" USAGE_CONFIG " --id ID\n" USAGE_TO,
          "unregister a broker", unregister_args},
+        {"unregister-controller",
+         "usage: kafka-cluster unregister-controller" USAGE_CONFIG " --id ID\n" USAGE_TO,
+         "unregister a controller", controller_args},
         {"list-endpoints",
          "usage: kafka-cluster list-endpoints" USAGE_CONFIG
          "\n                     [--include-fenced-brokers]\n" USAGE_TO,
          "list the endpoints of the nodes", list_args},
+        {"api-versions", "usage: kafka-cluster api-versions" USAGE_CONFIG "\n" USAGE_TO,
+         "show the API versions of the nodes", versions_args},
         {0}};
-    static int (*const run[])(struct admin *, const struct arg_command *) = {cluster_id, unregister,
-                                                                             list_endpoints};
+    static int (*const run[])(struct admin *, const struct arg_command *) = {
+        cluster_id, unregister, unregister_controller, list_endpoints, api_versions};
     struct admin a;
-    const struct arg_command *c =
-        args_command(PROGRAM, "usage: kafka-cluster [-h] {cluster-id,unregister,list-endpoints} ...",
-                     commands, argc, argv);
+    const struct arg_command *c = args_command(
+        PROGRAM,
+        "usage: kafka-cluster [-h]\n"
+        "                     {cluster-id,unregister,unregister-controller,list-endpoints,api-versions}\n"
+        "                     ...",
+        commands, argc, argv);
     args_parse(PROGRAM, c, argc - 1, argv + 1);
     if (args_given(c, "config")) {
         if (args_given(c, "command-config"))

@@ -1,4 +1,4 @@
-/* moldau configs: what kafka-configs.sh of Apache Kafka 4.3 does, with its options and its text. */
+/* moldau configs: what kafka-configs.sh of Apache Kafka 4.4 does, with its options and its text. */
 #include "admin/configs_int.h"
 #include "cli/report.h"
 #include "conf/conf.h"

@@ -1,4 +1,4 @@
-/* moldau delegation-tokens: what kafka-delegation-tokens.sh of Apache Kafka 4.3 does. */
+/* moldau delegation-tokens: what kafka-delegation-tokens.sh of Apache Kafka 4.4 does. */
 #include "cli/report.h"
 #include "cli/tools.h"
 #include "auth/base64.h"

@@ -1,4 +1,4 @@
-/* moldau delete-records: what kafka-delete-records.sh of Apache Kafka 4.3 does: moves the log start offsets
+/* moldau delete-records: what kafka-delete-records.sh of Apache Kafka 4.4 does: moves the log start offsets
  * of partitions to those of a JSON file. A partition that does not exist is told at once; Kafka's tool asks
  * for it for a minute first. */
 #include "cli/tools.h"

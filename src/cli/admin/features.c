@@ -1,4 +1,4 @@
-/* moldau features: what kafka-features.sh of Apache Kafka 4.3 does: tells the levels of a cluster's features
+/* moldau features: what kafka-features.sh of Apache Kafka 4.4 does: tells the levels of a cluster's features
  * and changes them. */
 #include "files/storage_int.h"
 #include "cli/report.h"

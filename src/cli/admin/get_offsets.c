@@ -1,4 +1,4 @@
-/* moldau get-offsets: what kafka-get-offsets.sh of Apache Kafka 4.3 does, with its options and its text. */
+/* moldau get-offsets: what kafka-get-offsets.sh of Apache Kafka 4.4 does, with its options and its text. */
 #include "cli/report.h"
 #include "cli/tools.h"
 #include "kp/list_offsets.h"

@@ -195,8 +195,8 @@ static int64_t bounded(int64_t want, int64_t earliest, int64_t latest, struct to
     int64_t use = want > latest ? latest : want < earliest ? earliest : want;
     if (use != want)
         rk_say("WARN",
-               "New offset (%lld) is %s offset for topic partition %.*s-%d. Value will be set to %lld "
-               "(org.apache.kafka.tools.OffsetsUtils)",
+               "New offset (%lld) is %s offset for topic partition %.*s-%d. Value will be set to %lld. "
+               "(org.apache.kafka.tools.GroupOffsetsResetter)",
                (long long)want, want > latest ? "higher than latest" : "lower than earliest", (int)tp.topic.n,
                (const char *)tp.topic.p, tp.part, (long long)use);
     return use;
@@ -362,7 +362,7 @@ static int from_file(struct admin *a, const struct rows *rows, struct slice grou
     for (int i = first_row(rows, named); i < rows->n && slice_eq(rows->v[i].group, named); i++)
         group_offset_add(a, plan, rows->v[i].to.tp)->committed = rows->v[i].to.committed;
     if (!plan->n)
-        printf("\nError: No reset plan for group %.*s found\n", (int)group.n, (const char *)group.p);
+        printf("\nError: No reset plan for group %.*s found.\n", (int)group.n, (const char *)group.p);
     (void)group_offsets_merge(plan, &twice); /* the last row of a partition counts */
     return bound_all(a, plan);
 }

@@ -1,4 +1,4 @@
-/* moldau groups: what kafka-groups.sh of Apache Kafka 4.3 does: lists the groups of all types. */
+/* moldau groups: what kafka-groups.sh of Apache Kafka 4.4 does: lists the groups of all types. */
 #include "cli/report.h"
 #include "cli/tools.h"
 #include "kp/list_groups.h"

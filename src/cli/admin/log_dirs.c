@@ -1,4 +1,4 @@
-/* moldau log-dirs: what kafka-log-dirs.sh of Apache Kafka 4.3 does: the log directories of brokers and what
+/* moldau log-dirs: what kafka-log-dirs.sh of Apache Kafka 4.4 does: the log directories of brokers and what
  * lies in them, as one line of JSON, with the fields and entries in the order in which Java's maps give them.
  */
 #include "cli/id_set.h"

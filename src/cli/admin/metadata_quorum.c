@@ -1,5 +1,6 @@
-/* moldau metadata-quorum: what kafka-metadata-quorum.sh of Apache Kafka 4.3 does: tells who votes and who
+/* moldau metadata-quorum: what kafka-metadata-quorum.sh of Apache Kafka 4.4 does: tells who votes and who
  * follows in the metadata quorum, and changes its voters. */
+#include "admin/nodes.h"
 #include "cli/args.h"
 #include "cli/report.h"
 #include "cli/table.h"
@@ -320,12 +321,21 @@ static struct uuid parse_directory(const char *text)
     return id;
 }
 
+static int unregister_failed(struct admin *a, const char *step, int32_t id)
+{
+    fprintf(stderr,
+            "Failed to %s %d: %s. To unregister the controller from the cluster, run `kafka-cluster.sh "
+            "unregister-controller --id %d`.\n",
+            step, id, strbuf_cstr(&a->why), id);
+    return 1;
+}
+
 static int remove_controller(struct admin *a, const struct arg_command *c)
 {
     struct kp_remove_raft_voter_request q;
     struct kp_remove_raft_voter_response r;
     char dir[UUID_TEXT_BYTES];
-    bool dry = args_given(c, "dry-run");
+    bool dry = args_given(c, "dry-run"), unregister = args_given(c, "unregister");
     kp_remove_raft_voter_request_init(&q);
     q.cluster_id = (struct slice){0};
     q.voter_id = args_int(PROGRAM, c, "controller-id", 0);
@@ -334,11 +344,17 @@ static int remove_controller(struct admin *a, const struct arg_command *c)
     if (!dry) {
         int rc = admin_decide(a, KP_API_REMOVE_RAFT_VOTER, &q, &r, removed_code);
         if (rc == 0 && r.error_code) rc = admin_fail_code(a, r.error_code, r.error_message);
+        if (unregister && (rc == ERR_UNSUPPORTED_VERSION || rc == ERR_VOTER_NOT_FOUND))
+            return unregister_failed(a, "remove KRaft voter", q.voter_id);
         if (rc) return admin_uncaught(a);
     }
     uuid_format(q.voter_directory_id, dir);
-    printf("%s KRaft controller %d with directory id %s\n", dry ? "DRY RUN of removing " : "Removed ",
+    printf("%s KRaft controller %d with directory id %s\n", dry ? "DRY RUN of removing" : "Removed",
            q.voter_id, dir);
+    if (!unregister) return 0;
+    if (!dry && nodes_unregister_controller(a, q.voter_id))
+        return unregister_failed(a, "unregister controller", q.voter_id);
+    printf("%s KRaft controller %d\n", dry ? "DRY RUN of unregistering" : "Unregistered", q.voter_id);
     return 0;
 }
 
@@ -382,6 +398,7 @@ int metadata_quorum_main(int argc, char **argv)
                                  .required = true,
                                  .help = "the id of its log directory"},
                                 {.name = "dry-run", .help = "only show what would be done"},
+                                {.name = "unregister", .help = "also remove its registration"},
                                 {0}};
     const struct arg_command commands[] = {
         {"describe",
@@ -397,7 +414,7 @@ int metadata_quorum_main(int argc, char **argv)
          "usage: kafka-metadata-quorum " USAGE_TO "                             remove-controller [-h]\n"
          "                             --controller-id CONTROLLER_ID\n"
          "                             --controller-directory-id CONTROLLER_DIRECTORY_ID\n"
-         "                             [--dry-run]",
+         "                             [--dry-run] [--unregister]",
          "remove a controller from the voters", remove_args},
         {0}};
     static int (*const run[])(struct admin *, const struct arg_command *) = {describe, add_controller,

@@ -1,4 +1,4 @@
-/* moldau reassign-partitions: what kafka-reassign-partitions.sh of Apache Kafka 4.3 does: proposes where the
+/* moldau reassign-partitions: what kafka-reassign-partitions.sh of Apache Kafka 4.4 does: proposes where the
  * partitions of topics could be, moves them to other brokers and log directories, and tells how far that is.
  */
 #include "admin/reassign_int.h"

@@ -1,4 +1,4 @@
-/* moldau replica-verification: kafka-replica-verification.sh of Apache Kafka 4.3. Each round fetches the same
+/* moldau replica-verification: kafka-replica-verification.sh of Apache Kafka 4.4. Each round fetches the same
  * offsets from all replicas, compares the batches that all of them have committed, and advances past those.
  */
 #include "admin/group_reset.h"

@@ -1,4 +1,4 @@
-/* moldau streams-application-reset: kafka-streams-application-reset.sh of Apache Kafka 4.3. Moves a stopped
+/* moldau streams-application-reset: kafka-streams-application-reset.sh of Apache Kafka 4.4. Moves a stopped
  * application's input offsets and deletes its internal topics. Unlike Kafka's tool, it checks the options
  * before it changes anything. */
 #include "admin/group_reset.h"

@@ -1,4 +1,4 @@
-/* moldau topics: what kafka-topics.sh of Apache Kafka 4.3 does, with its options and its text. */
+/* moldau topics: what kafka-topics.sh of Apache Kafka 4.4 does, with its options and its text. */
 #include "cli/report.h"
 #include "cli/tools.h"
 #include "conf/conf.h"

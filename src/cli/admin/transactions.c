@@ -1,4 +1,4 @@
-/* moldau transactions: what kafka-transactions.sh of Apache Kafka 4.3 does: what transactional ids and
+/* moldau transactions: what kafka-transactions.sh of Apache Kafka 4.4 does: what transactional ids and
  * producers are doing, which transactions hang, that is, are open in a partition of which no coordinator
  * knows, and their end. */
 #include "cli/args.h"

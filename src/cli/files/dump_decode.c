@@ -9,6 +9,7 @@
 #include "kp/leader_change_message.h"
 #include "kp/snapshot_footer_record.h"
 #include "kp/snapshot_header_record.h"
+#include "kp/transaction_log_record.h"
 #include "kp/voters_record.h"
 
 #define MEM_MAX ((size_t)256 << 20)
@@ -170,6 +171,26 @@ static void print_group(struct strbuf *out, int16_t version, const struct kp_mes
     strbuf_add_cstr(out, "]}");
 }
 
+/* A transaction's status is printed by name. */
+static void print_txn(struct strbuf *out, int16_t version, const struct kp_message *m, const void *in)
+{
+    static const char *const names[] = {"Empty",        "Ongoing",          "PrepareCommit",
+                                        "PrepareAbort", "CompleteCommit",   "CompleteAbort",
+                                        "Dead",         "PrepareEpochFence"};
+    static const char field[] = "\"transactionStatus\":";
+    int8_t status = ((const struct kp_transaction_log_value *)in)->transaction_status;
+    struct strbuf text;
+    strbuf_init(&text);
+    print_plain(&text, version, m, in);
+    const char *at = strstr(strbuf_cstr(&text), field); /* only numbers precede it */
+    ASSERT(at);
+    strbuf_add(out, text.s, (size_t)(at - text.s));
+    if (status >= 0 && status < (int)NELEMS(names)) strbuf_printf(out, "%s\"%s\"", field, names[status]);
+    else strbuf_printf(out, "%s\"%d\"", field, status);
+    strbuf_add_cstr(out, at + strcspn(at, ","));
+    strbuf_fini(&text);
+}
+
 /* ---- coordinators: the key begins with the record's type, the value with its version ---- */
 static bool put_part(struct strbuf *out, struct slice bytes, const struct kp_message *m, bool is_key,
                      bool plain, struct strbuf *why)
@@ -183,9 +204,13 @@ static bool put_part(struct strbuf *out, struct slice bytes, const struct kp_mes
     struct strbuf reason;
     strbuf_init(&reason);
     strbuf_printf(out, "{\"%s\":%s%d%s,\"data\":", is_key ? "type" : "version", quote, word, quote);
-    bool group = !plain && m == &kp_group_metadata_value_message;
+    bool group = !plain && m == &kp_group_metadata_value_message,
+         txn = m == &kp_transaction_log_value_message;
     bool ok = print_message(out, slice_of(bytes.p + 2, bytes.n - 2), m, version,
-                            group ? print_group : print_plain, &reason);
+                            group ? print_group
+                            : txn ? print_txn
+                                  : print_plain,
+                            &reason);
     if (!ok)
         strbuf_printf(why, "Could not read record with version %d from %s's buffer due to: %s.", version,
                       name, strbuf_cstr(&reason));

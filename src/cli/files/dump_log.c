@@ -1,4 +1,4 @@
-/* moldau dump-log: what kafka-dump-log.sh of Apache Kafka 4.3 does: prints the files of a log at rest, line
+/* moldau dump-log: what kafka-dump-log.sh of Apache Kafka 4.4 does: prints the files of a log at rest, line
  * by line as that tool does, and where Java would end with an exception, its first line. Decoders other than
  * Kafka's own Integer, Long and String ones are Java classes, which cannot be loaded. */
 #include "files/dump_log.h"

@@ -1,4 +1,4 @@
-/* moldau metadata-shell: kafka-metadata-shell.sh of Apache Kafka 4.3. Browses a metadata image like a file
+/* moldau metadata-shell: kafka-metadata-shell.sh of Apache Kafka 4.4. Browses a metadata image like a file
  * system. */
 #include "files/storage_tree.h"
 #include "base/grow.h"

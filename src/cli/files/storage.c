@@ -1,4 +1,4 @@
-/* moldau storage: what kafka-storage.sh of Apache Kafka 4.3 does: formats the log directories of a
+/* moldau storage: what kafka-storage.sh of Apache Kafka 4.4 does: formats the log directories of a
  * server.properties and tells their state. Kafka's own nodes accept what it writes. */
 #include "files/storage_int.h"
 #include "cli/report.h"

@@ -1,4 +1,4 @@
-/* moldau storage format: what Apache Kafka 4.3's formatter does. Into each directory of the server that has
+/* moldau storage format: what Apache Kafka 4.4's formatter does. Into each directory of the server that has
  * none go
  *
  *   bootstrap.checkpoint   the records a new cluster starts with, as a snapshot: feature levels, SCRAM

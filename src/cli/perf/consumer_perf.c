@@ -1,4 +1,4 @@
-/* moldau consumer-perf-test: kafka-consumer-perf-test.sh of Apache Kafka 4.3. */
+/* moldau consumer-perf-test: kafka-consumer-perf-test.sh of Apache Kafka 4.4. */
 #include "perf/perf.h"
 #include "cli/java_date.h"
 #include "listen/ahead.h"

@@ -1,4 +1,4 @@
-/* moldau e2e-latency: kafka-e2e-latency.sh of Apache Kafka 4.3. Sends one record at a time, and measures the
+/* moldau e2e-latency: kafka-e2e-latency.sh of Apache Kafka 4.4. Sends one record at a time, and measures the
  * time until it is both acknowledged and consumed. */
 #include "perf/perf.h"
 #include "base/i64s.h"

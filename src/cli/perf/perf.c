@@ -142,10 +142,30 @@ void perf_open(struct perf_client *c, rd_kafka_type_t type)
     rk_catch_signals();
 }
 
+/* False: the consumer is still leaving its group, and destroying it would wait for that. */
+static bool perf_leave(struct perf_client *c)
+{
+    if (!c->close_timeout_ms) {
+        rd_kafka_consumer_close(c->rk);
+        return true;
+    }
+    rd_kafka_queue_t *q = rd_kafka_queue_get_consumer(c->rk);
+    rd_kafka_error_t *error = rd_kafka_consumer_close_queue(c->rk, q);
+    int64_t end_ms = os_now_mono_ms() + c->close_timeout_ms;
+    while (!error && !rd_kafka_consumer_closed(c->rk) && os_now_mono_ms() < end_ms) {
+        rd_kafka_message_t *m = rd_kafka_consumer_poll(c->rk, 10);
+        if (m) rd_kafka_message_destroy(m);
+    }
+    bool over = error || rd_kafka_consumer_closed(c->rk);
+    rd_kafka_error_destroy(error);
+    rd_kafka_queue_destroy(q);
+    return over;
+}
+
 int perf_close(struct perf_client *c)
 {
-    if (rd_kafka_type(c->rk) == RD_KAFKA_CONSUMER) rd_kafka_consumer_close(c->rk);
-    rd_kafka_destroy(c->rk);
+    if (rd_kafka_type(c->rk) != RD_KAFKA_CONSUMER || perf_leave(c)) rd_kafka_destroy(c->rk);
+    else rk_say("WARN", "The consumer did not leave its group in time.");
     properties_free(&c->props);
     json_decref(c->stats);
     return c->failed ? 1 : rk_signal ? 128 + rk_signal : 0;

@@ -1,4 +1,4 @@
-/* moldau producer-perf-test: kafka-producer-perf-test.sh of Apache Kafka 4.3. */
+/* moldau producer-perf-test: kafka-producer-perf-test.sh of Apache Kafka 4.4. */
 #include "perf/perf.h"
 #include "auth/pcre.h"
 #include "base/grow.h"
@@ -31,6 +31,8 @@ struct producer_perf {
     size_t record_bytes, pool_at;
     struct slice *payloads;
     size_t payloads_n, payloads_cap;
+    int64_t keys_n; /* 0: records have no key */
+    bool keys_random;
     struct prng prng;
     struct sent_phase all, steady;
     struct sent_total window;
@@ -143,14 +145,21 @@ static struct slice payload_next(struct producer_perf *p, int64_t i, char digits
     return slice_of(p->pool.s + p->pool_at, p->record_bytes);
 }
 
+static struct slice key_next(struct producer_perf *p, int64_t i, char digits[24])
+{
+    if (!p->keys_n) return (struct slice){0};
+    int64_t key = p->keys_random ? (int64_t)prng_below(&p->prng, (uint64_t)p->keys_n) : i % p->keys_n;
+    return slice_of(digits, (size_t)snprintf(digits, 24, "%lld", (long long)key));
+}
+
 static void producer_perf_send(struct producer_perf *p, rd_kafka_topic_t *topic, int64_t i, int64_t now_ms)
 {
-    char digits[24];
-    struct slice value = payload_next(p, i, digits);
+    char digits[24], key_digits[24];
+    struct slice value = payload_next(p, i, digits), key = key_next(p, i, key_digits);
     intptr_t tag = (intptr_t)(now_ms - p->all.total.start_ms) << 1 | (p->warmup_n && i >= p->warmup_n);
     if (i == p->warmup_n) p->steady.total.start_ms = now_ms;
     while (rd_kafka_produce(topic, RD_KAFKA_PARTITION_UA, p->pool.n ? 0 : RD_KAFKA_MSG_F_COPY,
-                            (void *)value.p, value.n, NULL, 0, (void *)tag)) {
+                            (void *)value.p, value.n, key.p, key.n, (void *)tag)) {
         rd_kafka_resp_err_t err = rd_kafka_last_error();
         if (perf_send_again(&p->client, err, value.n)) continue;
         if (!rk_signal) perf_fail(&p->client, rd_kafka_err2str(err));
@@ -210,6 +219,20 @@ static void producer_perf_options(struct producer_perf *p, const struct cli_opti
     p->client.keeps_metrics = cli_given(o, "print-metrics");
 }
 
+static void producer_perf_key_options(struct producer_perf *p, const struct cli_option *o)
+{
+    const char *how = usage_value(o, "key-distribution", "none");
+    bool none = strcmp(how, "none") == 0;
+    p->keys_random = strcmp(how, "random") == 0;
+    p->keys_n = usage_number(o, "record-key-range", 0, 1, INT32_MAX);
+    if (!none && !p->keys_random && strcmp(how, "range") != 0)
+        usage_error("--key-distribution takes none, range or random, not '%s'", how);
+    if (!none && !p->keys_n)
+        usage_error("--record-key-range is required when --key-distribution is 'range' or 'random'.");
+    if (none && p->keys_n)
+        usage_error("--key-distribution must be 'range' or 'random' when --record-key-range is specified.");
+}
+
 /* more: the properties after the first in "--command-property a=1 b=2". */
 static void producer_perf_properties(struct producer_perf *p, const struct cli_option *o, char **more,
                                      int more_n)
@@ -246,6 +269,9 @@ int producer_perf_main(int argc, char **argv)
         USAGE_VALUE("payload-file", "send lines of this file, chosen at random"),
         USAGE_VALUE("payload-delimiter", "a regular expression that separates the payloads (default: \\n)"),
         USAGE_FLAG("payload-monotonic", "send the numbers 0, 1, 2, ..."),
+        USAGE_VALUE("key-distribution", "none (the default), range for keys in turn, or random"),
+        USAGE_VALUE("record-key-range", "the number of different keys, which count from 0"),
+        USAGE_VALUE("random-seed", "the seed for random keys and payloads (default: 0)"),
         USAGE_VALUE("command-property", "one or more producer properties, as name=value"),
         USAGE_VALUE("producer-props", "the older name of --command-property"),
         USAGE_VALUE("producer.config", "the older name of --command-config"),
@@ -264,7 +290,8 @@ int producer_perf_main(int argc, char **argv)
                 &rest, &rest_n);
     const char *name = usage_required(o, "topic");
     producer_perf_options(&p, o);
-    prng_init(&p.prng, 0);
+    producer_perf_key_options(&p, o);
+    prng_init(&p.prng, (uint64_t)usage_number(o, "random-seed", 0, INT64_MIN, INT64_MAX));
     if (cli_given(o, "payload-file"))
         payload_read_file(&p, cli_value(o, "payload-file"), usage_value(o, "payload-delimiter", "\n"));
     producer_perf_properties(&p, o, rest, rest_n);

@@ -1,4 +1,4 @@
-/* moldau verifiable-producer and verifiable-consumer: the clients of Apache Kafka 4.3's system tests. They
+/* moldau verifiable-producer and verifiable-consumer: the clients of Apache Kafka 4.4's system tests. They
  * print each event as a line of JSON. */
 #include "perf/perf.h"
 #include "cli/tools.h"
@@ -304,6 +304,7 @@ int verifiable_consumer_main(int argc, char **argv)
                     "RangeAssignor (the default), RoundRobinAssignor or CooperativeStickyAssignor"),
         USAGE_VALUE("max-messages", "the number of records (default: -1, no limit)"),
         USAGE_VALUE("session-timeout", "the session timeout in milliseconds"),
+        USAGE_VALUE("close-timeout", "milliseconds allowed for leaving the group (default: no limit)"),
         USAGE_VALUE("reset-policy", "earliest (the default), latest or none"),
         USAGE_FLAG("enable-autocommit", "commit periodically instead of after each batch"),
         USAGE_FLAG("verbose", "print each record"),
@@ -318,6 +319,8 @@ int verifiable_consumer_main(int argc, char **argv)
         .commits = !cli_given(o, "enable-autocommit"),
         .records_max = usage_number(o, "max-messages", -1, -1, INT64_MAX),
     };
+    if (cli_given(o, "close-timeout"))
+        v.client.close_timeout_ms = max_i64(1, usage_number(o, "close-timeout", 0, 0, INT32_MAX));
     verifiable_consumer_properties(&v.client, o);
     perf_open(&v.client, RD_KAFKA_CONSUMER);
     event_plain(&v.client, "startup_complete");

@@ -1,4 +1,5 @@
 #include "auth/acl.h"
+#include "auth/cidr.h"
 #include "base/hash.h"
 
 #include <stdlib.h>
@@ -222,7 +223,7 @@ static bool covers(const struct acl *e, enum acl_operation asked)
 }
 static bool host_fits(const struct acl *e, struct slice host)
 {
-    return slice_eq_cstr(e->host, "*") || slice_eq(e->host, host);
+    return slice_eq_cstr(e->host, "*") || slice_eq(e->host, host) || cidr_contains(e->host, host);
 }
 
 struct search {

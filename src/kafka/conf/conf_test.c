@@ -239,23 +239,27 @@ TEST(groups_keep_within_the_brokers_bounds)
     static const char *const cases[][3] = {
         {"foo", "1", "Unknown group config name: foo"},
         {"consumer.session.timeout.ms", "1",
-         "consumer.session.timeout.ms must be greater than or equal to "
-         "group.consumer.min.session.timeout.ms"},
+         "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive."},
         {"consumer.heartbeat.interval.ms", "60000",
-         "consumer.heartbeat.interval.ms must be less than or equal to "
-         "group.consumer.max.heartbeat.interval.ms"},
+         "consumer.heartbeat.interval.ms must be in the range 5000 to 15000 inclusive."},
         {"share.delivery.count.limit", "1",
          "Invalid value 1 for configuration share.delivery.count.limit: Value must be at least 2"},
         {"share.delivery.count.limit", "100",
-         "share.delivery.count.limit must be less than or equal to group.share.max.delivery.count.limit"},
-        {"streams.num.standby.replicas", "5",
-         "streams.num.standby.replicas must be less than or equal to group.streams.max.standby.replicas"},
+         "share.delivery.count.limit must be in the range 2 to 10 inclusive."},
+        {"streams.num.standby.replicas", "5", "streams.num.standby.replicas must be less than or equal to 2"},
+        {"streams.task.offset.interval.ms", "5",
+         "streams.task.offset.interval.ms must be greater than or equal to 15000"},
+        {"streams.assignor.name", "x",
+         "streams.assignor.name 'x' is not a registered task assignor. Registered assignors are: [sticky]."},
+        {"streams.rack.aware.assignment.tags", "a, a",
+         "streams.rack.aware.assignment.tags must not contain duplicate tag keys."},
+        {"errors.deadletterqueue.topic.name", "__a",
+         "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'"},
         {"share.isolation.level", "x",
          "Invalid value x for configuration share.isolation.level: String must be one of: read_committed, "
          "read_uncommitted"},
         {"consumer.assignment.interval.ms", "99999999",
-         "consumer.assignment.interval.ms must be less than or equal to "
-         "group.consumer.max.assignment.interval.ms"},
+         "consumer.assignment.interval.ms must be in the range 0 to 15000 inclusive."},
     };
     for (size_t i = 0; i < NELEMS(cases); i++) {
         struct conf_override o = {slice_cstr(cases[i][0]), slice_cstr(cases[i][1])};

@@ -245,6 +245,13 @@ static int list_parse(const struct conf_def *d, struct slice text, struct conf_v
         v->text[at] = 0;
         v->text_n = at;
     }
+    if (!rc && v->items_n < n &&
+        (d->id == CONF_GROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS ||
+         d->id == CONF_PERGROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS)) {
+        strbuf_printf(err, "%s must not contain duplicate tag keys.", d->name);
+        conf_value_fini(v);
+        rc = ERR_INVALID_CONFIG;
+    }
     free(in);
     return rc;
 }

@@ -165,13 +165,14 @@ static const struct {
     {"trust-store-type", "ssl.truststore.type"},
 };
 
-/* Java's clients', of kafka-clients 4.3; what is not here librdkafka may know. */
+/* Java's clients', of kafka-clients 4.4; what is not here librdkafka may know. */
 static const struct java_name {
     const char *name;
     enum form form;
     enum side side;
     const char *choices;
 } java_names[] = {
+    {"bootstrap.resolve.timeout.ms", INTEGER, BOTH, NULL},
     {"bootstrap.servers", LIST, BOTH, NULL},
     {"client.id", TEXT, BOTH, NULL},
     {"client.rack", TEXT, BOTH, NULL},
@@ -179,6 +180,7 @@ static const struct java_name {
     {"connections.max.idle.ms", INTEGER, BOTH, NULL},
     {"enable.metrics.push", BOOLEAN, BOTH, NULL},
     {"interceptor.classes", LIST, BOTH, NULL},
+    {"metadata.cluster.check.enable", BOOLEAN, BOTH, NULL},
     {"metadata.max.age.ms", INTEGER, BOTH, NULL},
     {"metadata.max.idle.ms", INTEGER, BOTH, NULL},
     {"metadata.recovery.strategy", CHOICE, BOTH, "none, rebootstrap"},
@@ -263,6 +265,7 @@ static const struct java_name {
     {"partitioner.availability.timeout.ms", INTEGER, PRODUCER, NULL},
     {"partitioner.class", TEXT, PRODUCER, NULL},
     {"partitioner.ignore.keys", BOOLEAN, PRODUCER, NULL},
+    {"partitioner.rack.aware", BOOLEAN, PRODUCER, NULL},
     {"retries", INTEGER, PRODUCER, NULL},
     {"transaction.timeout.ms", INTEGER, PRODUCER, NULL},
     {"transaction.two.phase.commit.enable", BOOLEAN, PRODUCER, NULL},

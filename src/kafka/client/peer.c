@@ -182,6 +182,8 @@ void peer_break(struct client_peer *p, int rc, const char *why)
 }
 
 /* ---- connecting ---- */
+#define GREETING_VERSION 4 /* 5 adds nothing that we send, and older brokers would need a second request */
+
 static void greet(struct client_peer *p, int16_t version)
 {
     static const struct kp_api_versions_request nobody;
@@ -465,7 +467,7 @@ static void shake_hands(struct client_peer *p)
     int rc = tls_handshake(p->tls, os, &p->sock, &what);
     if (rc == 0) {
         p->state = PEER_GREETING;
-        greet(p, kp_api_find(KP_API_API_VERSIONS)->version_max_stable);
+        greet(p, GREETING_VERSION);
     } else if (rc == ERR_BUSY) {
         bool full = tls_flush(p->tls, os, &p->sock) == ERR_BUSY;
         os_sock_interest(os, &p->sock, full ? OS_READABLE | OS_WRITABLE : OS_READABLE);
@@ -494,7 +496,7 @@ static void peer_ready(struct os_sock *s, unsigned events, void *owner)
             return;
         }
         p->state = PEER_GREETING;
-        greet(p, kp_api_find(KP_API_API_VERSIONS)->version_max_stable);
+        greet(p, GREETING_VERSION);
         return;
     }
     if (p->state == PEER_SHAKING) {

@@ -180,7 +180,7 @@ public class Codec {
             result("versions of " + e.getKey(), checkVersions(e.getKey(), e.getValue()));
         long passed = results.values().stream().filter(ok -> ok).count();
         System.out.println(lines + " lines compared with Apache Kafka " +
-            org.apache.kafka.common.utils.AppInfoParser.getVersion());
+            org.apache.kafka.common.utils.internals.AppInfoParser.getVersion());
         System.out.println(passed + " passed, " + (results.size() - passed) + " failed");
         System.exit(passed == results.size() ? 0 : 1);
     }

@@ -7,7 +7,7 @@ class Cases extends Differential {
     // What Kafka takes and should not.
     static final Set<String> ODD = new TreeSet<>(List.of("made raw gap", "made raw from one", "made gzip junk after", "made lz4 junk after"));
     static {
-        for (String c : List.of("gzip", "snappy", "lz4", "zstd")) for (String l : List.of("long", "short", "negative")) ODD.add("made " + c + " " + l);
+        for (String c : List.of("gzip", "snappy", "lz4", "zstd")) for (String l : List.of("long", "short")) ODD.add("made " + c + " " + l);
     }
 
     static String produce(String topic, int partition, String records, int acks) {
@@ -79,23 +79,23 @@ class Cases extends Differential {
         var b = new java.io.ByteArrayOutputStream();
         var d = new java.io.DataOutputStream(b);
         d.writeByte(0);
-        org.apache.kafka.common.utils.ByteUtils.writeVarlong(time, d);
+        org.apache.kafka.common.utils.internals.ByteUtils.writeVarlong(time, d);
         for (Object o : new Object[] {delta, key, value, headers}) {
-            if (o instanceof Integer) org.apache.kafka.common.utils.ByteUtils.writeVarint((Integer) o, d);
+            if (o instanceof Integer) org.apache.kafka.common.utils.internals.ByteUtils.writeVarint((Integer) o, d);
             else {
-                org.apache.kafka.common.utils.ByteUtils.writeVarint(o == null ? -1 : ((String) o).length(), d);
+                org.apache.kafka.common.utils.internals.ByteUtils.writeVarint(o == null ? -1 : ((String) o).length(), d);
                 if (o != null) d.writeBytes((String) o);
             }
         }
         var whole = new java.io.ByteArrayOutputStream();
-        org.apache.kafka.common.utils.ByteUtils.writeVarint(b.size(), new java.io.DataOutputStream(whole));
+        org.apache.kafka.common.utils.internals.ByteUtils.writeVarint(b.size(), new java.io.DataOutputStream(whole));
         whole.write(b.toByteArray());
         return whole.toByteArray();
     }
     static byte[] fill(int n, int v) { byte[] b = new byte[n]; Arrays.fill(b, (byte) v); return b; }
     // A batch whose head is right and whose body is this.
     static byte[] made(Compression c, int count, byte[] body) throws Exception {
-        var out = new org.apache.kafka.common.utils.ByteBufferOutputStream(512);
+        var out = new org.apache.kafka.common.utils.internals.ByteBufferOutputStream(512);
         try (var packer = c.wrapForOutput(out, (byte) 2)) { packer.write(body); }
         byte[] packed = new byte[out.position()];
         out.buffer().flip().get(packed);

@@ -42,7 +42,6 @@ public class Differential {
         except("DescribeQuorum", "of [{topicName:'__cluster_metadata',partitions:[{partitionIndex:0}]}]", "listeners",
             "this node listens to no other controllers");
         except("Produce", "null records", "", "Kafka never answers");
-        except("JoinGroup", "cannot be read", "errorCode", "Kafka's coordinator trips over it: an unknown server error");
         for (String k : new String[] {"of ", "synonyms of "})
             except("DescribeConfigs", k + "{resourceType:8,resourceName:'1',configurationKeys:null}", "configs", "the loggers of Kafka's Java process");
         except("ListOffsets", "newest deleted at -3", "offset", "the newest record that is there; Kafka answers an offset below the start of the log");
@@ -502,7 +501,7 @@ public class Differential {
     }
     static byte[] poke(byte[] b, int at, int v) { b = b.clone(); b[at] = (byte) v; return b; }
     static byte[] crc(byte[] b) { // after a poke
-        long c = org.apache.kafka.common.utils.Crc32C.compute(b, 21, b.length - 21);
+        long c = org.apache.kafka.common.utils.internals.Crc32C.compute(b, 21, b.length - 21);
         b = b.clone();
         ByteBuffer.wrap(b).putInt(17, (int) c);
         return b;

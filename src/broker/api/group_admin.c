@@ -86,6 +86,8 @@ static void consumer_write(struct many *m, const struct slice *group, const void
         described.error_message =
             slice_cstr("The described group uses topics that the client is not authorized to describe.");
     }
+    /* A group without members has nothing left to assign. */
+    if (!described.members_n) described.assignment_epoch = described.group_epoch;
     if (in->include_authorized_operations && !described.error_code)
         described.authorized_operations = api_operations(m->g.r, ACL_GROUP, *group);
     one.groups = &described;

@@ -1,7 +1,7 @@
 /* The controller's start on shard 0, before any loop runs. Everything is read and checked first; only a
  * directory that this code understands whole is written to.
  *
- *   controller_open:  newest sound snapshot -> tail of the log -> else bootstrap.checkpoint      (reads only)
+ *   controller_open:  newest sound snapshot -> tail of the log -> else the bootstrap records     (reads only)
  *   controller_start: log for appending -> quorum-state -> LeaderChange -> first records
  *                     -> registration, partitions taken over -> synced */
 #include "controller/controller_int.h"
@@ -26,6 +26,7 @@ struct load {
     int n;
     int64_t from; /* records below are in the snapshot */
     bool snapshot;
+    bool initial; /* the snapshot at offset 0: its metadata records count only once they are in the log */
     bool misfit; /* a record that the image does not take, of a type that this code knows */
     int64_t misfit_offset;
     char why[IMAGE_WHY_BYTES];
@@ -37,6 +38,7 @@ static int load_record(void *arg, struct slice value, int64_t offset, int contro
     if (!x->snapshot && offset < x->from) return 0;
     if (!x->snapshot && x->c->joins) return 0; /* whether it is committed, others know */
     if (control >= 0) return quorum_apply(&x->c->quorum, control, value, offset, x->why);
+    if (x->snapshot && x->initial) return 0;
     int rc = 0;
     for (int i = 0; i < x->n && rc == 0; i++) rc = image_apply(x->images[i], value, offset, x->why);
     x->misfit = rc && rc != ERR_UNSUPPORTED_VERSION;
@@ -116,6 +118,7 @@ static int load_snapshot(struct controller *c, struct load *x, struct strbuf *wh
         else {
             f->bytes = (int64_t)b.n;
             x->snapshot = true;
+            x->initial = f->end_offset == 0;
             rc = snapshot_read(strbuf_slice(&b), &f->last_ms, loaded ? no_record : load_record, x, x->why);
             x->snapshot = false;
             if (rc == ERR_FORMAT && !loaded && x->images[0]->offset < 0 && !x->images[0]->features_n) {
@@ -133,6 +136,8 @@ static int load_snapshot(struct controller *c, struct load *x, struct strbuf *wh
                 advise(x, name, why);
             } else if (!loaded) {
                 loaded = true;
+                /* Formatted without voters: the log will bring them, and the version with them. */
+                if (x->initial && !c->quorum.voters) c->quorum.kraft_version = 0;
                 x->from = f->end_offset;
                 c->last_ms = c->snapshot_ms = f->last_ms;
                 for (int k = 0; k < x->n; k++) x->images[k]->offset = f->end_offset - 1;
@@ -186,7 +191,7 @@ static bool others_vote(struct controller *c)
             (void)!snapshot_read(strbuf_slice(&b), &last_ms, scan_record, &q, why);
     }
     (void)!log_peek(os, c->dir, max_i64(f.end_offset, 0), scan_batch, &q, &start, &end, &bad);
-    bool empty = f.end_offset < 0 && end <= 0 && c->zero->node->cluster_id[0];
+    bool empty = f.end_offset <= 0 && end <= 0 && c->zero->node->cluster_id[0];
     bool others = q.voters ? quorum_only_voter(&q) != c->zero->node->id : empty;
     quorum_fini(&q);
     strbuf_fini(&b);
@@ -197,17 +202,19 @@ static bool others_vote(struct controller *c)
 struct bootstrap {
     struct controller *c;
     struct image image; /* to try them on */
+    bool initial;       /* from the snapshot at offset 0, whose control records are applied already */
     char why[IMAGE_WHY_BYTES];
 };
 static int bootstrap_record(void *arg, struct slice value, int64_t offset, int control)
 {
     struct bootstrap *x = arg;
-    if (control >= 0) return quorum_apply(&x->c->quorum, control, value, offset, x->why);
+    if (control >= 0) return x->initial ? 0 : quorum_apply(&x->c->quorum, control, value, offset, x->why);
     int rc = image_apply(&x->image, value, offset, x->why);
     if (rc == 0) ctl_put_raw(&x->c->bootstrap, value);
     return rc;
 }
 
+/* The records are in the snapshot at offset 0. Formatters before Kafka 4.4 wrote bootstrap.checkpoint. */
 static int load_bootstrap(struct controller *c, const char *dir, struct strbuf *why)
 {
     struct bootstrap x = {.c = c};
@@ -218,16 +225,23 @@ static int load_bootstrap(struct controller *c, const char *dir, struct strbuf *
     image_init(&x.image);
     snprintf(path, sizeof path, "%s/bootstrap.checkpoint", dir);
     int rc = os_read_file(c->zero->shard->os, path, 64 << 20, &b);
-    if (rc == ERR_NOENT) { /* formatted by nobody: what `storage format` would have written */
-        ctl_bootstrap_features(MV_LATEST, &c->bootstrap);
-        rc = 0;
-    } else if (rc) strbuf_printf(why, "cannot read %s: %s", path, os_why());
+    if (rc == ERR_NOENT) {
+        char name[SNAPSHOT_NAME_BYTES];
+        snapshot_name(0, 0, name);
+        snprintf(path, sizeof path, "%s/%s", c->dir, name);
+        rc = os_read_file(c->zero->shard->os, path, 64 << 20, &b);
+        x.initial = true;
+    }
+    if (rc == ERR_NOENT) rc = 0;
+    else if (rc) strbuf_printf(why, "cannot read %s: %s", path, os_why());
     else if ((rc = snapshot_read(strbuf_slice(&b), &last_ms, bootstrap_record, &x, x.why)) != 0)
         strbuf_printf(why, "%s: %s", path, x.why);
-    else if (!x.image.features_n || x.image.in_transaction) {
+    else if ((!x.initial || c->bootstrap.n) && (!x.image.features_n || x.image.in_transaction)) {
         strbuf_printf(why, "%s names no metadata.version", path);
         rc = ERR_FORMAT;
     }
+    if (rc == 0 && !c->bootstrap.n) /* formatted by nobody: the defaults of `storage format` */
+        ctl_bootstrap_features(MV_LATEST, &c->bootstrap);
     image_fini(&x.image);
     strbuf_fini(&b);
     return rc;

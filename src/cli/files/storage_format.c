@@ -1,11 +1,9 @@
 /* moldau storage format: what Apache Kafka 4.4's formatter does. Into each directory of the server that has
  * none go
  *
- *   bootstrap.checkpoint   the records a new cluster starts with, as a snapshot: feature levels, SCRAM
- *                          credentials
  *   __cluster_metadata-0/00000000000000000000-0000000000.checkpoint
- *                          the metadata directory's, with --standalone and --initial-controllers: the first
- *                          voters, as a snapshot of control records (KIP-853)
+ *                          only in a controller's metadata directory: the records a new cluster starts with
+ *                          (feature levels, SCRAM credentials), and the first voters if they are known
  *   meta.properties        cluster, node and directory id; written last, so that a directory without it is
  *                          not formatted
  *
@@ -38,6 +36,7 @@ struct format {
     } asked[FEATURES_MAX]; /* --feature; a later one of the same name took the place of the earlier */
     int asked_n;
     int16_t levels[FEATURES_MAX]; /* in the order of features_known */
+    bool dynamic;                 /* the voters are kept in the log (KIP-853) */
     bool initial;                 /* the first voters are known */
     struct kp_voters_record_endpoint endpoints[VOTERS_MAX];
     struct kp_voters_record_voter voters[VOTERS_MAX];
@@ -297,38 +296,21 @@ static void find_records(struct format *f, const struct arg *scram)
 }
 
 /* ---- writing ---- */
-static int write_snapshot(const char *path, const struct ctl_records *rs, const struct quorum *q,
-                          int64_t last_ms)
-{
-    struct kp_writer out;
-    kp_writer_init(&out, 512);
-    snapshot_write(rs, q, 0, last_ms, os_now_wall_ms(), &out);
-    int rc = os_write_file_atomic(NULL, path, out.p, out.n);
-    kp_writer_fini(&out);
-    return rc;
-}
-
-static int write_bootstrap(const struct format *f, const char *dir)
-{
-    struct quorum none = {0};
-    char path[4200];
-    snprintf(path, sizeof path, "%s/bootstrap.checkpoint", dir);
-    return write_snapshot(path, &f->records, &none, 0);
-}
-
-static int write_voters(struct format *f, const char *dir)
+static int write_bootstrap(struct format *f, const char *dir)
 {
     struct kp_voters_record voters = {.voters = f->voters, .voters_n = f->voters_n};
-    struct quorum q = {0};
-    struct ctl_records none;
+    struct quorum q = {.kraft_version = f->dynamic};
+    struct kp_writer out;
     char path[4200];
-    quorum_found_voters(&q, &voters);
+    int64_t now_ms = os_now_wall_ms();
+    if (f->initial) quorum_found_voters(&q, &voters);
+    kp_writer_init(&out, 512);
+    snapshot_write(&f->records, &q, 0, now_ms, now_ms, &out);
     snprintf(path, sizeof path, "%s/__cluster_metadata-0", dir);
     int rc = os_mkdir_p(NULL, path);
     snprintf(path, sizeof path, "%s/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint", dir);
-    ctl_records_init(&none);
-    if (rc == 0) rc = write_snapshot(path, &none, &q, os_now_wall_ms());
-    ctl_records_fini(&none);
+    if (rc == 0) rc = os_write_file_atomic(NULL, path, out.p, out.n);
+    kp_writer_fini(&out);
     quorum_fini(&q);
     return rc;
 }
@@ -360,8 +342,8 @@ static void format_dir(struct format *f, const char *path)
     } else if (is_meta) kind = f->initial ? "dynamic metadata directory" : "metadata directory";
     printf("Formatting %s %s with metadata.version %s.\n", kind, path, f->release->name);
     fflush(stdout);
-    if (os_mkdir_p(NULL, path) || write_bootstrap(f, path) ||
-        (is_meta && f->initial && write_voters(f, path)) || storage_meta_write(NULL, path, &m))
+    if (os_mkdir_p(NULL, path) || (is_meta && f->dirs.conf.is_controller && write_bootstrap(f, path)) ||
+        storage_meta_write(NULL, path, &m))
         cli_die("Error while writing meta.properties file %s: %s", path, os_why());
 }
 
@@ -440,7 +422,8 @@ int storage_format_dirs(const struct arg_command *c)
     parse_features(f, args_find(c, "feature"));
     char *voters = parse_quorum(f, c);
     f->release = effective_release(f, version);
-    find_levels(f, !f->dirs.conf.voters_n && (f->initial || args_given(c, "no-initial-controllers")));
+    f->dynamic = !f->dirs.conf.voters_n && (f->initial || args_given(c, "no-initial-controllers"));
+    find_levels(f, f->dynamic);
     find_records(f, args_find(c, "add-scram"));
     verify(f);
     format_all(f);

@@ -199,8 +199,8 @@ TEST(a_registration_that_does_not_fit_the_cluster_is_refused)
         {3, ERR_INVALID_REGISTRATION, "Broker 1 is already registered with directory B8gAAAAAAAAAAAAAAAAAAQ"},
         {4, ERR_INVALID_REGISTRATION, "Request features do not contain 'metadata.version'"},
         {5, ERR_UNSUPPORTED_VERSION,
-         "Unable to register because the broker does not support finalized version 30 of metadata.version. "
-         "The broker wants a version between 7 and 29, inclusive."},
+         "Unable to register because the broker does not support finalized version 33 of metadata.version. "
+         "The broker wants a version between 7 and 32, inclusive."},
         {6, ERR_UNSUPPORTED_VERSION,
          "Unable to register because the broker does not support finalized version 1 of group.version. The "
          "broker wants a version between 0 and 0, inclusive."},

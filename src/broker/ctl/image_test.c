@@ -273,10 +273,10 @@ TEST(what_is_not_known_is_refused_by_name)
 {
     struct rig r;
     rig_init(&r);
-    struct kp_feature_level_record f = {S("metadata.version"), 31}, g = {S("no.such.version"), 2};
+    struct kp_feature_level_record f = {S("metadata.version"), 34}, g = {S("no.such.version"), 2};
     ctl_put(&r.rs, &kp_feature_level_record_message, 0, &f);
     CHECK_INT(run(&r), ERR_UNSUPPORTED_VERSION);
-    CHECK(strstr(r.why, "metadata.version has level 31"));
+    CHECK(strstr(r.why, "metadata.version has level 34"));
     ctl_put(&r.rs, &kp_feature_level_record_message, 0, &g);
     CHECK_INT(run(&r), ERR_UNSUPPORTED_VERSION);
     CHECK(strstr(r.why, "no.such.version (level 2)"));

@@ -73,6 +73,7 @@
     X(UNREGISTER_CONTROLLER, ALTER, CLUSTER)                                                                 \
     X(UPDATE_FEATURES, ALTER, CLUSTER)                                                                       \
     X(DESCRIBE_CLUSTER, DESCRIBE, CLUSTER) /* to be told what one may do */                                  \
+    X(DESCRIBE_CLUSTER, ALTER, CLUSTER)    /* at a controller listener */                                    \
     X(DESCRIBE_PRODUCERS, READ, TOPIC)                                                                       \
     X(OFFSET_COMMIT, READ, GROUP)                                                                            \
     X(OFFSET_COMMIT, READ, TOPIC)                                                                            \

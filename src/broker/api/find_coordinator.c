@@ -1,5 +1,5 @@
 /* FindCoordinator. */
-#include "api/create.h"
+#include "broker/create.h"
 #include "api/handlers.h"
 #include "coord/groups.h"
 #include "coord/txns.h"

@@ -3,8 +3,8 @@
 #include "api/handlers.h"
 #include "api/seen.h"
 #include "broker/hosted.h"
-#include "kp/batch.h"
 #include "kp/list_offsets.h"
+#include "part/lookup.h"
 
 #include <stdlib.h>
 
@@ -42,37 +42,6 @@ static void home(struct os_msg *m, void *owner)
     if (--lo->waiting == 0) API_REPLY(lo->r, list_offsets, &lo->out);
 }
 
-#define BODY_MAX ((size_t)512 << 20) /* what a compressed batch may grow to for a look-up */
-
-/* The first record of one batch at or after a time. */
-static int first_in_batch(struct part *p, const struct log_range *range, int64_t time_ms, int64_t *offset,
-                          int64_t *found_ms)
-{
-    uint8_t *b = xmalloc((size_t)range->bytes);
-    ssize_t n = log_pread(range->seg, "log", range->seg->fd, b, (size_t)range->bytes, range->pos);
-    struct batch_head h = {0};
-    struct kp_writer scratch;
-    struct slice body;
-    struct record_iter it;
-    struct record rec;
-    kp_writer_init(&scratch, 0);
-    int rc = n < 0 ? (int)n : batch_head_parse(slice_of(b, (size_t)n), &h);
-    if (rc == 0) rc = batch_body(b, &h, BODY_MAX, &scratch, &body);
-    if (rc == 0) {
-        record_iter_init(&it, &h, body);
-        while (record_next(&it, &rec)) {
-            if (rec.time_ms < time_ms || rec.offset < p->log->start_offset) continue;
-            *offset = rec.offset;
-            *found_ms = rec.time_ms;
-            break;
-        }
-        rc = it.err;
-    }
-    kp_writer_fini(&scratch);
-    free(b);
-    return rc;
-}
-
 static int lookup(struct part *p, const struct lo_part *x, bool committed)
 {
     struct kp_list_offsets_response_partition *o = x->out;
@@ -107,7 +76,7 @@ static int lookup(struct part *p, const struct lo_part *x, bool committed)
     }
     o->offset = -1;
     if (rc || !range.seg) return rc;
-    rc = first_in_batch(p, &range, t, &o->offset, &o->timestamp);
+    rc = lookup_time_in_batch(p, &range, t, &o->offset, &o->timestamp);
     log_seg_put(range.seg);
     if (rc == 0 && o->offset >= end) {
         o->offset = -1;

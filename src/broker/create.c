@@ -1,6 +1,6 @@
 /* Topics that are created because somebody mentioned them. */
-#include "api/create.h"
-#include "api/seen.h"
+#include "broker/create.h"
+#include "base/hash.h"
 #include "broker/ask.h"
 #include "kp/create_topics.h"
 
@@ -72,22 +72,27 @@ static bool auto_one(struct broker *zero, struct ctl_now *now, struct slice name
     return rc == 0 || rc == ERR_TOPIC_ALREADY_EXISTS;
 }
 
+static bool name_eq(const void *a, const void *b)
+{
+    return slice_eq(*(const struct slice *)a, *(const struct slice *)b);
+}
+
 /* All of them or, beyond what one request may create, none, as in Kafka. One line tells of any number that
  * could not be created. */
 static void auto_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
 {
     struct auto_create *c = CONTAINER_OF(op, struct auto_create, op);
-    struct arena a;
-    struct seen seen;
+    struct map seen;
     struct strbuf why, first;
     int64_t parts = 0;
     int refused = 0;
-    arena_init(&a);
     strbuf_init(&why);
     strbuf_init(&first);
-    seen_init(&seen, &a, (size_t)c->names_n, zero->hash_seed);
+    map_init(&seen);
     for (int i = 0; i < c->names_n && parts <= CTL_PARTITIONS_MAX; i++) {
-        if (seen_note(&seen, c->names[i], 0, i) >= 0) continue;
+        uint64_t hash = hash_bytes(zero->hash_seed, c->names[i].p, c->names[i].n);
+        if (map_get(&seen, hash, &c->names[i], name_eq)) continue;
+        map_put(&seen, hash, &c->names[i]);
         if (!auto_one(zero, now, c->names[i], rs, &parts, &why) && refused++ == 0)
             strbuf_add_slice(&first, strbuf_slice(&why));
         strbuf_reset(&why);
@@ -104,7 +109,7 @@ static void auto_build(struct ctl_op *op, struct broker *zero, struct ctl_now *n
     }
     strbuf_fini(&why);
     strbuf_fini(&first);
-    arena_fini(&a);
+    map_fini(&seen);
 }
 
 static void auto_done(struct ctl_op *op, struct shard *home)

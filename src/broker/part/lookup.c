@@ -1,0 +1,41 @@
+#include "part/lookup.h"
+
+#include <stdlib.h>
+
+#define BODY_MAX ((size_t)512 << 20) /* what a compressed batch may grow to */
+
+int lookup_batch_init(struct lookup_batch *b, const struct log_range *range)
+{
+    struct slice body;
+    *b = (struct lookup_batch){.bytes = xmalloc((size_t)range->bytes)};
+    kp_writer_init(&b->scratch, 0);
+    ssize_t n = log_pread(range->seg, "log", range->seg->fd, b->bytes, (size_t)range->bytes, range->pos);
+    int rc = n < 0 ? (int)n : batch_head_parse(slice_of(b->bytes, (size_t)n), &b->head);
+    if (rc) return rc;
+    rc = batch_body(b->bytes, &b->head, BODY_MAX, &b->scratch, &body);
+    if (rc == 0) record_iter_init(&b->records, &b->head, body);
+    return rc;
+}
+
+void lookup_batch_fini(struct lookup_batch *b)
+{
+    kp_writer_fini(&b->scratch);
+    free(b->bytes);
+}
+
+int lookup_time_in_batch(const struct part *p, const struct log_range *range, int64_t time_ms,
+                         int64_t *offset, int64_t *found_ms)
+{
+    struct lookup_batch b;
+    struct record rec;
+    int rc = lookup_batch_init(&b, range);
+    while (rc == 0 && record_next(&b.records, &rec)) {
+        if (rec.time_ms < time_ms || rec.offset < p->log->start_offset) continue;
+        *offset = rec.offset;
+        *found_ms = rec.time_ms;
+        break;
+    }
+    if (rc == 0) rc = b.records.err;
+    lookup_batch_fini(&b);
+    return rc;
+}

@@ -7,7 +7,9 @@
 #include "broker/nodes.h"
 #include "broker/quotas.h"
 #include "broker/throttle.h"
+#include "coord/share_ask.h"
 #include "coord/txns.h"
+#include "queue/queue.h"
 #include "broker/telemetry.h"
 #include "broker/unopened.h"
 #include "base/hash.h"
@@ -230,6 +232,7 @@ void broker_init(struct broker *b, struct shard *s, const struct node *node, con
     list_init(&b->pid_waiters);
     list_init(&b->admissions);
     list_init(&b->passed);
+    map_init(&b->queues);
     b->tick.fire = tick;
     b->checkpoint_soon.fire = checkpoint_now;
 }
@@ -290,11 +293,13 @@ void broker_fini(struct broker *b)
     net_fini(&b->net);
     followers_free(b);
     insync_free(b);
+    share_asks_free(b);
     nodes_free(b);
     if (b->coords) {
         coords_free(b->coords);
         tally_fini(&b->tally);
     }
+    queues_free(b);
     quotas_free(b->quotas);
     telemetry_free(b->telemetry);
     throttle_fini(b);

@@ -80,6 +80,9 @@ struct broker {
     } throttles[THROTTLE_SIDES_N];
     struct tally tally; /* what went wrong in groups of this shard */
     struct fetch_sessions *sessions;
+    struct map queues;                     /* of share groups */
+    struct share_sessions *share_sessions; /* NULL: there was none yet */
+    struct share_asks *share_asks;         /* likewise */
     struct quotas *quotas;
     struct injections *injections; /* faults that a test asked for; NULL: not enabled */
     struct telemetry *telemetry;   /* shard 0; NULL until a client pushes its metrics */

@@ -27,12 +27,13 @@ static void internal_settings(const struct conf *c, struct slice name,
 {
     enum conf_id parts = CONF_OFFSETS_TOPIC_NUM_PARTITIONS, rf = CONF_OFFSETS_TOPIC_REPLICATION_FACTOR,
                  seg = CONF_OFFSETS_TOPIC_SEGMENT_BYTES;
-    bool txns = slice_eq_cstr(name, "__transaction_state");
+    bool txns = slice_eq_cstr(name, "__transaction_state"),
+         shares = slice_eq_cstr(name, "__share_group_state");
     if (txns) {
         parts = CONF_TRANSACTION_STATE_LOG_NUM_PARTITIONS;
         rf = CONF_TRANSACTION_STATE_LOG_REPLICATION_FACTOR;
         seg = CONF_TRANSACTION_STATE_LOG_SEGMENT_BYTES;
-    } else if (slice_eq_cstr(name, "__share_group_state")) {
+    } else if (shares) {
         parts = CONF_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS;
         rf = CONF_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR;
         seg = CONF_SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES;
@@ -41,20 +42,38 @@ static void internal_settings(const struct conf *c, struct slice name,
     t->replication_factor = (int16_t)conf_i64(c, rf);
     snprintf(x->segment, sizeof x->segment, "%lld", (long long)conf_i64(c, seg));
     snprintf(x->min_isr, sizeof x->min_isr, "%lld",
-             (long long)conf_i64(c, CONF_TRANSACTION_STATE_LOG_MIN_ISR));
+             (long long)conf_i64(c, shares ? CONF_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR
+                                           : CONF_TRANSACTION_STATE_LOG_MIN_ISR));
+    /* A small cluster's settings rarely mention share groups, which then would never get their topic. */
+    if (shares && !c->settings[rf].text[CONF_LAYER_STATIC].p)
+        t->replication_factor =
+            (int16_t)min_i64(t->replication_factor, conf_i64(c, CONF_OFFSETS_TOPIC_REPLICATION_FACTOR));
+    if (shares && t->replication_factor < 3 &&
+        !c->settings[CONF_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR].text[CONF_LAYER_STATIC].p)
+        snprintf(x->min_isr, sizeof x->min_isr, "1");
     x->n = 0;
-    set(x, "cleanup.policy", "compact");
+    set(x, "cleanup.policy", shares ? "delete" : "compact");
+    if (shares) set(x, "retention.ms", "-1");
     set(x, "compression.type", txns ? "uncompressed" : "producer");
     set(x, "segment.bytes", x->segment);
-    if (txns) set(x, "min.insync.replicas", x->min_isr);
+    if (txns || shares) set(x, "min.insync.replicas", x->min_isr);
     if (txns) set(x, "unclean.leader.election.enable", "false");
     t->configs = x->v;
     t->configs_n = x->n;
 }
 
+static void dead_letter_settings(struct kp_create_topics_request_creatable_topic *t, struct internal *x)
+{
+    x->n = 0;
+    set(x, "errors.deadletterqueue.group.enable", "true");
+    set(x, "message.timestamp.type", "CreateTime");
+    t->configs = x->v;
+    t->configs_n = x->n;
+}
+
 /* False: it needs no creation. */
-static bool auto_one(struct broker *zero, struct ctl_now *now, struct slice name, struct ctl_records *rs,
-                     int64_t *parts, struct strbuf *why)
+static bool auto_one(struct broker *zero, struct ctl_now *now, struct slice name, bool dead_letters,
+                     struct ctl_records *rs, int64_t *parts, struct strbuf *why)
 {
     struct kp_create_topics_request_creatable_topic t;
     struct internal settings;
@@ -65,6 +84,7 @@ static bool auto_one(struct broker *zero, struct ctl_now *now, struct slice name
     t.num_partitions = -1;
     t.replication_factor = -1;
     if (topic_is_internal(t.name)) internal_settings(&zero->conf, t.name, &t, &settings);
+    else if (dead_letters) dead_letter_settings(&t, &settings);
     int before = rs->n;
     int rc = ctl_create_topic(&zero->image, now, &t, rs, &id, &n, why);
     if (rc) ctl_records_cut(rs, before);
@@ -93,7 +113,7 @@ static void auto_build(struct ctl_op *op, struct broker *zero, struct ctl_now *n
         uint64_t hash = hash_bytes(zero->hash_seed, c->names[i].p, c->names[i].n);
         if (map_get(&seen, hash, &c->names[i], name_eq)) continue;
         map_put(&seen, hash, &c->names[i]);
-        if (!auto_one(zero, now, c->names[i], rs, &parts, &why) && refused++ == 0)
+        if (!auto_one(zero, now, c->names[i], c->dead_letters, rs, &parts, &why) && refused++ == 0)
             strbuf_add_slice(&first, strbuf_slice(&why));
         strbuf_reset(&why);
     }
@@ -169,6 +189,7 @@ static void auto_ask_others(struct broker *b, struct auto_create *c)
         t->replication_factor = (int16_t)conf_i64(&b->conf, CONF_DEFAULT_REPLICATION_FACTOR);
         if (topic_is_internal(t->name))
             internal_settings(&b->conf, t->name, t, arena_alloc(&x->arena, sizeof(struct internal)));
+        else if (c->dead_letters) dead_letter_settings(t, arena_alloc(&x->arena, sizeof(struct internal)));
         q->topics_n++;
     }
     controller_ask_init(&x->ask);

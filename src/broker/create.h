@@ -9,6 +9,7 @@ struct auto_create {
     struct ctl_op op;
     struct slice *names; /* invalid and existing ones are passed over */
     int names_n;
+    bool dead_letters; /* they are dead-letter topics of share groups */
     void (*done)(struct auto_create *c, struct shard *home);
 };
 /* Creates with the broker's defaults (internal topics with theirs); done runs on this shard when all shards

@@ -93,6 +93,9 @@ static void write(struct broker *b, struct gauges *g)
     put(t, rates, "MessagesInPerSec", g->messages_in);
     put(t, rates, "BytesInPerSec", g->bytes_in);
     put(t, rates, "BytesOutPerSec", g->bytes_out);
+    head(t, "moldau_share_partitions", "gauge",
+         "Partitions that share groups are consuming from this broker, once for each group.");
+    strbuf_printf(t, "moldau_share_partitions %lld\n", (long long)g->queues);
     head(t, "moldau_partition_fenced", "gauge",
          "Partitions that return KAFKA_STORAGE_ERROR for some or all requests, by reason; see the log for "
          "details.");
@@ -152,6 +155,7 @@ static void visit(struct os_msg *m, void *owner)
         tally_write(&b->tally, (enum grp_note_kind)i, &g->groups[i]);
     for (int i = 0; i < QUOTA_GAUGES_N; i++) quotas_write(b, &quota_gauges[i], &g->quotas[i]);
     const struct net *net = s->net;
+    g->queues += (int64_t)b->queues.n;
     g->connections += net->conns_n;
     if (b->cleaner.dirtiest * 100 > g->dirty) g->dirty = b->cleaner.dirtiest * 100;
     for (size_t i = 0; i < NELEMS(net->times); i++) {

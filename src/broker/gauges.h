@@ -12,7 +12,7 @@ struct gauges {
     struct strbuf *text; /* Prometheus' text format is appended */
     void (*done)(struct gauges *g);
     /* sums */
-    int64_t partitions, leaders, offline, messages_in, bytes_in, bytes_out;
+    int64_t partitions, leaders, queues, offline, messages_in, bytes_in, bytes_out;
     int64_t connections;
     double dirty; /* the largest part of a compacted log that is not clean, in percent */
     struct net_times *times[KP_API_KEY_MAX + 1];

@@ -79,7 +79,7 @@ void node_call(struct broker *b, int32_t node, struct node_call *n)
     n->call.node = node;
     n->call.once = true; /* who asks knows better whether to ask again, and whom */
     n->call.done = answered;
-    n->call.timeout_ms = conf_i64(&b->conf, CONF_REQUEST_TIMEOUT_MS);
+    n->call.timeout_ms = c.timeout_ms ? c.timeout_ms : conf_i64(&b->conf, CONF_REQUEST_TIMEOUT_MS);
     list_push_back(&nodes->calls, &n->link);
     client_send(nodes->asks, &n->call);
 }

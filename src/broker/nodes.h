@@ -14,7 +14,8 @@ struct client *nodes_client(struct broker *b);
 /* The same over another connection. */
 struct client *nodes_fresh_client(struct broker *b);
 /* One question to another broker: the first field of the caller's own struct on the heap. key, req and resp
- * of call are set, and done, which frees it. Those that are under way at the end are freed with the client.
+ * of call are set, perhaps its timeout_ms, and done, which frees it. Those that are under way at the end are
+ * freed with the client.
  */
 struct node_call {
     struct list link;

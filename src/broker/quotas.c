@@ -99,7 +99,9 @@ static void charge(struct quota_ask *a, struct quota_accounts *as, int64_t now_m
     const struct quota_item *x = &a->v[a->at];
     struct quota_account *to = quota_account(as, x->kind, &x->whose, now_ms);
     int64_t wait = 0;
-    if (x->kind != QUOTA_FETCH) wait = quota_charge(as, to, x->limit, x->n, now_ms);
+    /* Acquired records are not held back: their locks would expire and cost them a delivery. */
+    if (x->kind != QUOTA_FETCH || a->r->key == KP_API_SHARE_FETCH)
+        wait = quota_charge(as, to, x->limit, x->n, now_ms);
     else if (a->wait_ms) a->held = true; /* its time is used up: the records stay here, and are not counted */
     else wait = quota_charge_answer(as, to, x->limit, x->n, now_ms, &a->held);
     if (wait) quota_note_wait(to, wait, now_ms);
@@ -143,7 +145,7 @@ static bool settle(struct req *r)
     if (!r->client.p || r->bare) return false;
     if (r->key == KP_API_PRODUCE) add_item(&found, QUOTA_PRODUCE, r->frame_bytes);
     bool exempt = r->no_reply || r->key == KP_API_SASL_HANDSHAKE || r->key == KP_API_SASL_AUTHENTICATE ||
-                  r->key == KP_API_WRITE_TXN_MARKERS;
+                  r->key == KP_API_WRITE_TXN_MARKERS || r->key == KP_API_WRITE_SHARE_GROUP_STATE;
     if (!exempt) add_item(&found, QUOTA_REQUEST, percent(r->ran_ns));
     if (!found.n) return false;
     struct quota_ask *a = arena_alloc(&r->arena, sizeof *a);

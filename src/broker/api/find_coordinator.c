@@ -2,6 +2,7 @@
 #include "broker/create.h"
 #include "api/handlers.h"
 #include "coord/groups.h"
+#include "coord/shares.h"
 #include "coord/txns.h"
 #include "kp/find_coordinator.h"
 
@@ -16,19 +17,20 @@ enum { KEY_GROUP, KEY_TRANSACTION, KEY_SHARE };
 
 static const char *topic_of(int8_t key_type)
 {
-    return key_type == KEY_TRANSACTION ? TXNS_TOPIC : GROUPS_TOPIC;
+    return key_type == KEY_TRANSACTION ? TXNS_TOPIC : key_type == KEY_SHARE ? SHARES_TOPIC : GROUPS_TOPIC;
 }
 
 /* group:topic id:partition */
 static bool is_share_key(struct slice key)
 {
     struct slice rest = key, part[3];
-    for (int i = 0; i < 3; i++) {
-        const uint8_t *colon = rest.n ? memchr(rest.p, ':', rest.n) : NULL;
-        if ((colon != NULL) != (i < 2)) return false;
-        part[i] = slice_of(rest.p, colon ? (size_t)(colon - rest.p) : rest.n);
-        if (colon) rest = slice_of(colon + 1, rest.n - part[i].n - 1);
+    for (int i = 2; i > 0; i--) { /* the group's name may have colons */
+        const uint8_t *colon = rest.n ? memrchr(rest.p, ':', rest.n) : NULL;
+        if (!colon) return false;
+        part[i] = slice_of(colon + 1, rest.n - (size_t)(colon - rest.p) - 1);
+        rest.n -= part[i].n + 1;
     }
+    part[0] = rest;
     struct uuid id;
     bool digits = part[2].n > 0 && part[2].n < 10;
     for (size_t i = 0; i < part[2].n; i++) digits &= part[2].p[i] >= '0' && part[2].p[i] <= '9';
@@ -62,8 +64,8 @@ static void find_one(struct finding *f, struct slice key, struct kp_find_coordin
         o->error_code = KERR_INVALID_REQUEST;
         return;
     }
-    if (f->in.key_type != KEY_GROUP && f->in.key_type != KEY_TRANSACTION) {
-        o->error_code = f->in.key_type == KEY_SHARE ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_INVALID_REQUEST;
+    if ((uint8_t)f->in.key_type > KEY_SHARE) {
+        o->error_code = KERR_INVALID_REQUEST;
         o->error_message = slice_cstr(kafka_error_text(o->error_code));
         return;
     }
@@ -114,6 +116,9 @@ void api_find_coordinator(struct req *r)
     f->r = r;
     if (!API_READ(r, find_coordinator, &f->in)) return;
     bool kept = f->in.key_type == KEY_GROUP || f->in.key_type == KEY_TRANSACTION;
+    if (f->in.key_type == KEY_SHARE)
+        kept = f->in.coordinator_keys_n > 0 && is_share_key(f->in.coordinator_keys[0]) &&
+               api_may(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
     if (!kept || image_topic(&b->image, slice_cstr(topic_of(f->in.key_type)))) {
         answer_find(f);
         return;

@@ -77,6 +77,18 @@
     X(DESCRIBE_TOPIC_PARTITIONS, api_describe_topic_partitions, 0, 0)                                        \
     X(ALTER_PARTITION_REASSIGNMENTS, api_alter_partition_reassignments, 0, 1)                                \
     X(ALTER_PARTITION, api_alter_partition, 2, 3)                                                            \
+    X(SHARE_GROUP_HEARTBEAT, api_share_group_heartbeat, 1, 1)                                                \
+    X(SHARE_GROUP_DESCRIBE, api_share_group_describe, 1, 1)                                                  \
+    X(SHARE_FETCH, api_share_fetch, 1, 2)                                                                    \
+    X(SHARE_ACKNOWLEDGE, api_share_acknowledge, 1, 2)                                                        \
+    X(DESCRIBE_SHARE_GROUP_OFFSETS, api_describe_share_group_offsets, 0, 1)                                  \
+    X(ALTER_SHARE_GROUP_OFFSETS, api_alter_share_group_offsets, 0, 0)                                        \
+    X(DELETE_SHARE_GROUP_OFFSETS, api_delete_share_group_offsets, 0, 0)                                      \
+    X(INITIALIZE_SHARE_GROUP_STATE, api_share_state, 0, 0)                                                   \
+    X(READ_SHARE_GROUP_STATE, api_share_state, 0, 0)                                                         \
+    X(WRITE_SHARE_GROUP_STATE, api_share_state, 0, 1)                                                        \
+    X(DELETE_SHARE_GROUP_STATE, api_share_state, 0, 0)                                                       \
+    X(READ_SHARE_GROUP_STATE_SUMMARY, api_share_state, 0, 1)                                                 \
     X(BROKER_REGISTRATION, api_broker_registration, 0, 4)                                                    \
     X(BROKER_HEARTBEAT, api_broker_heartbeat, 0, 2)                                                          \
     X(ALLOCATE_PRODUCER_IDS, api_allocate_producer_ids, 0, 0)                                                \

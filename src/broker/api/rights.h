@@ -99,6 +99,25 @@
     X(DESCRIBE_TOPIC_PARTITIONS, DESCRIBE, TOPIC)                                                            \
     X(ALTER_PARTITION_REASSIGNMENTS, ALTER, CLUSTER)                                                         \
     X(ALTER_PARTITION, CLUSTER_ACTION, CLUSTER)                                                              \
+    X(SHARE_GROUP_HEARTBEAT, READ, GROUP)                                                                    \
+    X(SHARE_GROUP_HEARTBEAT, DESCRIBE, TOPIC)                                                                \
+    X(SHARE_GROUP_DESCRIBE, DESCRIBE, GROUP)                                                                 \
+    X(SHARE_GROUP_DESCRIBE, DESCRIBE, TOPIC)                                                                 \
+    X(SHARE_FETCH, READ, GROUP)                                                                              \
+    X(SHARE_FETCH, READ, TOPIC)                                                                              \
+    X(SHARE_ACKNOWLEDGE, READ, GROUP)                                                                        \
+    X(SHARE_ACKNOWLEDGE, READ, TOPIC)                                                                        \
+    X(DESCRIBE_SHARE_GROUP_OFFSETS, DESCRIBE, GROUP)                                                         \
+    X(DESCRIBE_SHARE_GROUP_OFFSETS, DESCRIBE, TOPIC)                                                         \
+    X(ALTER_SHARE_GROUP_OFFSETS, READ, GROUP)                                                                \
+    X(ALTER_SHARE_GROUP_OFFSETS, READ, TOPIC)                                                                \
+    X(DELETE_SHARE_GROUP_OFFSETS, DELETE, GROUP)                                                             \
+    X(DELETE_SHARE_GROUP_OFFSETS, READ, TOPIC)                                                               \
+    X(INITIALIZE_SHARE_GROUP_STATE, CLUSTER_ACTION, CLUSTER)                                                 \
+    X(READ_SHARE_GROUP_STATE, CLUSTER_ACTION, CLUSTER)                                                       \
+    X(WRITE_SHARE_GROUP_STATE, CLUSTER_ACTION, CLUSTER)                                                      \
+    X(DELETE_SHARE_GROUP_STATE, CLUSTER_ACTION, CLUSTER)                                                     \
+    X(READ_SHARE_GROUP_STATE_SUMMARY, CLUSTER_ACTION, CLUSTER)                                               \
     X(BROKER_REGISTRATION, CLUSTER_ACTION, CLUSTER)                                                          \
     X(BROKER_HEARTBEAT, CLUSTER_ACTION, CLUSTER)                                                             \
     X(ALLOCATE_PRODUCER_IDS, CLUSTER_ACTION, CLUSTER)                                                        \

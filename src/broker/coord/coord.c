@@ -1,5 +1,6 @@
 #include "coord/coord.h"
 #include "coord/groups.h"
+#include "coord/shares.h"
 #include "coord/txns.h"
 #include "base/hash.h"
 
@@ -9,7 +10,7 @@
 #define LOAD_AT_ONCE 16                   /* so many reads before others have their turn */
 #define LOAD_BODY_MAX ((size_t)256 << 20) /* what a compressed batch may grow to */
 
-static const struct coord_kind *const kinds[] = {&groups_kind, &txns_kind};
+static const struct coord_kind *const kinds[] = {&groups_kind, &txns_kind, &shares_kind};
 
 struct coords {
     struct broker *b;

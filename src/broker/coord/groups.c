@@ -1,6 +1,7 @@
 #include "coord/groups.h"
 #include "base/xxh3.h"
 #include "coord/admission.h"
+#include "coord/chores.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -129,6 +130,21 @@ static void settings_of(void *arg, struct slice group, struct grp_settings *out)
     *out = (struct grp_settings){g.consumer_session_timeout_ms, g.consumer_heartbeat_interval_ms};
 }
 
+static int group_step(struct coord *c, struct grp_event *ev);
+
+static void chores_done(struct broker *b, void *arg)
+{
+    struct group_call *call = arg;
+    (void)!group_step(coord_of(b->coords, &groups_kind, call->c.partition), &call->ev);
+}
+static void group_reply(struct broker *b, const struct grp_reply *reply)
+{
+    struct group_call *call = CONTAINER_OF(reply->waiter, struct group_call, waiter);
+    struct grp_chores *chores = call->waiter.chores;
+    if (chores && !chores->done) chores_do(b, chores, &call->c.arena, call, chores_done);
+    else coord_call_answer(&call->c, b->shard, reply->response);
+}
+
 static int group_step(struct coord *c, struct grp_event *ev)
 {
     struct shard *s = c->b->shard;
@@ -148,9 +164,7 @@ static int group_step(struct coord *c, struct grp_event *ev)
         const struct coord_batch as = {a->token, a->producer_id, a->producer_epoch};
         coord_append(c, &as, ev->now_ms, fx.records + a->first, a->n);
     }
-    for (size_t i = 0; i < fx.replies_n; i++)
-        coord_call_answer(&CONTAINER_OF(fx.replies[i].waiter, struct group_call, waiter)->c, s,
-                          fx.replies[i].response);
+    for (size_t i = 0; i < fx.replies_n; i++) group_reply(c->b, &fx.replies[i]);
     coord_deadline(c, fx.deadline_ms);
     grp_effects_fini(&fx);
     coord_flush(c);

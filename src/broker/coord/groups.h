@@ -28,6 +28,12 @@ struct group_call {
     bool adds;       /* of GRP_TXN_OFFSET_COMMIT: its client leaves it to the broker to add the partition */
     int16_t refused; /* likewise: the transaction does not take it (Kafka's code), and c.response is NULL */
 };
+static inline void group_call_request(struct group_call *c, const struct grp_api *api, const void *in)
+{
+    c->ev.type = GRP_REQUEST;
+    c->waiter.api = api;
+    c->waiter.in = in;
+}
 /* Sends the call to the shard of group; c.done runs at home exactly once. A cancelled join or sync does not
  * wait for others; the member is still there. */
 void group_call_send(struct req *r, struct group_call *c, struct slice group);

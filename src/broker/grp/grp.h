@@ -84,6 +84,7 @@ struct grp_waiter {
     /* Of GRP_REQUEST: a handler that a kind of group declares, and its request. */
     const struct grp_api *api;
     const void *in;
+    struct grp_chores *chores; /* see share_group.h; zero it */
 };
 
 enum grp_event_type {

@@ -1,6 +1,6 @@
 /* What administrators ask: describe, list and delete groups. */
 #include "grp/grp_int.h"
-#include "grp/grp_kind.h"
+#include "grp/share_int.h"
 #include <strings.h>
 
 static void describe_member(const struct grp_group *g, const struct grp_member *m, struct arena *a,
@@ -103,6 +103,8 @@ void grp_on_delete(struct grp_ctx *c)
     for (int32_t i = 0; i < q->groups_names_n; i++) {
         struct grp_group *g = grp_find(c->s, q->groups_names[i]);
         r->results[i].group_id = arena_slice_dup(w->arena, q->groups_names[i]);
+        if (g && g->kind == &share_kind && (r->results[i].error_code = share_before_delete(c, g)) != 0)
+            continue;
         if (!g) {
             r->results[i].error_code = KERR_GROUP_ID_NOT_FOUND;
         } else if (!grp_is_empty(g)) {

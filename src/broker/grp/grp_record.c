@@ -3,7 +3,7 @@
  * a topic id). */
 #include "grp/grp_consumer.h"
 #include "base/grow.h"
-#include "grp/grp_kind.h"
+#include "grp/share_int.h"
 #include "kp/group_metadata_record.h"
 #include "kp/legacy_offset_commit_record.h"
 #include "kp/offset_commit_record.h"
@@ -269,7 +269,8 @@ int grp_load_record(struct grp_ctx *c)
         break;
     }
     default:
-        rc = grp_consumer_load(c, type, &r, c->ev->record.value, &a);
+        rc = share_load(c, type, &r, c->ev->record.value, &a);
+        if (!rc) rc = grp_consumer_load(c, type, &r, c->ev->record.value, &a);
         break;
     }
 out:

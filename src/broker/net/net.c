@@ -233,6 +233,7 @@ static void conn_close(struct conn *c)
     c->pass = NULL;
     list_remove(&c->in_net);
     c->net->conns_n--;
+    if (c->share_sessions) c->net->share_sessions_closed(c);
     if (c->of_node && c->net->node_gone) c->net->node_gone(c->net, c->node_id);
     LIST_FOREACH(l, &c->reqs)
     {

@@ -106,6 +106,7 @@ struct conn {
     char *principal;  /* "User:alice"; NULL: User:ANONYMOUS */
     char *also; /* what older releases made of its certificate, which old entries name; NULL: the same */
     struct login *login;
+    struct share_session *share_sessions; /* the first one */
     struct list in_net;
     struct net *net;
     char peer[64];
@@ -171,6 +172,7 @@ struct net {
     /* Quotas: asked before an answer leaves. True: req_settled comes, now or later. */
     bool (*settle)(struct req *r);
     void (*node_gone)(struct net *n, int32_t node_id); /* a connection of a node ends; NULL: never mind */
+    void (*share_sessions_closed)(struct conn *c);     /* a connection that has some ends */
     bool metered;                                      /* there are quotas */
     struct req *running;                               /* in dispatch, metered */
     int64_t running_since_ns;

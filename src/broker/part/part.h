@@ -146,6 +146,9 @@ static inline int64_t part_durable(const struct part *p)
     return max_i64(p->log->synced_offset, p->durable_offset);
 }
 
+/* Whether everything below offset is. If not, a sync is asked for: ask again later. */
+bool part_durable_to(struct part *p, int64_t offset);
+
 /* One batch to append; caller-owned until done is called, exactly once. */
 struct part_append {
     struct list link;

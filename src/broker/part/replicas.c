@@ -217,11 +217,16 @@ int part_copy(struct part *p, struct slice records, int64_t leader_high_watermar
     return rc;
 }
 
-bool part_copied(struct part *p)
+bool part_durable_to(struct part *p, int64_t offset)
 {
-    if (p->home->sync != PART_SYNC_ALWAYS || part_durable(p) >= p->log->flushed_offset) return true;
+    if (part_durable(p) >= offset) return true;
     part_make_durable(p);
     return false;
+}
+
+bool part_copied(struct part *p)
+{
+    return p->home->sync != PART_SYNC_ALWAYS || part_durable_to(p, p->log->flushed_offset);
 }
 
 /* The same files, opened anew: that is the one way in which producers, epochs, indexes and transactions come

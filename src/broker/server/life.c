@@ -2,6 +2,7 @@
 #include "server/life.h"
 #include "api/api.h"
 #include "api/fetch_session.h"
+#include "api/share_session.h"
 #include "auth/names.h"
 #include "auth/sasl.h"
 #include "client/security.h"
@@ -625,6 +626,7 @@ void server_fini(struct server *sv, struct os *os)
         struct broker *b = &sv->brokers[i];
         if (b->ctl) (void)controller_close(b->ctl); /* the start failed, and said why */
         fetch_sessions_free(b->sessions);
+        share_sessions_free(b);
         broker_fini(b);
         shard_fini(&sv->shards[i]);
     }

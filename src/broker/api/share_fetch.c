@@ -1,0 +1,549 @@
+/* ShareFetch and ShareAcknowledge (KIP-932). The latter is handled as a ShareFetch that fetches nothing.
+ *
+ *   share_begin -> acknowledgements, to all their queues at once -> tour_begin --records--> share_answer
+ *                                                                     ^    \--none--> waiting
+ *                                                                     +--a queue has some, or time is up--+
+ *
+ * A tour takes the request to one partition after the other, because the limits on records and bytes hold for
+ * all of them together, and an acquisition cannot be taken back.
+ *
+ * Invariants
+ * 1. During a tour the home shard touches only `waiting` and `woken`.
+ * 2. Nothing points into the request's frame once the session is found. */
+#include "api/handlers.h"
+#include "api/led_by.h"
+#include "api/share_session.h"
+#include "broker/quotas.h"
+#include "coord/shares.h"
+#include "kp/share_acknowledge.h"
+
+#include <stdlib.h>
+
+#define WAIT_MS_MAX 3600000
+#define REPLY_BYTES_MAX (1 << 30)
+#define MEMBER_ID_MAX 36
+enum { EPOCH_OPEN = 0, EPOCH_CLOSE = -1 };
+enum { MODE_BATCH_OPTIMIZED, MODE_RECORD_LIMIT };
+
+/* A partition that the request names, forgets, or has in its session. */
+struct mention {
+    struct share_session_part part;
+    struct window_acks acks;
+    bool named, forgotten, in_session, twice;
+};
+struct share_item {
+    struct mention m;
+    struct share_request *x;
+    struct share_session_part *kept; /* NULL: not in the session */
+    int shard;
+    struct os_msg msg;
+    struct queue_ack ack;
+    int err;
+    struct queue_fetch got;
+    struct req_file file;
+};
+struct share_request {
+    struct req *r;
+    struct kp_share_fetch_request in;
+    struct share_session *session;
+    struct queue_settings settings;
+    bool fetches, acknowledges;
+    struct share_item *items;
+    int32_t items_n, acks_out;
+    struct timer timer;
+    int64_t deadline_ns;
+    bool waiting, woken;
+    struct quota_ask quota;
+    /* The tour. */
+    struct os_msg tour;
+    struct log_warm warm;
+    struct share_item **stops;
+    int32_t stops_n, at;
+    int64_t records, bytes, bytes_max;
+    bool last, full, failed;
+};
+
+/* ---- the response ---- */
+static void share_refuse(struct req *r, int16_t error)
+{
+    if (r->key == KP_API_SHARE_FETCH)
+        API_REPLY(r, share_fetch, &(struct kp_share_fetch_response){.error_code = error});
+    else API_REPLY(r, share_acknowledge, &(struct kp_share_acknowledge_response){.error_code = error});
+}
+
+struct release {
+    struct os_msg msg;
+    struct log_seg *seg;
+};
+static void release_there(struct os_msg *m, void *owner)
+{
+    struct release *x = CONTAINER_OF(m, struct release, msg);
+    (void)owner;
+    log_seg_put(x->seg);
+    free(x);
+}
+
+static void share_cleanup(struct req *r)
+{
+    const struct share_request *x = r->cleanup_arg;
+    for (int32_t i = 0; i < x->items_n; i++) {
+        const struct share_item *it = &x->items[i];
+        if (!it->got.range.seg) continue;
+        struct release *rel = xmalloc(sizeof *rel);
+        *rel = (struct release){{.run = release_there}, it->got.range.seg};
+        shard_send(r->net->shard, it->shard, &rel->msg);
+        free(it->got.taking.ranges);
+    }
+}
+
+/* Puts partition o of an item into out, whose types are alike in both responses. */
+#define PUT_PARTITION(r, out, o, it)                                                                         \
+    do {                                                                                                     \
+        struct uuid id_ = (it)->m.part.topic;                                                                \
+        if (!(out)->responses_n || !uuid_eq((out)->responses[(out)->responses_n - 1].topic_id, id_)) {       \
+            (out)->responses[(out)->responses_n].topic_id = id_;                                             \
+            (out)->responses[(out)->responses_n++].partitions = (o);                                         \
+        }                                                                                                    \
+        (out)->responses[(out)->responses_n - 1].partitions_n++;                                             \
+        (o)->partition_index = (it)->m.part.index;                                                           \
+        if ((o)->error_code != KERR_NOT_LEADER_OR_FOLLOWER) break;                                           \
+        (o)->current_leader.leader_id = (o)->current_leader.leader_epoch = -1;                               \
+        PUT_LED_BY(r, image_topic_by_id(&req_broker(r)->image, id_), (it)->m.part.index, o, out);            \
+    } while (0)
+
+static void fetch_response_write(struct share_request *x)
+{
+    struct req *r = x->r;
+    struct kp_share_fetch_response out = {.acquisition_lock_timeout_ms = x->settings.rules.lock_ms};
+    struct kp_share_fetch_response_partition_data *o = arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *o);
+    out.responses = arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *out.responses);
+    for (int32_t i = 0; i < x->items_n; i++) {
+        struct share_item *it = &x->items[i];
+        bool fetched = x->fetches && it->m.part.wanted, acknowledged = x->acknowledges && it->m.named;
+        if (!acknowledged && !(fetched && (it->err || it->got.range.seg || it->m.part.news))) continue;
+        if (fetched) {
+            it->kept->news = it->err != 0;
+            o->error_code = err_kafka(it->err);
+            o->error_message = slice_cstr(it->got.why);
+        }
+        if (acknowledged) o->acknowledge_error_code = err_kafka(it->ack.err);
+        o->acknowledge_error_message = slice_cstr(it->ack.why);
+        o->records = (struct kp_records){KP_EMPTY, it->got.range.seg ? &it->file : NULL,
+                                         (uint32_t)it->got.range.bytes};
+        o->acquired_records = it->got.taking.ranges;
+        o->acquired_records_n = (int32_t)it->got.taking.ranges_n;
+        PUT_PARTITION(r, &out, o, it);
+        o++;
+    }
+    kp_share_fetch_response_write(&r->out, r->version, &out);
+}
+
+static void acknowledge_response_write(struct share_request *x)
+{
+    struct req *r = x->r;
+    struct kp_share_acknowledge_response out = {.acquisition_lock_timeout_ms = x->settings.rules.lock_ms};
+    struct kp_share_acknowledge_response_partition_data *o =
+        arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *o);
+    out.responses = arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *out.responses);
+    for (int32_t i = 0; i < x->items_n; i++, o++) {
+        const struct share_item *it = &x->items[i];
+        o->error_code = err_kafka(it->ack.err);
+        o->error_message = slice_cstr(it->ack.why);
+        PUT_PARTITION(r, &out, o, it);
+    }
+    kp_share_acknowledge_response_write(&r->out, r->version, &out);
+}
+
+static void share_weighed(struct quota_ask *a)
+{
+    a->r->throttle_ms = a->wait_ms;
+    req_reply(a->r);
+}
+
+static void share_answer(struct share_request *x)
+{
+    struct req *r = x->r;
+    struct broker *b = req_broker(r);
+    timer_cancel(b->shard, &x->timer);
+    r->cancel = NULL;
+    r->cleanup = share_cleanup;
+    r->cleanup_arg = x;
+    b->bytes_out += x->bytes;
+    req_begin(r);
+    if (r->key == KP_API_SHARE_FETCH) fetch_response_write(x);
+    else acknowledge_response_write(x);
+    x->session->request = NULL;
+    if (!x->session->conn || x->in.share_session_epoch == EPOCH_CLOSE) share_session_end(b, x->session);
+    if (x->bytes && r->net->metered && !r->conn->closing)
+        quotas_ask_fetch(&x->quota, r, x->bytes, share_weighed);
+    else req_reply(r);
+}
+
+/* ---- the tour ---- */
+static void tour_begin(struct share_request *x);
+
+static void tour_home(struct os_msg *m, void *owner)
+{
+    struct share_request *x = CONTAINER_OF(m, struct share_request, tour);
+    if (x->records || x->failed || x->last || x->r->conn->closing) share_answer(x);
+    else if (x->woken) tour_begin(x);
+    else {
+        x->waiting = true;
+        timer_set(owner, &x->timer, x->deadline_ns);
+    }
+}
+
+static int tour_stop(struct share_request *x, struct share_item *it, struct broker *b)
+{
+    it->got = (struct queue_fetch){
+        .taking = {.records_max = x->in.max_records - x->records,
+                   .batch_size = x->in.batch_size,
+                   .exact = x->in.share_acquire_mode == MODE_RECORD_LIMIT,
+                   .crowded = x->records > 0},
+        .bytes_min = x->last      ? 0
+                     : x->records ? 1
+                                  : max_i64(min_i64(x->in.min_bytes, x->bytes_max) / x->stops_n, 1),
+        .bytes_max = x->bytes_max - x->bytes,
+        .first = !x->records,
+        .may_block = x->warm.tries >= LOG_WARM_TRIES,
+    };
+    int rc = queue_fetch(b, &x->session->user, it->m.part.topic, it->m.part.index, &x->settings, &it->got);
+    if (rc || !it->got.range.seg) return rc;
+    it->file = (struct req_file){it->got.range.seg->fd, it->got.range.pos};
+    x->records += it->got.taking.records;
+    x->bytes += it->got.range.bytes;
+    x->full = it->got.taking.suspect || x->records >= x->in.max_records || x->bytes >= x->bytes_max;
+    return 0;
+}
+
+static void tour_on(struct os_msg *m, void *owner)
+{
+    struct share_request *x = CONTAINER_OF(m, struct share_request, tour);
+    struct shard *s = owner;
+    for (; x->at < x->stops_n && !x->full; x->at++, x->warm.tries = 0) {
+        struct share_item *it = x->stops[x->at];
+        if (it->shard != s->id) {
+            shard_send(s, it->shard, m);
+            return;
+        }
+        it->err = tour_stop(x, it, s->broker);
+        if (it->err == ERR_BUSY) {
+            log_warm(parts_find(&s->broker->parts, it->m.part.topic, it->m.part.index)->log, &x->warm);
+            return;
+        }
+        x->failed |= it->err != 0;
+    }
+    m->run = tour_home;
+    shard_send(s, x->session->user.shard, m);
+}
+
+static void tour_warmed(struct log_warm *w, void *owner)
+{
+    tour_on(&CONTAINER_OF(w, struct share_request, warm)->tour, owner);
+}
+
+static void tour_begin(struct share_request *x)
+{
+    struct shard *home = x->r->net->shard;
+    x->waiting = x->woken = false;
+    if (!x->stops_n || x->r->conn->closing) {
+        share_answer(x);
+        return;
+    }
+    x->last = os_mono_ns(home->os) >= x->deadline_ns;
+    x->at = 0;
+    x->tour.run = tour_on;
+    tour_on(&x->tour, home);
+}
+
+/* Each partition comes first in its turn; the others follow shard by shard. */
+static void tour_plan(struct share_request *x)
+{
+    struct share_item **open = arena_zalloc(&x->r->arena, (size_t)x->items_n, sizeof(struct share_item *));
+    uint32_t n = 0;
+    for (int32_t i = 0; i < x->items_n; i++)
+        if (x->items[i].m.part.wanted && !x->items[i].err) open[n++] = &x->items[i];
+    if (!n) return;
+    uint32_t first = x->session->turn++ % n;
+    int shards = x->r->net->shard->n;
+    x->stops = arena_zalloc(&x->r->arena, n, sizeof(struct share_item *));
+    for (int s = 0; s < shards; s++)
+        for (uint32_t i = 0; i < n; i++) {
+            struct share_item *it = open[(first + i) % n];
+            if (it->shard == (open[first]->shard + s) % shards) x->stops[x->stops_n++] = it;
+        }
+}
+
+static void share_wake(void *request)
+{
+    struct share_request *x = request;
+    if (x->waiting) tour_begin(x);
+    else x->woken = true;
+}
+
+static void share_time_up(struct timer *t, struct shard *s)
+{
+    (void)s;
+    share_wake(CONTAINER_OF(t, struct share_request, timer));
+}
+
+static void share_cancel(struct req *r)
+{
+    share_wake(r->cancel_arg);
+}
+
+/* ---- acknowledgements ---- */
+static void ack_home(struct os_msg *m, void *owner)
+{
+    struct share_request *x = CONTAINER_OF(m, struct share_item, msg)->x;
+    (void)owner;
+    if (--x->acks_out == 0) tour_begin(x);
+}
+
+/* Posted even at home: the tour must not begin inside the queue. */
+static void ack_done(struct queue_ack *a, struct shard *s)
+{
+    struct share_item *it = CONTAINER_OF(a, struct share_item, ack);
+    it->msg.run = ack_home;
+    os_post(s->os, s->peers[it->x->session->user.shard]->os, &it->msg);
+}
+
+static void ack_there(struct os_msg *m, void *owner)
+{
+    struct share_item *it = CONTAINER_OF(m, struct share_item, msg);
+    struct shard *s = owner;
+    queue_acknowledge(s->broker, &it->x->session->user, it->m.part.topic, it->m.part.index, &it->x->settings,
+                      &it->ack);
+}
+
+static void acks_send(struct share_request *x)
+{
+    for (int32_t i = 0; i < x->items_n; i++) {
+        struct share_item *it = &x->items[i];
+        it->ack = (struct queue_ack){.acks = it->m.acks, .done = ack_done, .err = it->err};
+        if (it->err != ERR_UNKNOWN_TOPIC_ID &&
+            (it->m.twice || !window_acks_valid(it->m.acks, x->in.is_renew_ack)))
+            it->ack.err = ERR_INVALID_REQUEST;
+        if (it->ack.err || !it->m.acks.n) continue;
+        x->acks_out++;
+        it->msg.run = ack_there;
+        shard_send(x->r->net->shard, it->shard, &it->msg);
+    }
+    if (!x->acks_out) tour_begin(x);
+}
+
+/* ---- the partitions ---- */
+static int mention_cmp(const void *a, const void *b)
+{
+    return share_session_part_cmp(&((const struct mention *)a)->part, &((const struct mention *)b)->part);
+}
+
+/* In order, with repeats. NULL if there are too many. */
+static struct mention *mentions_of(struct share_request *x, int32_t of_session, size_t *count)
+{
+    const struct kp_share_fetch_request *q = &x->in;
+    size_t n = (size_t)of_session;
+    for (int32_t t = 0; t < q->topics_n; t++) n += (size_t)q->topics[t].partitions_n;
+    for (int32_t t = 0; t < q->forgotten_topics_data_n; t++)
+        n += (size_t)q->forgotten_topics_data[t].partitions_n;
+    if (n > 2 * (size_t)SHARE_SESSION_PARTS_MAX) return NULL;
+    struct mention *v = arena_alloc(&x->r->arena, (n + 1) * sizeof *v), *m = v;
+    for (int32_t i = 0; i < of_session; i++)
+        *m++ = (struct mention){.part = x->session->parts[i], .in_session = true};
+    for (int32_t t = 0; t < q->topics_n; t++)
+        for (int32_t i = 0; i < q->topics[t].partitions_n; i++) {
+            const struct kp_share_fetch_request_fetch_partition *p = &q->topics[t].partitions[i];
+            *m++ = (struct mention){.part = {.topic = q->topics[t].topic_id, .index = p->partition_index},
+                                    .acks = {p->acknowledgement_batches, p->acknowledgement_batches_n},
+                                    .named = true};
+        }
+    for (int32_t t = 0; t < q->forgotten_topics_data_n; t++) {
+        const struct kp_share_fetch_request_forgotten_topic *f = &q->forgotten_topics_data[t];
+        for (int32_t i = 0; i < f->partitions_n; i++)
+            *m++ = (struct mention){.part = {.topic = f->topic_id, .index = f->partitions[i]},
+                                    .forgotten = true};
+    }
+    qsort(v, n, sizeof *v, mention_cmp);
+    *count = n;
+    return v;
+}
+
+static void mention_join(struct mention *to, const struct mention *m)
+{
+    if (m->in_session) to->part = m->part;
+    to->twice |= to->acks.n && m->acks.n;
+    if (m->acks.n) to->acks = m->acks;
+    to->named |= m->named;
+    to->forgotten |= m->forgotten;
+    to->in_session |= m->in_session;
+}
+
+static bool items_make(struct share_request *x, bool with_session)
+{
+    struct broker *b = req_broker(x->r);
+    const struct image_topic *t = NULL;
+    size_t all, n = 0;
+    bool may = false;
+    struct mention *v = mentions_of(x, with_session ? x->session->parts_n : 0, &all);
+    if (!v) return false;
+    for (size_t i = 0; i < all; i++) {
+        if (n && mention_cmp(&v[n - 1], &v[i]) == 0) mention_join(&v[n - 1], &v[i]);
+        else v[n++] = v[i];
+    }
+    x->items = arena_zalloc(&x->r->arena, n, sizeof *x->items);
+    for (size_t i = 0; i < n; i++) {
+        struct share_item *it = &x->items[x->items_n++];
+        const struct share_session_part *p = &v[i].part;
+        if (!t || !uuid_eq(t->id, p->topic)) {
+            t = image_topic_by_id(&b->image, p->topic);
+            may = t && api_authorize(x->r, ACL_READ, ACL_TOPIC, slice_cstr(t->name));
+        }
+        it->m = v[i];
+        it->x = x;
+        if (!t) it->err = ERR_UNKNOWN_TOPIC_ID;
+        else if (!may) it->err = ERR_TOPIC_AUTHORIZATION_FAILED;
+        else if (p->index < 0 || p->index >= t->parts_n) it->err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        else it->shard = broker_part_shard(b, p->topic, p->index);
+    }
+    return true;
+}
+
+static bool session_update(struct share_request *x)
+{
+    int32_t n = 0;
+    for (int32_t i = 0; i < x->items_n; i++) {
+        struct mention *m = &x->items[i].m;
+        bool wanted = m->part.wanted && x->in.share_session_epoch != EPOCH_OPEN;
+        m->part.news |= !wanted;
+        m->part.wanted = (wanted || m->named) && !m->forgotten;
+        m->in_session = m->part.wanted || (m->in_session && x->items[i].err != ERR_UNKNOWN_TOPIC_ID);
+        n += m->in_session;
+    }
+    if (!share_session_resize(req_broker(x->r), x->session, n)) return false;
+    n = 0;
+    for (int32_t i = 0; i < x->items_n; i++) {
+        struct share_item *it = &x->items[i];
+        if (!it->m.in_session) continue;
+        it->kept = &x->session->parts[n++];
+        *it->kept = it->m.part;
+    }
+    return true;
+}
+
+/* ---- the requests ---- */
+static int16_t share_check(struct share_request *x)
+{
+    const struct kp_share_fetch_request *q = &x->in;
+    if (!shares_served(req_broker(x->r))) return KERR_UNSUPPORTED_VERSION;
+    if (!q->group_id.p) return KERR_INVALID_REQUEST;
+    if (!api_authorize(x->r, ACL_READ, ACL_GROUP, q->group_id)) return KERR_GROUP_AUTHORIZATION_FAILED;
+    if (!q->member_id.n || q->member_id.n > MEMBER_ID_MAX) return KERR_INVALID_REQUEST;
+    if (q->is_renew_ack && (q->max_bytes || q->min_bytes || q->max_records || q->max_wait_ms))
+        return KERR_INVALID_REQUEST;
+    if ((uint8_t)q->share_acquire_mode > MODE_RECORD_LIMIT) return KERR_INVALID_REQUEST;
+    for (int32_t t = 0; t < q->topics_n; t++)
+        for (int32_t i = 0; i < q->topics[t].partitions_n; i++)
+            x->acknowledges |= q->topics[t].partitions[i].acknowledgement_batches_n > 0;
+    return KERR_NONE;
+}
+
+static int16_t session_enter(struct share_request *x)
+{
+    const struct kp_share_fetch_request *q = &x->in;
+    int32_t epoch = q->share_session_epoch;
+    bool changes = x->r->key == KP_API_SHARE_FETCH && epoch != EPOCH_CLOSE;
+    x->session = share_session_find(x->r->conn, q->group_id, q->member_id);
+    if (epoch == EPOCH_OPEN) {
+        if (!changes) return KERR_INVALID_SHARE_SESSION_EPOCH;
+        if (x->acknowledges) return KERR_INVALID_REQUEST;
+        if (!x->session)
+            x->session = share_session_new(req_broker(x->r), x->r->conn, q->group_id, q->member_id);
+        if (!x->session) return KERR_SHARE_SESSION_LIMIT_REACHED;
+    } else if (!x->session) return KERR_SHARE_SESSION_NOT_FOUND;
+    else if (epoch != EPOCH_CLOSE && epoch != x->session->epoch) return KERR_INVALID_SHARE_SESSION_EPOCH;
+    if (!items_make(x, changes) || (changes && !session_update(x))) return KERR_SHARE_SESSION_LIMIT_REACHED;
+    x->session->epoch = epoch == INT32_MAX ? 1 : epoch + 1;
+    x->fetches = changes && !q->is_renew_ack;
+    return KERR_NONE;
+}
+
+/* Clients retry this error at once, so it comes late. */
+static void limit_tell(struct timer *t, struct shard *s)
+{
+    (void)s;
+    share_refuse(CONTAINER_OF(t, struct share_request, timer)->r, KERR_SHARE_SESSION_LIMIT_REACHED);
+}
+
+static void share_begin(struct share_request *x)
+{
+    struct req *r = x->r;
+    struct broker *b = req_broker(r);
+    int64_t wait_ms = min_i64(max_i64(x->in.max_wait_ms, 0), WAIT_MS_MAX);
+    int16_t error = share_check(x);
+    if (!error) error = session_enter(x);
+    req_drop_frame(r);
+    x->timer.fire = error ? limit_tell : share_time_up;
+    if (error) {
+        if (error == KERR_SHARE_SESSION_LIMIT_REACHED)
+            timer_set_ms(b->shard, &x->timer, min_i64(wait_ms, 500));
+        else share_refuse(r, error);
+        return;
+    }
+    queue_settings(b, x->session->user.group, &x->settings);
+    x->session->request = r->cancel_arg = x;
+    x->session->wake = share_wake;
+    r->cancel = share_cancel;
+    x->warm.again = tour_warmed;
+    x->deadline_ns = os_mono_ns(b->shard->os) + wait_ms * 1000000;
+    x->bytes_max =
+        min_i64(min_i64(x->in.max_bytes, conf_i64(&b->conf, CONF_FETCH_MAX_BYTES)), REPLY_BYTES_MAX);
+    if (r->net->metered) x->bytes_max = min_i64(x->bytes_max, quotas_fetch_max(r));
+    if (x->fetches && x->in.max_records > 0) tour_plan(x);
+    acks_send(x);
+}
+
+void api_share_fetch(struct req *r)
+{
+    struct share_request *x = arena_zalloc(&r->arena, 1, sizeof *x);
+    x->r = r;
+    if (API_READ(r, share_fetch, &x->in)) share_begin(x);
+}
+
+static void partition_convert(struct arena *a, struct kp_share_fetch_request_fetch_partition *to,
+                              const struct kp_share_acknowledge_request_acknowledge_partition *from)
+{
+    to->partition_index = from->partition_index;
+    to->acknowledgement_batches_n = from->acknowledgement_batches_n;
+    to->acknowledgement_batches =
+        arena_zalloc(a, (size_t)to->acknowledgement_batches_n, sizeof *to->acknowledgement_batches);
+    for (int32_t i = 0; i < to->acknowledgement_batches_n; i++) {
+        const struct kp_share_acknowledge_request_acknowledgement_batch *b =
+            &from->acknowledgement_batches[i];
+        to->acknowledgement_batches[i] = (struct kp_share_fetch_request_acknowledgement_batch){
+            b->first_offset, b->last_offset, b->acknowledge_types, b->acknowledge_types_n};
+    }
+}
+
+void api_share_acknowledge(struct req *r)
+{
+    struct kp_share_acknowledge_request in;
+    if (!API_READ(r, share_acknowledge, &in)) return;
+    struct share_request *x = arena_zalloc(&r->arena, 1, sizeof *x);
+    x->r = r;
+    x->in = (struct kp_share_fetch_request){
+        .group_id = in.group_id,
+        .member_id = in.member_id,
+        .share_session_epoch = in.share_session_epoch,
+        .is_renew_ack = in.is_renew_ack,
+        .topics = arena_zalloc(&r->arena, (size_t)in.topics_n, sizeof *x->in.topics),
+        .topics_n = in.topics_n};
+    for (int32_t t = 0; t < in.topics_n; t++) {
+        struct kp_share_fetch_request_fetch_topic *to = &x->in.topics[t];
+        to->topic_id = in.topics[t].topic_id;
+        to->partitions_n = in.topics[t].partitions_n;
+        to->partitions = arena_zalloc(&r->arena, (size_t)to->partitions_n, sizeof *to->partitions);
+        for (int32_t i = 0; i < to->partitions_n; i++)
+            partition_convert(&r->arena, &to->partitions[i], &in.topics[t].partitions[i]);
+    }
+    share_begin(x);
+}

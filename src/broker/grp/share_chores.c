@@ -1,0 +1,182 @@
+/* Which partitions of a share group have state at a share coordinator.
+ *
+ *   unknown --chores_begin--> pending --initialized--> ready
+ *      ^------- deleted --------+  ^----chores_begin-----+
+ *
+ * A pending partition may or may not have state. Either chore can be repeated. */
+#include "conf/conf.h"
+#include "grp/share_int.h"
+
+#define HEARTBEAT_CHORES_MAX 1000
+#define RETRY_MS 1000
+#define FORGOTTEN (-1)
+
+static struct grp_tp *partition_find(struct share_group *k, const struct grp_tp *key)
+{
+    const struct grp_tp *tp = grp_tps_find(&k->partitions, key);
+    return tp ? &k->partitions.v[tp - k->partitions.v] : NULL;
+}
+
+/* Share coordinators drop the state of deleted topics by themselves. */
+static void partitions_prune(const struct grp_ctx *c, struct share_group *k)
+{
+    struct grp_tps *s = &k->partitions;
+    struct grp_topic t;
+    size_t kept = 0;
+    for (size_t i = 0; i < s->n; i++)
+        if (s->v[i].epoch != FORGOTTEN && grp_topic_by_id(c->ev->world, s->v[i].topic, &t))
+            s->v[kept++] = s->v[i];
+    k->partitions_dirty |= kept < s->n;
+    s->n = kept;
+}
+
+static struct grp_chores *chores_new(const struct grp_ctx *c, const struct grp_group *g, size_t room)
+{
+    struct arena *a = c->ev->waiter->arena;
+    struct grp_chores *x = arena_zalloc(a, 1, sizeof *x);
+    x->group = arena_slice_dup(a, g->id);
+    x->v = arena_zalloc(a, room, sizeof *x->v);
+    return x;
+}
+
+static void chores_begin(struct grp_ctx *c, struct share_group *k, struct grp_chores *x)
+{
+    size_t n = k->partitions.n;
+    k->partitions.v = xrealloc(k->partitions.v, (n + x->n + 1) * sizeof *k->partitions.v);
+    for (size_t i = 0; i < x->n; i++) {
+        struct grp_tp *tp = partition_find(k, &x->v[i].tp);
+        if (!tp) tp = &k->partitions.v[n++];
+        *tp = (struct grp_tp){x->v[i].tp.topic, x->v[i].tp.partition, SHARE_PENDING};
+    }
+    k->partitions = grp_tps_of(k->partitions.v, n);
+    k->partitions_dirty = true;
+    k->version = 0;
+    k->busy_ms = c->mono_ms + conf_i64(c->ev->world->conf, CONF_GROUP_SHARE_INITIALIZE_RETRY_INTERVAL_MS);
+    x->state_epoch = k->epoch;
+    c->ev->waiter->chores = x;
+}
+
+void share_chores_end(struct grp_ctx *c, struct grp_group *g)
+{
+    struct share_group *k = g->of_kind;
+    const struct grp_chores *x = c->ev->waiter->chores;
+    bool any = false;
+    k->busy_ms = k->retry_ms = 0;
+    for (size_t i = 0; i < x->n; i++) {
+        struct grp_tp *tp = partition_find(k, &x->v[i].tp);
+        bool failed = x->v[i].error && x->v[i].error != KERR_FENCED_STATE_EPOCH; /* it has newer state */
+        if (failed) k->retry_ms = c->mono_ms + RETRY_MS;
+        if (failed || !tp) continue;
+        tp->epoch = x->deletes ? FORGOTTEN : SHARE_READY;
+        any = true;
+    }
+    partitions_prune(c, k);
+    if (!any) return;
+    k->partitions_dirty = true;
+    k->version = 0;
+    share_next_epoch(k);
+}
+
+bool share_chores_for_topics(struct grp_ctx *c, struct grp_group *g)
+{
+    struct share_group *k = g->of_kind;
+    if (k->version == c->ev->world->version) return false;
+    struct grp_chores *x = chores_new(c, g, HEARTBEAT_CHORES_MAX);
+    partitions_prune(c, k);
+    MAP_FOREACH(it, struct grp_name, name, &g->topics.map)
+    {
+        struct grp_topic t;
+        if (!grp_topic_by_name(c->ev->world, name->name, &t)) continue;
+        for (int32_t p = 0; p < t.partitions && x->n < HEARTBEAT_CHORES_MAX; p++) {
+            const struct grp_tp key = {t.id, p, 0}, *tp = partition_find(k, &key);
+            if (!tp || tp->epoch != SHARE_READY)
+                x->v[x->n++] = (struct grp_chore){.tp = key, .start_offset = -1};
+        }
+    }
+    k->version = x->n ? 0 : c->ev->world->version;
+    if (!x->n || c->ev->waiter->chores || c->mono_ms < max_i64(k->busy_ms, k->retry_ms)) return false;
+    chores_begin(c, k, x);
+    return true;
+}
+
+/* ---- administrators ---- */
+static int topic_cmp(const void *id, const void *chore)
+{
+    return memcmp(id, &((const struct grp_chore *)chore)->tp.topic, sizeof(struct uuid));
+}
+
+/* of: the topics, or NULL for all. */
+static struct grp_chores *deletions(const struct grp_ctx *c, const struct grp_group *g,
+                                    const struct grp_chores *of)
+{
+    const struct share_group *k = g->of_kind;
+    struct grp_chores *x = chores_new(c, g, k->partitions.n);
+    x->deletes = true;
+    for (size_t i = 0; i < k->partitions.n; i++)
+        if (!of || bsearch(&k->partitions.v[i].topic, of->v, of->n, sizeof *of->v, topic_cmp))
+            x->v[x->n++].tp = k->partitions.v[i];
+    return x;
+}
+
+int16_t share_before_delete(struct grp_ctx *c, struct grp_group *g)
+{
+    struct share_group *k = g->of_kind;
+    const struct grp_chores *done = c->ev->waiter->chores;
+    if (done && done->done && slice_eq(done->group, g->id)) share_chores_end(c, g);
+    if (!grp_is_empty(g)) return KERR_NON_EMPTY_GROUP;
+    partitions_prune(c, k);
+    if (!k->partitions.n) return KERR_NONE;
+    if (!done && c->mono_ms >= k->busy_ms) chores_begin(c, k, deletions(c, g, NULL));
+    share_log(c, g, NULL);
+    return KERR_COORDINATOR_NOT_AVAILABLE;
+}
+
+static void *outcome_new(struct arena *a, const void *in, int16_t error)
+{
+    struct grp_share_outcome *r = arena_zalloc(a, 1, sizeof *r);
+    (void)in;
+    r->error = error;
+    return r;
+}
+
+static int16_t offsets_begin(struct grp_ctx *c, struct grp_group *g, const struct grp_chores *asked)
+{
+    struct share_group *k = g->of_kind;
+    if (!grp_is_empty(g)) return KERR_NON_EMPTY_GROUP;
+    if (c->mono_ms < k->busy_ms) return KERR_COORDINATOR_LOAD_IN_PROGRESS;
+    struct grp_chores *x = asked->deletes ? deletions(c, g, asked) : chores_new(c, g, asked->n);
+    for (size_t i = 0; !asked->deletes && i < asked->n; i++) x->v[x->n++] = asked->v[i];
+    share_next_epoch(k); /* fences leaders that still have the old state */
+    chores_begin(c, k, x);
+    return KERR_NONE;
+}
+
+static void offsets(struct grp_ctx *c)
+{
+    struct grp_waiter *w = c->ev->waiter;
+    const struct grp_chores *asked = w->in;
+    struct grp_share_outcome *r = outcome_new(w->arena, NULL, KERR_NONE);
+    if (!asked->deletes && !w->chores && !grp_find(c->s, asked->group))
+        share_group_make(c, NULL, asked->group);
+    struct grp_group *g = share_group_find(c, asked->group, &r->why);
+    if (!g) r->error = KERR_GROUP_ID_NOT_FOUND;
+    else if (w->chores) share_chores_end(c, g);
+    else r->error = offsets_begin(c, g, asked);
+    if (g) share_log(c, g, NULL);
+    grp_write_end(c, w, r);
+}
+const struct grp_api grp_share_offsets = {.handle = offsets, .refusal = outcome_new};
+
+static void partitions(struct grp_ctx *c)
+{
+    struct grp_waiter *w = c->ev->waiter;
+    struct grp_share_outcome *r = outcome_new(w->arena, NULL, KERR_NONE);
+    const struct grp_group *g = grp_find(c->s, *(const struct slice *)w->in);
+    if (g && g->kind == &share_kind) {
+        const struct grp_tps *all = &((const struct share_group *)g->of_kind)->partitions;
+        r->partitions.v = arena_zalloc(w->arena, all->n, sizeof *all->v);
+        for (size_t i = 0; i < all->n; i++) r->partitions.v[r->partitions.n++] = all->v[i];
+    }
+    grp_reply(c, w, r);
+}
+const struct grp_api grp_share_partitions = {.handle = partitions, .refusal = outcome_new};

@@ -1,0 +1,58 @@
+/* Queues: partitions as share groups consume them (KIP-932). A queue lives on the shard of its partition's
+ * leader. It is the shell around a window (share/window.h): it reads the log, stores the window's changes
+ * with the share coordinator, and wakes members that wait for records.
+ *
+ * A queue exists while sessions use it, and is reloaded from the coordinator whenever it is in doubt.
+ * Everything here runs on the partition's shard. */
+#ifndef MOLDAU_QUEUE_H
+#define MOLDAU_QUEUE_H
+
+#include "broker/broker.h"
+#include "share/window.h"
+
+/* A member's session, as queues know it. */
+struct queue_user {
+    struct slice group, member;
+    int shard;        /* of the session */
+    uint64_t session; /* its number there */
+    /* Runs on that shard: the member should fetch again. The session may have ended. */
+    void (*wake)(struct broker *b, uint64_t session);
+};
+
+struct queue_settings {
+    struct window_rules rules;
+    bool committed;
+};
+void queue_settings(const struct broker *b, struct slice group, struct queue_settings *out);
+
+/* One attempt to acquire records. */
+struct queue_fetch {
+    struct window_taking taking; /* with records_max, batch_size and exact set */
+    int64_t bytes_min, bytes_max;
+    bool first;             /* the response is empty so far: a batch may exceed bytes_max */
+    bool may_block;         /* else a cold page gives ERR_BUSY, for log_warm */
+    struct log_range range; /* out: the batches with the acquired records */
+    const char *why;        /* out: static, or NULL */
+};
+/* Returns 0 or the partition's error. A user that gets no records is woken when there are some. */
+int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic, int32_t partition,
+                const struct queue_settings *settings, struct queue_fetch *f) MUST_USE;
+
+/* The caller's until done, which runs when the acknowledgements are stored or have failed, perhaps at once.
+ */
+struct queue_ack {
+    struct window_acks acks; /* valid ones */
+    void (*done)(struct queue_ack *a, struct shard *s);
+    int err;
+    const char *why;
+    struct list link;
+    uint64_t change;
+};
+void queue_acknowledge(struct broker *b, const struct queue_user *u, struct uuid topic, int32_t partition,
+                       const struct queue_settings *settings, struct queue_ack *a);
+/* The session has ended: its records are released. */
+void queue_leave(struct broker *b, const struct queue_user *u, struct uuid topic, int32_t partition);
+
+void queues_free(struct broker *b);
+
+#endif

@@ -1,0 +1,61 @@
+/* Private to src/broker/queue. */
+#ifndef MOLDAU_QUEUE_INT_H
+#define MOLDAU_QUEUE_INT_H
+
+#include "coord/share_ask.h"
+#include "queue/queue.h"
+
+struct queue {
+    struct broker *b;
+    struct share_key key;
+    enum { QUEUE_IDLE, QUEUE_LOADING, QUEUE_PLACING, QUEUE_STARTING, QUEUE_ACTIVE } state;
+    bool doubted; /* a new session came: the group's offsets may have been reset meanwhile */
+    int err;      /* why it is idle, for the next fetch */
+    const char *why;
+    int32_t leader_epoch, state_epoch;
+    uint64_t generation; /* counts resets: the outcome of older work is ignored */
+    bool committed;
+    struct window window;
+    struct map holders;  /* by member */
+    struct list waiting; /* holders, the longest waiting first */
+    bool waking;         /* a holder is being woken */
+    struct list acks;    /* struct queue_ack, by change */
+    struct part_watch watch;
+    struct timer timer;
+
+    /* The one operation under way at the coordinator. */
+    enum { QUEUE_ASK_NONE, QUEUE_ASK_HELD, QUEUE_ASK_SENT } asking;
+    struct share_ask ask;
+    struct arena ask_arena;
+    uint64_t ask_generation, ask_changes;
+    int64_t ask_end; /* the records that a write speaks of are below it */
+
+    struct dead_letters *letters; /* under way */
+    int64_t letters_ms;           /* after a failure: not again before */
+    struct log_pace pace;
+};
+
+/* queue.c: looks at the queue again in this turn or the next. */
+void queue_poke(struct queue *q);
+void queue_warn(struct queue *q, const char *what, const char *why);
+/* NULL unless this node still leads in the queue's epoch. */
+struct part *queue_part(const struct queue *q);
+
+/* queue_read.c */
+static inline int64_t queue_limit(const struct queue *q, const struct part *p)
+{
+    return q->committed ? part_last_stable_offset(p) : p->high_watermark;
+}
+/* Acquires records for f. ERR_EOF: there are some, but fewer than f->bytes_min. */
+int queue_read(struct queue *q, struct part *p, struct queue_fetch *f) MUST_USE;
+/* Where share.auto.offset.reset says that the group starts. */
+int queue_first_offset(const struct queue *q, struct part *p, int64_t *offset) MUST_USE;
+
+/* dead_letters.c */
+/* The group's dead-letter topic; empty if it has none. Borrowed from the image. */
+struct slice dead_letters_topic(const struct broker *b, struct slice group);
+/* Sends some of the records that window_dead names, and pokes the queue afterwards. */
+void dead_letters_send(struct queue *q);
+void dead_letters_free(struct dead_letters *d);
+
+#endif

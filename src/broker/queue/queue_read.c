@@ -1,0 +1,157 @@
+/* Finds the batches that a member acquires. Only their heads are read: the records leave by sendfile. */
+#include "coord/groups.h"
+#include "log/txn_index.h"
+#include "part/lookup.h"
+#include "queue/queue_int.h"
+
+#define HEADS_MAX 10000      /* in one attempt */
+#define ABORTED_STRETCH 1024 /* offsets whose aborted transactions are looked up at a time */
+#define WARM_BYTES (1 << 20)
+
+/* A walk over the batches of one segment. */
+struct walk {
+    struct log_seg *seg;
+    int64_t pos, end;
+    struct batch_head head; /* at pos, after walk_head */
+    int64_t buffer_pos, buffer_n;
+    uint8_t buffer[8192];
+    struct aborted_txns aborted;
+    int64_t aborted_end;
+};
+
+static int walk_fill(struct walk *w, int64_t pos, size_t bytes)
+{
+    ssize_t n = log_pread(w->seg, "log", w->seg->fd, w->buffer, bytes, pos);
+    if (n == ERR_BUSY) {
+        w->seg->log->cold.pos = w->pos;
+        w->seg->log->cold.n = pos - w->pos + WARM_BYTES;
+    }
+    w->buffer_pos = pos;
+    w->buffer_n = n < 0 ? 0 : n;
+    return n < 0 ? (int)n : 0;
+}
+
+static bool walk_has(const struct walk *w, int64_t end)
+{
+    return end <= w->buffer_pos + w->buffer_n;
+}
+
+/* Also makes sure that the batch is cached to its end, by reading the next head together with its last byte.
+ */
+static int walk_head(struct walk *w)
+{
+    size_t ahead = w->head.bytes > 2048 ? BATCH_HEAD_BYTES + 1 : sizeof w->buffer;
+    int rc = walk_has(w, w->pos + BATCH_HEAD_BYTES) ? 0 : walk_fill(w, w->pos, ahead);
+    if (rc) return rc;
+    if (!walk_has(w, w->pos + BATCH_HEAD_BYTES)) return ERR_IO;
+    if (batch_head_parse(slice_of(w->buffer + (w->pos - w->buffer_pos), BATCH_HEAD_BYTES), &w->head) ==
+        ERR_FORMAT)
+        return ERR_IO;
+    int64_t end = w->pos + w->head.bytes;
+    if (end > w->end) return ERR_IO;
+    return walk_has(w, end) ? 0 : walk_fill(w, end - 1, ahead);
+}
+
+/* 1 if the batch has no records for consumers, 0 if it has, or an error. */
+static int walk_is_hollow(struct walk *w, bool committed)
+{
+    const struct batch_head *h = &w->head;
+    if (h->attributes & BATCH_CONTROL || h->count == 0) return 1;
+    if (!committed || !(h->attributes & BATCH_TRANSACTIONAL)) return 0;
+    if (h->last_offset >= w->aborted_end) {
+        w->aborted.n = 0;
+        w->aborted_end = h->last_offset + ABORTED_STRETCH;
+        int rc = log_aborted(w->seg->log, h->last_offset, w->aborted_end, &w->aborted);
+        if (rc) return rc;
+    }
+    for (size_t i = 0; i < w->aborted.n; i++) {
+        const struct aborted_txn *t = &w->aborted.v[i];
+        if (t->producer_id == h->producer_id && t->first_offset <= h->last_offset &&
+            h->last_offset <= t->last_offset)
+            return 1;
+    }
+    return 0;
+}
+
+static bool log_has_gaps(const struct log *l, int64_t offset)
+{
+    return l->cfg.clean_compact || offset < l->compacted_below;
+}
+
+static int walk_acquire(struct queue *q, struct walk *w, int64_t next, int64_t limit, struct queue_fetch *f)
+{
+    const struct batch_head *h = &w->head;
+    struct log_range *out = &f->range;
+    int64_t follows = -1; /* the offset after the previous batch */
+    for (int i = 0; i < HEADS_MAX && next < limit && w->pos < w->end && !f->taking.full;
+         i++, w->pos += h->bytes) {
+        int rc = walk_head(w);
+        if (rc) return rc;
+        /* log_read has vouched for the first batch, and will judge one that does not follow. */
+        if (i && h->base_offset != follows &&
+            (h->base_offset < follows || !log_has_gaps(w->seg->log, follows)))
+            break;
+        if (h->base_offset >= limit || (i && h->last_offset >= limit)) break;
+        follows = h->last_offset + 1;
+        if (!out->bytes) out->pos = w->pos;
+        int64_t bytes = w->pos + h->bytes - out->pos, before = f->taking.records;
+        if (bytes > f->bytes_max && (out->bytes || !f->first)) break;
+        if (h->last_offset < next) continue;
+        int hollow = walk_is_hollow(w, q->committed);
+        if (hollow < 0) return hollow;
+        int64_t last = min_i64(h->last_offset, limit - 1);
+        window_skip(&q->window, next, hollow ? last : h->base_offset - 1);
+        if (!hollow) window_take(&q->window, &f->taking, h->base_offset, last);
+        if (f->taking.records > before) out->bytes = bytes;
+        next = window_next(&q->window, follows);
+    }
+    return 0;
+}
+
+int queue_read(struct queue *q, struct part *p, struct queue_fetch *f)
+{
+    struct log_range first;
+    window_start_at(&q->window, p->log->start_offset);
+    int64_t next = window_next(&q->window, 0), limit = queue_limit(q, p);
+    /* Each range holds a file open until it is sent. */
+    if (next >= limit || (!f->first && log_files_scarce(&p->home->files))) return 0;
+    int rc = log_read(p->log, next, limit, 0, true, &first);
+    if (rc) return rc;
+    if (!first.seg) {
+        if (!log_has_gaps(p->log, next)) return ERR_IO;
+        window_skip(&q->window, next, limit - 1);
+        window_taken(&q->window, &f->taking);
+        return 0;
+    }
+    struct log_seg *seg = first.seg;
+    struct walk w = {.seg = seg,
+                     .pos = first.pos,
+                     .end = seg->bad_pos < 0 ? seg->size : seg->bad_pos,
+                     .head.bytes = first.bytes};
+    bool scanty = log_bytes_after(p->log, (struct log_place){seg->base_offset, first.pos}) < f->bytes_min;
+    rc = scanty ? ERR_EOF : walk_acquire(q, &w, next, limit, f);
+    window_taken(&q->window, &f->taking);
+    aborted_txns_fini(&w.aborted);
+    if (!f->range.bytes) {
+        log_seg_put(seg);
+        return rc;
+    }
+    f->range.seg = seg;
+    return 0; /* the next attempt meets any error again */
+}
+
+int queue_first_offset(const struct queue *q, struct part *p, int64_t *offset)
+{
+    struct conf_group g;
+    struct log_range range;
+    groups_conf(q->b, q->key.group, &g);
+    *offset = g.share_auto_offset_reset == CONF_RESET_EARLIEST ? p->log->start_offset : p->high_watermark;
+    if (g.share_auto_offset_reset != CONF_RESET_BY_DURATION) return 0;
+    int64_t time_ms = max_i64(os_wall_ms(q->b->shard->os) - g.share_auto_offset_reset_ms, 0), found_ms;
+    int rc = log_find_time(p->log, time_ms, &range);
+    if (rc || !range.seg) return rc;
+    rc = lookup_time_in_batch(p, &range, time_ms, offset, &found_ms);
+    log_seg_put(range.seg);
+    *offset = min_i64(*offset, p->high_watermark);
+    return rc;
+}

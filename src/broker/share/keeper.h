@@ -1,0 +1,70 @@
+/* The share coordinator as a pure core: a keeper has the progress that one partition of __share_group_state
+ * stores. For each key the log has a snapshot followed by updates. It is not compacted: idle keys get new
+ * snapshots, and the log is cut below the oldest one that is still needed.
+ *
+ * Invariants
+ * 1. An operation changes the state at once, and is answered when the last record of its key is committed.
+ * 2. After a failed append the log may lack a change, so the next record of that key is a snapshot.
+ * 3. The newest committed snapshot of a key is at or above its `offset`. */
+#ifndef MOLDAU_KEEPER_H
+#define MOLDAU_KEEPER_H
+
+#include "base/list.h"
+#include "base/map.h"
+#include "kp/batch.h"
+#include "share/share.h"
+
+/* In the order of their API keys. */
+enum share_op_type { SHARE_INITIALIZE, SHARE_READ, SHARE_WRITE, SHARE_DELETE, SHARE_SUMMARIZE };
+
+/* The caller's, until it comes back among the effects. */
+struct share_op {
+    enum share_op_type type;
+    struct share_key key;
+    struct share_progress in, out;
+    struct arena *arena; /* for out */
+    int16_t error;
+    const char *why; /* static, or NULL */
+    struct list link;
+};
+
+/* The circumstances of one call, and its effects. */
+struct keeper_step {
+    int64_t now_ms;
+    int64_t log_end;     /* no record of this step lands below it */
+    int32_t updates_max; /* between snapshots */
+    bool (*exists)(void *arg, struct uuid topic, int32_t partition);
+    void *arg;
+    /* Each record is appended as a batch, and reported with keeper_appended. */
+    struct keeper_record {
+        uint64_t token;
+        struct batch_pair pair;
+    } * records;
+    size_t records_n, records_cap;
+    struct list answered; /* struct share_op */
+    struct arena arena;
+};
+void keeper_step_init(struct keeper_step *s);
+void keeper_step_fini(struct keeper_step *s);
+
+struct keeper {
+    int16_t refusal; /* the error of every operation; the caller sets it to 0 once the log is loaded */
+    uint64_t seed, tokens;
+    struct map entries;
+    struct list writes;
+    bool changed; /* since all keys last had nothing after their snapshots */
+};
+void keeper_init(struct keeper *k, uint64_t seed);
+/* Refuses waiting and future operations, and frees everything. */
+void keeper_unload(struct keeper *k, struct keeper_step *s);
+/* A record of the log at or above offset. ERR_FORMAT if it cannot be read. */
+int keeper_load(struct keeper *k, struct batch_pair record, int64_t offset) MUST_USE;
+
+void keeper_ask(struct keeper *k, struct keeper_step *s, struct share_op *op);
+/* error: 0, or what the operations that wait for it are told. */
+void keeper_appended(struct keeper *k, struct keeper_step *s, uint64_t token, int16_t error);
+/* Deletes the keys of deleted topics and renews snapshots older than cold_ms. Returns the offset below which
+ * the log is not needed, once it is committed up to s->log_end. */
+int64_t keeper_sweep(struct keeper *k, struct keeper_step *s, int64_t cold_ms);
+
+#endif

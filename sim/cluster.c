@@ -6,6 +6,7 @@
  *   cluster_fate.c    what happens to the machines */
 #include "cluster.h"
 #include "cluster_int.h"
+#include "work_share.h"
 #include "node.h"
 #include "sim_int.h"
 
@@ -64,6 +65,7 @@ static void configure(struct peer *n, const struct plan *plan)
     node_settings(&n->conf, all, NELEMS(all));
     if (plan->hasty) node_settings(&n->conf, hasty, NELEMS(hasty));
     if (plan->small) node_settings(&n->conf, small, NELEMS(small));
+    if (sharing.on) share_settings(&n->conf);
     node_settings_end(&n->conf);
 }
 
@@ -128,11 +130,29 @@ static void settle(void)
                    (long long)(HEAL_WITHIN / SIM_S), who);
 }
 
+static void share_run(int64_t seconds)
+{
+    static struct machine *brokers[NODES_MAX];
+    for (int i = 0; i < cluster.brokers_n; i++) brokers[i] = cluster.nodes[i].machine;
+    move_start(brokers);
+    share_start(brokers, cluster.brokers_n, LOAD, &cluster.made, &cluster.quiet);
+    doom_start();
+    run_until(world.now_ns + seconds * SIM_S, NULL);
+    cluster.quiet = true;
+    doom_end();
+    heal();
+    share_finish();
+}
+
 void cluster_run(int64_t seconds)
 {
     set_up();
     if (world.failed) return;
     check_start();
+    if (sharing.on) {
+        share_run(seconds);
+        return;
+    }
     load_start();
     doom_start();
     run_until(world.now_ns + seconds * SIM_S, NULL);

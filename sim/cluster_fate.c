@@ -5,6 +5,7 @@
  * number of processes may be killed; but where power went, one more crash is all that may come before all
  * replicas are in sync again. */
 #include "cluster_int.h"
+#include "work_share.h"
 #include "cluster.h"
 #include "base/logline.h"
 
@@ -108,6 +109,7 @@ static void strike(struct peer *n, enum doom what, int64_t until)
     struct machine *m = n->machine;
     logline(LOG_INFO, "sim", "%.3f s: node %d: %s, for %.1f s", (double)world.now_ns / 1e9, n->id,
             names[what], (double)(until - world.now_ns) / 1e9);
+    sharing.machine_faults++;
     switch (what) {
     case POWER:
         n->crashed = n->dark = true;

@@ -1,7 +1,8 @@
-/* sim SEED [SECONDS] [--cluster | --scenario=NAME] [-v]: one run, of one broker or of a cluster. Prints "ok
- * SEED HASH steps=N" or "FAIL SEED HASH why". */
+/* sim SEED [SECONDS] [--cluster | --scenario=NAME] [--share] [-v]: one run, of one broker or of a cluster.
+ * Prints "ok SEED HASH steps=N" or "FAIL SEED HASH why". */
 #include "cluster.h"
 #include "work.h"
+#include "work_share.h"
 #include "world.h"
 #include "base/logline.h"
 
@@ -17,6 +18,7 @@ int main(int argc, char **argv)
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "-v") == 0) world.verbose = true;
         else if (strcmp(argv[i], "--cluster") == 0) several = true;
+        else if (strcmp(argv[i], "--share") == 0) sharing.on = true;
         else if (strncmp(argv[i], "--scenario=", 11) == 0) {
             several = true;
             if (!doom_named(argv[i] + 11)) return 2;
@@ -31,6 +33,10 @@ int main(int argc, char **argv)
     if (world.failed)
         printf("FAIL %llu %016llx at %.3f s: %s\n", (unsigned long long)seed, (unsigned long long)world.trace,
                (double)world.now_ns / 1e9, world.failure);
+    else if (sharing.on)
+        printf("ok %llu %016llx %llu deliveries, %llu faults of machines, %llu faults of members\n",
+               (unsigned long long)seed, (unsigned long long)world.trace, sharing.deliveries,
+               sharing.machine_faults, sharing.member_faults);
     else
         printf("ok %llu %016llx %llu steps, %.0f s\n", (unsigned long long)seed,
                (unsigned long long)world.trace, (unsigned long long)world.steps, (double)world.now_ns / 1e9);

@@ -60,3 +60,15 @@ CLUSTER_MUTANTS = [
     ("producers-of-no-room", "src/broker/part/replicas.c", "    for (; c->n && c->v[c->n - 1].offset >= p->log->end_offset; c->n--)", "    for (; false; c->n--)", 400),
     ("clean-without-opening", "src/broker/server/life.c", "return all || !sv->conf.is_broker;", "return true;", 400),
 ]
+
+"""The same for runs of a share group."""
+SHARE_MUTANTS = [
+    ("accepted-before-it-is-stored", "src/broker/queue/queue.c", "a->err || a->change <= q->window.saved", "true", 80),
+    ("locks-never-expire", "src/broker/share/window.c", "(r->member == member || r->until_ms <= now_ms)", "(r->member == member || now_ms < 0)", 80),
+    ("gaps-taken-for-done", "src/broker/share/window.c", "window_extend(w, r.first);", "window_skip(w, w->end, r.first - 1);", 80),
+    ("deliveries-forgotten", "src/broker/share/window.c", ".deliveries = b->delivery_count", ".deliveries = 0", 80),
+    ("updates-not-loaded", "src/broker/share/keeper.c", "return e ? update_load(", "return false ? update_load(", 80),
+    ("state-cut-too-far", "src/broker/share/keeper.c", "needed = min_i64(needed, e->offset);", "", 200),
+    ("dead-letter-not-retried", "src/broker/queue/dead_letters.c", "(!err || refused) && ", "", 200),
+    ("progress-ahead-of-the-log", "src/broker/queue/queue.c", "if (!p->isr && p->home->sync", "if (false && p->home->sync", 400),
+]

@@ -6,6 +6,7 @@
   ./simulate --mutants [NAME...]       plants each bug of sim/mutants.py and shows that it is found
   ./simulate --seconds S               broker time under faults in each run (300); two weeks are 1209600
   ./simulate --cluster ...             the same with whole clusters: several brokers and controllers
+  ./simulate --share ...               a share group is the only load, on one broker or a cluster
   ./simulate --scenario=NAME ...       clusters in histories in which others lost records: last-standing, two-leaders, restless,
                                        rolling
 
@@ -90,9 +91,9 @@ def planted(name, path, old, new):
 
 def mutants(names, seconds):
     sys.path.insert(0, ROOT + "/sim")
-    from mutants import CLUSTER_MUTANTS, MUTANTS
+    from mutants import CLUSTER_MUTANTS, MUTANTS, SHARE_MUTANTS
     passed = failed = 0
-    for name, path, old, new, limit, *more in MUTANTS + [(*m, "--cluster") for m in CLUSTER_MUTANTS]:
+    for name, path, old, new, limit, *more in MUTANTS + [(*m, "--cluster") for m in CLUSTER_MUTANTS] + [(*m, "--share") for m in SHARE_MUTANTS]:
         if names and name not in names:
             continue
         program = planted(name, path, old, new)
@@ -118,7 +119,7 @@ def mutants(names, seconds):
 
 def main(args):
     seconds = 300
-    more = [a for a in args if a.startswith(("--cluster", "--scenario="))]
+    more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share"))]
     args = [a for a in args if a not in more]
     if "--seconds" in args:
         i = args.index("--seconds")

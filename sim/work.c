@@ -4,6 +4,7 @@
  *   work_session.c a consumer with a fetch session
  *   work_group.c   members of a classic group
  *   work_reader.c  members of a group that the coordinator assigns
+ *   work_share.c   a share group, in runs of its own
  *   work_kept.c    a compacted topic
  *   work_txn.c     transactions
  *   work_admin.c   topics, plain commits, moves between log directories
@@ -16,6 +17,7 @@
 #include "work.h"
 #include "node.h"
 #include "work_int.h"
+#include "work_share.h"
 #include "base/logline.h"
 
 struct run run;
@@ -78,12 +80,30 @@ static bool configure(bool scrub, bool tightly)
     conf_init(&run.conf);
     node_settings(&run.conf, settings, NELEMS(settings) - !scrub);
     if (tightly) node_settings(&run.conf, tight, NELEMS(tight));
+    if (sharing.on) share_settings(&run.conf);
     node_settings_end(&run.conf);
     return !world.failed;
 }
 
+static void share_run(int64_t seconds)
+{
+    if (!configure(false, false)) return;
+    run.machine = machine_new();
+    fate_draw(seconds);
+    share_start(&run.machine, 1, TOPIC, &run.topic_made, &run.quiet);
+    fate_start();
+    run_until(world.now_ns + seconds * SIM_S, NULL);
+    run.quiet = true;
+    fate_end();
+    share_finish();
+}
+
 void work_run(const struct work *w)
 {
+    if (sharing.on) {
+        share_run(w->seconds);
+        return;
+    }
     damage.on = world_below(3) == 0;
     damage.victim = (int)world_below(PARTITIONS);
     damage.scrub = world_below(2);

@@ -1,6 +1,7 @@
 /* What happens to the machine: kills, power losses, clean stops, clock steps, broken connections, a full
  * disk, damage, and who starts it again. */
 #include "work_int.h"
+#include "work_share.h"
 #include "base/logline.h"
 
 #include <stdio.h>
@@ -156,6 +157,7 @@ static void fate(void *arg, uint64_t tag)
     uint64_t what = world_below(world.faults.short_disk ? 11 : 10);
     if (damage.on && world_below(8) == 0) strike_running();
     logline(LOG_INFO, "sim", "%.3f s: %s", (double)world.now_ns / 1e9, names[what]);
+    sharing.machine_faults++;
     switch (what) {
     case 0:
     case 1:

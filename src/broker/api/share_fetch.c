@@ -145,11 +145,13 @@ static void acknowledge_response_write(struct share_request *x)
     struct kp_share_acknowledge_response_partition_data *o =
         arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *o);
     out.responses = arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *out.responses);
-    for (int32_t i = 0; i < x->items_n; i++, o++) {
+    for (int32_t i = 0; i < x->items_n; i++) {
         const struct share_item *it = &x->items[i];
+        if (!x->acknowledges && !it->ack.err) continue;
         o->error_code = err_kafka(it->ack.err);
         o->error_message = slice_cstr(it->ack.why);
         PUT_PARTITION(r, &out, o, it);
+        o++;
     }
     kp_share_acknowledge_response_write(&r->out, r->version, &out);
 }

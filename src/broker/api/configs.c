@@ -435,7 +435,8 @@ static void alter(struct altering *al)
         struct alter_resource *x = &al->v[i];
         if (x->twice) continue;
         x->error = configs_denied(al->r, ACL_ALTER_CONFIGS, x->type, x->name);
-        if (x->error) x->message = slice_cstr(kafka_error_text(x->error));
+        /* Kafka refuses a broker's settings without a message. */
+        if (x->error) x->message = slice_cstr(x->type == RESOURCE_BROKER ? NULL : kafka_error_text(x->error));
     }
     api_submit(al->r, &al->op);
 }

@@ -412,8 +412,8 @@ static void choose_by_type(const struct configs *c, int argc, char **argv, struc
         while (k < NELEMS(entities) && strcmp(entities[k].type, types->values[i]) != 0) k++;
         if (k == NELEMS(entities)) {
             fprintf(stderr,
-                    "Invalid entity type %s, the entity type must be one of topics, clients, users, brokers, "
-                    "ips, client-metrics, groups, broker-loggers with a "
+                    "Invalid entity type %s, the entity type must be one of broker-loggers, topics, clients, "
+                    "users, brokers, ips, client-metrics, groups with a "
                     "--bootstrap-server or --bootstrap-controller argument\n",
                     types->values[i]);
             exit(1);

@@ -286,7 +286,11 @@ int dump_txn_index(struct dump *d, const struct dump_file *f)
         if (dump_read(f, at, e, sizeof e))
             return dump_throw(d, "java.io.IOException", "cannot read %s", f->path);
         int16_t version = (int16_t)load_be16(e);
-        if (version > 0) version = 0; /* read as the newest that is known */
+        if (version)
+            return dump_throw(d, "org.apache.kafka.common.KafkaException",
+                              "Unexpected aborted transaction version %d in transaction index %s, supported "
+                              "version range is 0 to 0",
+                              version, f->absolute);
         strbuf_printf(
             &d->out,
             "version: %d producerId: %lld firstOffset: %lld lastOffset: %lld lastStableOffset: %lld\n",

@@ -309,7 +309,8 @@ public class Differential {
     static int passed, failed, excepted, counter;
     // What a broker of Kafka's answers from its copy of the metadata, which is a little later than the controller's.
     static final Set<String> READS = Set.of("Metadata", "DescribeConfigs", "ListOffsets", "DescribeTopicPartitions", "DescribeCluster",
-        "OffsetForLeaderEpoch", "DescribeLogDirs", "DescribeProducers", "ListConfigResources", "DescribeClientQuotas", "DescribeUserScramCredentials", "ApiVersions", "OffsetFetch", "DescribeGroups", "ListGroups");
+        "OffsetForLeaderEpoch", "DescribeLogDirs", "DescribeProducers", "ListConfigResources", "DescribeClientQuotas", "DescribeUserScramCredentials", "ApiVersions", "OffsetFetch", "DescribeGroups", "ListGroups",
+        "DescribeDelegationToken");
     static int attempts() { return failed > 10 ? 20 : 500; }
     static final long[] spent = new long[1000];
 

@@ -36,7 +36,7 @@ public class Members {
             for (int i = 5; i < w.length; i++) p.put(w[i].split("=", 2)[0], w[i].split("=", 2)[1]);
             if ("consumer".equals(p.get("group.protocol"))) p.remove("heartbeat.interval.ms");
             var consumer = new KafkaConsumer<String, String>(p, new StringDeserializer(), new StringDeserializer());
-            var member = new VerifiableConsumer(consumer, named(w[1]), w[4], -1, false, false, false);
+            var member = new VerifiableConsumer(consumer, named(w[1]), w[4], -1, false, false, false, 30000);
             members.put(w[1], member);
             new Thread(member::run).start();
         }

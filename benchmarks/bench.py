@@ -33,7 +33,7 @@ from wire import Wire, batch, text
 import clusters
 import listeners
 from warm import warm_up
-CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "offsets"]
+CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "offsets"]
 CASE_NAMES += listeners.CASE_NAMES + clusters.CASE_NAMES
 USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
 for a in sys.argv[1:]:
@@ -627,6 +627,20 @@ def rebalance():
     for key, title in (("stable_ms", "ms until the group is stable"), ("cpu_s", "seconds of CPU")):
         table("rebalance", title, [("%d members, %s protocol" % (n, "consumer" if c else "classic"), {x: got[x, (n, c)][key] for x in systems(floor=False)})
                                    for n, c in kinds], systems(False))
+
+
+def streams():
+    """Ten members join a streams group of 100 tasks at once, until each runs ten; they ask every 2 ms. Wanted: at most a third of
+    Apache Kafka's time. The medians of five groups, after twenty that warm up the JIT."""
+    rows = {"a new application": {}, "its internal topics exist": {}}
+    for name in systems(floor=False):
+        s = System(name, group_streams_initial_rebalance_delay_ms=0, group_streams_assignment_interval_ms=0)
+        s.create({"t": 50})
+        apps = [0] * 25 + list(range(1, 6))
+        ms = [s.program(ROOT + "/build/bench/streams", group=group, app=app)["stable_ms"] for group, app in enumerate(apps)]
+        rows["its internal topics exist"][name], rows["a new application"][name] = statistics.median(ms[20:25]), statistics.median(ms[25:])
+        s.stop()
+    table("streams group", "ms until 100 tasks are assigned", list(rows.items()), systems(False))
 
 
 def offsets():

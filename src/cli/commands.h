@@ -40,6 +40,7 @@
     X("settings", settings_main, "print the reference of all settings")                                      \
     X("broker-api-versions", broker_api_versions_main, "show the API versions that the brokers support")     \
     X("client-metrics", client_metrics_main, "choose the metrics that clients push")                         \
+    X("streams-groups", streams_groups_main, "list, describe, reset and delete streams groups")              \
     X("streams-application-reset", streams_reset_main, "make a Kafka Streams application start over")        \
     X("replica-verification", replica_verification_main, "check that replicas hold the same records")        \
     X("metadata-shell", metadata_shell_main, "browse a metadata snapshot")                                   \
@@ -62,6 +63,6 @@ TOOL_COMMANDS(X)
         "transactions", "features", "delegation-tokens", "cluster", "metadata-quorum", "leader-election",    \
         "reassign-partitions", "producer-perf-test", "consumer-perf-test", "e2e-latency",                    \
         "verifiable-producer", "verifiable-consumer", "client-metrics", "streams-application-reset",         \
-        "replica-verification", "metadata-shell"
+        "replica-verification", "metadata-shell", "streams-groups"
 
 #endif

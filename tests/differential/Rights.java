@@ -107,6 +107,7 @@ public class Rights extends Differential {
         all("DescribeUserScramCredentials", "one", "{users:[{name:'a'}]}");
         all("AlterUserScramCredentials", "of who is not there", "{deletions:[{name:'a',mechanism:1},{name:'b',mechanism:1}],upsertions:[]}");
         tokens();
+        streams();
         all("ListPartitionReassignments", "all", "{timeoutMs:1000,topics:null}");
         all("DescribeQuorum", "of nothing", "{topics:[]}");
         all("ElectLeaders", "of one", "{electionType:0,topicPartitions:[{topic:'r-one',partitions:[0]}],timeoutMs:1000}");
@@ -116,6 +117,18 @@ public class Rights extends Differential {
         all("ListConfigResources", "all", "{resourceTypes:[16]}");
         all("WriteTxnMarkers", "for nobody", "{markers:[{producerId:-1,producerEpoch:0,transactionResult:false,topics:[{name:'r-one',partitionIndexes:[0]}],coordinatorEpoch:0}]}");
         all("CreatePartitions", "no more", "{topics:[{name:'r-one',count:2,assignments:null},{name:'other',count:2,assignments:null}],timeoutMs:5000,validateOnly:true}");
+    }
+    // r-streams is an empty streams group that reads r-one. Joins that are allowed fail, since they have no rebalance timeout.
+    static String streamsJoin(String group, String topic, String more) {
+        return "{groupId:'" + group + "',memberId:'m',activeTasks:[],standbyTasks:[],warmupTasks:[]," + more
+            + "topology:{subtopologies:[{subtopologyId:'0',sourceTopics:['" + topic + "']}]}}";
+    }
+    static void streams() throws Exception {
+        for (String g : new String[] {"r-streams", "other"}) {
+            for (String t : new String[] {"r-one", "other"}) top("StreamsGroupHeartbeat", "of " + t + " by " + g, streamsJoin(g, t, ""));
+            top("StreamsGroupDescribe", "of " + g, "{groupIds:['" + g + "'],includeAuthorizedOperations:true}");
+            top("StreamsGroupTopologyDescriptionUpdate", "by " + g, "{groupId:'" + g + "',memberId:'m'}");
+        }
     }
     // The super user has one that everybody may renew, and one for himself. What others make is nobody's business here.
     static void tokens() throws Exception {
@@ -210,6 +223,8 @@ public class Rights extends Differential {
         }
         makeTokens();
         settle(entries);
+        top("StreamsGroupHeartbeat", "join", streamsJoin("r-streams", "r-one", "rebalanceTimeoutMs:1000,"));
+        top("StreamsGroupHeartbeat", "leave", "{groupId:'r-streams',memberId:'m',memberEpoch:-1}");
         all("DescribeAcls", "of topics", "{resourceTypeFilter:2,resourceNameFilter:'r-one',patternTypeFilter:2,principalFilter:null,hostFilter:null,operation:1,permissionType:1}");
         all("DescribeAcls", "of one user", "{resourceTypeFilter:1,resourceNameFilter:null,patternTypeFilter:1,principalFilter:'User:u5',hostFilter:null,operation:1,permissionType:1}");
         for (String host : new String[] {"", "/", "10.0.0.0/33", "::/129", "010.0.0.0/8", "[::1]/128"})

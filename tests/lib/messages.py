@@ -52,6 +52,8 @@ class Codec:
         return struct.pack(form, n) if form else uvarint(n + 1)
 
     def write_one(self, f, v):
+        if f.struct is not None and f.pointer:
+            return b"\xff" if v is None else b"\1" + self.write(v, f.struct)
         if f.struct is not None:
             return self.write(v, f.struct)
         if f.type in FORMS:

@@ -15,6 +15,11 @@ void api_dispatch(struct req *r);
 void api_handle(struct req *r);
 /* Hands it to the active controller, whose answer becomes its own (envelope.c). */
 void api_forward(struct req *r);
+/* Initializes ask with an Envelope that holds a request in the name of r's client. The caller sets call.resp
+ * and done. */
+struct controller_ask;
+void api_envelope_ask(struct req *r, int16_t key, int16_t version, struct slice body,
+                      struct controller_ask *ask);
 /* Hands the controller, which is here, the change that a client asked for. */
 void api_submit(struct req *r, struct ctl_op *op);
 /* An op that a controller began came to nothing because it is none any more. True: the broker that passed the

@@ -16,7 +16,6 @@
 struct forward {
     struct controller_ask ask;
     struct req *r;
-    struct kp_envelope_request in;
     struct kp_envelope_response out;
 };
 
@@ -77,42 +76,49 @@ static struct slice principal_data(struct req *r)
     return s;
 }
 
-/* The request as it came, header and body. */
-static struct slice request_data(struct req *r)
+/* A request with its header. */
+static struct slice request_data(struct req *r, int16_t key, int16_t version, struct slice body)
 {
     struct kp_writer w;
-    kp_writer_init(&w, r->body.n + 64);
-    kp_write_i16(&w, r->key);
-    kp_write_i16(&w, r->version);
+    kp_writer_init(&w, body.n + 64);
+    kp_write_i16(&w, key);
+    kp_write_i16(&w, version);
     kp_write_i32(&w, r->correlation);
     kp_write_string(&w, KP_NULLABLE, r->client_id);
-    if (kp_request_header_version(kp_api_find(r->key), r->version) >= 2) kp_write_uvarint(&w, 0);
-    kp_write_raw(&w, r->body);
+    if (kp_request_header_version(kp_api_find(key), version) >= 2) kp_write_uvarint(&w, 0);
+    kp_write_raw(&w, body);
     struct slice s = arena_slice_dup(&r->arena, kp_writer_slice(&w));
     kp_writer_fini(&w);
     return s;
 }
 
-void api_forward(struct req *r)
+void api_envelope_ask(struct req *r, int16_t key, int16_t version, struct slice body,
+                      struct controller_ask *ask)
 {
-    struct forward *f = arena_zalloc(&r->arena, 1, sizeof *f);
+    struct kp_envelope_request *in = arena_alloc(&r->arena, sizeof *in);
     char host[CONN_HOST_BYTES];
     struct ip ip;
     struct slice from = req_host(r, host);
     bool v4 = memchr(from.p, ':', from.n) == NULL;
-    f->r = r;
-    kp_envelope_request_init(&f->in);
+    kp_envelope_request_init(in);
     if (!ip_parse(from, &ip)) memset(&ip, 0, sizeof ip);
-    f->in.client_host_address = arena_slice_dup(&r->arena, slice_of(v4 ? ip.b + 12 : ip.b, v4 ? 4 : 16));
-    f->in.request_principal = principal_data(r);
-    f->in.request_data = request_data(r);
-    controller_ask_init(&f->ask);
+    in->client_host_address = arena_slice_dup(&r->arena, slice_of(v4 ? ip.b + 12 : ip.b, v4 ? 4 : 16));
+    in->request_principal = principal_data(r);
+    in->request_data = request_data(r, key, version, body);
+    controller_ask_init(ask);
+    ask->call.key = KP_API_ENVELOPE;
+    ask->call.req = in;
+    ask->call.code = envelope_code;
+}
+
+void api_forward(struct req *r)
+{
+    struct forward *f = arena_zalloc(&r->arena, 1, sizeof *f);
+    f->r = r;
+    api_envelope_ask(r, r->key, r->version, r->body, &f->ask);
     r->cleanup = put_away;
     r->cleanup_arg = f;
-    f->ask.call.key = KP_API_ENVELOPE;
-    f->ask.call.req = &f->in;
     f->ask.call.resp = &f->out;
-    f->ask.call.code = envelope_code;
     f->ask.done = answered;
     controller_ask(req_broker(r), &f->ask);
 }

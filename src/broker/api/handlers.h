@@ -73,6 +73,9 @@
     X(DELETE_GROUPS, api_delete_groups, 0, 3)                                                                \
     X(CONSUMER_GROUP_HEARTBEAT, api_consumer_group_heartbeat, 0, 1)                                          \
     X(CONSUMER_GROUP_DESCRIBE, api_consumer_group_describe, 0, 1)                                            \
+    X(STREAMS_GROUP_HEARTBEAT, api_streams_group_heartbeat, 0, 1)                                            \
+    X(STREAMS_GROUP_DESCRIBE, api_streams_group_describe, 0, 1)                                              \
+    X(STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, api_streams_group_topology_description_update, 0, 0)        \
     X(OFFSET_DELETE, api_offset_delete, 0, 0)                                                                \
     X(DESCRIBE_TOPIC_PARTITIONS, api_describe_topic_partitions, 0, 0)                                        \
     X(ALTER_PARTITION_REASSIGNMENTS, api_alter_partition_reassignments, 0, 1)                                \

@@ -91,6 +91,13 @@
     X(DESCRIBE_GROUPS, DESCRIBE, GROUP)                                                                      \
     X(LIST_GROUPS, DESCRIBE, CLUSTER) /* all of them; else those one may describe */                         \
     X(LIST_GROUPS, DESCRIBE, GROUP)                                                                          \
+    X(STREAMS_GROUP_HEARTBEAT, READ, GROUP)                                                                  \
+    X(STREAMS_GROUP_HEARTBEAT, DESCRIBE, TOPIC)                                                              \
+    X(STREAMS_GROUP_HEARTBEAT, CREATE, TOPIC)   /* for missing internal topics */                            \
+    X(STREAMS_GROUP_HEARTBEAT, CREATE, CLUSTER) /* the same for any topic */                                 \
+    X(STREAMS_GROUP_DESCRIBE, DESCRIBE, GROUP)                                                               \
+    X(STREAMS_GROUP_DESCRIBE, DESCRIBE, TOPIC)                                                               \
+    X(STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, READ, GROUP)                                                \
     X(CONSUMER_GROUP_HEARTBEAT, READ, GROUP)                                                                 \
     X(CONSUMER_GROUP_HEARTBEAT, DESCRIBE, TOPIC)                                                             \
     X(CONSUMER_GROUP_DESCRIBE, DESCRIBE, GROUP)                                                              \

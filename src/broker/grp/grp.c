@@ -380,6 +380,9 @@ static void loaded(struct grp_ctx *c)
     c->s->state = GRP_ACTIVE;
     struct grp_group **groups = all_groups(c->s, &n);
     for (size_t i = 0; i < n; i++) {
+        /* Deletion removes a group's offsets first. If they outlived its tombstone, it was changing its kind.
+         */
+        if (groups[i]->deleted && groups[i]->offsets.n) grp_create(c, groups[i]->id)->recorded = true;
         if (groups[i]->deleted) continue;
         if (groups[i]->consumer) grp_consumer_loaded(c, groups[i]);
         else if (groups[i]->kind) groups[i]->kind->loaded(c, groups[i]);

@@ -4,6 +4,7 @@
 #include "grp/grp_consumer.h"
 #include "base/grow.h"
 #include "grp/share_int.h"
+#include "grp/streams_int.h"
 #include "kp/group_metadata_record.h"
 #include "kp/legacy_offset_commit_record.h"
 #include "kp/offset_commit_record.h"
@@ -271,6 +272,7 @@ int grp_load_record(struct grp_ctx *c)
     default:
         rc = share_load(c, type, &r, c->ev->record.value, &a);
         if (!rc) rc = grp_consumer_load(c, type, &r, c->ev->record.value, &a);
+        if (!rc) rc = streams_load(c, type, &r, c->ev->record.value, &a);
         break;
     }
 out:

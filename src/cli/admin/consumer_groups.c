@@ -360,7 +360,7 @@ static int describe(struct admin *a, const struct cli_option *o, json_t *json)
 
 /* ---- delete ---- */
 
-static int16_t delete_one(struct admin *a, struct slice id)
+int16_t group_delete(struct admin *a, struct slice id)
 {
     struct kp_delete_groups_request req;
     struct kp_delete_groups_response resp;
@@ -391,7 +391,7 @@ static int delete (struct admin *a, const struct cli_option *o)
     struct strbuf good;
     strbuf_init(&good);
     for (int i = 0; i < n; i++) {
-        codes[i] = delete_one(a, ids[i]);
+        codes[i] = group_delete(a, ids[i]);
         if (codes[i]) bad++;
         else strbuf_printf(&good, "%s'%.*s'", good.n ? ", " : "", SHOWN(ids[i]));
     }
@@ -458,12 +458,10 @@ static int16_t delete_parts(struct admin *a, struct slice group, struct deletion
     return resp.error_code;
 }
 
-static int delete_offsets(struct admin *a, const struct cli_option *o)
+int group_delete_offsets(struct admin *a, const char *group, const struct cli_option *topics,
+                         struct group_offsets parts)
 {
-    const struct cli_option *groups = option(o, "group"), *topics = option(o, "topic");
-    if (groups->n != 1 || !topics->n)
-        tool_usage_error("Option [delete-offsets] takes the following options: [group], [topic]");
-    struct group_offsets parts = {0}, missing = {0};
+    struct group_offsets missing = {0};
     for (int i = 0; i < topics->n; i++) {
         int rc = group_topic_arg(a, topics->values[i], &parts);
         if (rc == ERR_UNKNOWN_TOPIC_OR_PARTITION)
@@ -480,7 +478,7 @@ static int delete_offsets(struct admin *a, const struct cli_option *o)
     for (int32_t i = 0; i < missing.n; i++)
         v[parts.n + i] = (struct deletion){missing.v[i].tp.topic, -1, KERR_UNKNOWN_TOPIC_OR_PARTITION};
     qsort(v, (size_t)n, sizeof *v, deletion_cmp);
-    int16_t code = delete_parts(a, slice_cstr(groups->values[0]), v, n);
+    int16_t code = delete_parts(a, slice_cstr(group), v, n);
     bool partly = false;
     for (int32_t i = 0; i < n; i++) {
         if (code && v[i].part >= 0) v[i].code = code;
@@ -490,7 +488,7 @@ static int delete_offsets(struct admin *a, const struct cli_option *o)
     switch (code) {
     case 0:
         if (partly) printf("\nError: Encountered some partition-level error, see the follow-up details.\n");
-        else printf("Request succeeded for deleting offsets from group %s.\n", groups->values[0]);
+        else printf("Request succeeded for deleting offsets from group %s.\n", group);
         break;
     case KERR_INVALID_GROUP_ID:
     case KERR_GROUP_ID_NOT_FOUND:
@@ -511,6 +509,14 @@ static int delete_offsets(struct admin *a, const struct cli_option *o)
         } else printf("%-15s\n", "Successful");
     }
     return code || partly ? 1 : 0;
+}
+
+static int delete_offsets(struct admin *a, const struct cli_option *o)
+{
+    const struct cli_option *groups = option(o, "group"), *topics = option(o, "topic");
+    if (groups->n != 1 || !topics->n)
+        tool_usage_error("Option [delete-offsets] takes the following options: [group], [topic]");
+    return group_delete_offsets(a, groups->values[0], topics, (struct group_offsets){0});
 }
 
 /* ---- options ---- */

@@ -1,4 +1,5 @@
 #include "admin/group_pace.h"
+#include "admin/streams_state.h"
 #include "kp/fetch.h"
 #include "monitor/tail.h"
 #include "os/blocking.h"
@@ -103,14 +104,14 @@ int group_pace_begin(struct admin *a, struct slice group, struct slice topic, st
 {
     struct group_state before;
     *out = (struct group_pace){0};
-    int rc = group_describe(a, group, &before);
+    int rc = streams_or_group_describe(a, group, &before);
     return rc ? rc : look(a, &before, topic, &out->first);
 }
 int group_pace_end(struct admin *a, struct slice group, struct slice topic, struct group_pace *out)
 {
     const struct pace_look *first = &out->first;
     struct pace_look second;
-    int rc = group_describe(a, group, &out->group);
+    int rc = streams_or_group_describe(a, group, &out->group);
     if (rc == 0) rc = look(a, &out->group, topic, &second);
     if (rc) return rc;
     out->seconds = (double)max_i64(second.ms - first->ms, 1) / 1000;

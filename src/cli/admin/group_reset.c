@@ -392,13 +392,11 @@ static int64_t number(const struct cli_option *o, const char *name)
     return n;
 }
 
-static int plan_group(struct admin *a, const struct cli_option *o, const struct rows *rows,
-                      struct slice group, const struct group_offsets *committed, struct group_offsets *plan)
+int group_plan_fill(struct admin *a, const struct cli_option *o, const struct group_offsets *committed,
+                    struct group_offsets *plan)
 {
     int64_t ms;
-    if (cli_given(o, "from-file")) return from_file(a, rows, group, plan);
-    int rc = scope(a, o, committed, plan);
-    if (rc || !plan->n) return rc;
+    if (!plan->n) return 0;
     group_plan_order(plan); /* warnings come in this order, too */
     if (cli_given(o, "to-earliest")) return set_answers(a, plan, TIME_EARLIEST);
     if (cli_given(o, "to-latest")) return set_answers(a, plan, TIME_LATEST);
@@ -419,6 +417,24 @@ static int plan_group(struct admin *a, const struct cli_option *o, const struct 
         return admin_fail(a, "java.time.format.DateTimeParseException",
                           "Text cannot be parsed to a Duration");
     return to_time(a, plan, os_now_wall_ms() - ms);
+}
+
+static int plan_group(struct admin *a, const struct cli_option *o, const struct rows *rows,
+                      struct slice group, const struct group_offsets *committed, struct group_offsets *plan)
+{
+    if (cli_given(o, "from-file")) return from_file(a, rows, group, plan);
+    int rc = scope(a, o, committed, plan);
+    return rc ? rc : group_plan_fill(a, o, committed, plan);
+}
+
+int group_plan_import(struct admin *a, const char *path, bool several, struct slice group,
+                      struct group_offsets *plan)
+{
+    struct rows rows = {0};
+    int rc = read_file(a, path, several, &rows);
+    if (rc == 0) rc = from_file(a, &rows, group, plan);
+    free(rows.v);
+    return rc;
 }
 
 /* ---- commit and rows ---- */
@@ -493,7 +509,7 @@ static void print_field(struct slice s)
     putchar(',');
 }
 
-static void print_csv(const struct slice *groups, const struct group_offsets *plans, int n)
+void group_plans_export(const struct slice *groups, const struct group_offsets *plans, int n)
 {
     for (int i = 0; i < n; i++)
         for (int32_t k = 0; k < plans[i].n; k++) {
@@ -561,7 +577,7 @@ int group_reset(struct admin *a, const struct cli_option *o, int *code)
     for (int i = 0; i < n && rc == 0; i++) rc = reset_one(a, o, &rows, groups[i], &plans[i], code);
     free(rows.v);
     if (rc) return rc;
-    if (cli_given(o, "export")) print_csv(groups, plans, n);
+    if (cli_given(o, "export")) group_plans_export(groups, plans, n);
     else print_rows(groups, plans, n);
     return 0;
 }

@@ -14,12 +14,25 @@ int group_reset(struct admin *a, const struct cli_option *o, int *code) MUST_USE
 /* Reads a group's rows from a CSV file, sorted for group_offset_find. */
 int group_plan_read(struct admin *a, const char *path, struct slice group,
                     struct group_offsets *plan) MUST_USE;
+/* The same within the partitions' bounds. several: the rows must name their groups. */
+int group_plan_import(struct admin *a, const char *path, bool several, struct slice group,
+                      struct group_offsets *plan) MUST_USE;
+void group_plans_export(const struct slice *groups, const struct group_offsets *plans, int n);
+/* Sets the offsets of the plan's partitions as --to-earliest, --shift-by and the like say. */
+int group_plan_fill(struct admin *a, const struct cli_option *o, const struct group_offsets *committed,
+                    struct group_offsets *plan) MUST_USE;
 /* Like offsets_of_partitions, but fails if any partition has an error. */
 int group_plan_ask(struct admin *a, struct group_offsets *plan, int64_t time) MUST_USE;
 /* Sorts it like a Java HashMap of partitions. */
 void group_plan_order(struct group_offsets *plan);
 int group_plan_commit(struct admin *a, const struct group_state *g,
                       const struct group_offsets *plan) MUST_USE;
+
+/* consumer_groups.c. Returns Kafka's error code. */
+int16_t group_delete(struct admin *a, struct slice id);
+/* Deletes the offsets of parts and of the option's topics, prints the results and returns the exit code. */
+int group_delete_offsets(struct admin *a, const char *group, const struct cli_option *topics,
+                         struct group_offsets parts);
 
 /* "YYYY-MM-DDThh:mm:ss.sss", with Z or an offset, UTC without: milliseconds. */
 int datetime_parse(const char *s, int64_t *ms) MUST_USE;

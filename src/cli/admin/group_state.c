@@ -8,6 +8,7 @@
 #include "kp/offset_commit.h"
 #include "kp/offset_delete.h"
 #include "kp/offset_fetch.h"
+#include "kp/streams_group_describe.h"
 #include "os/blocking.h"
 
 #include <stdio.h>
@@ -47,7 +48,10 @@ static int16_t coordinator_code(int16_t key, const void *resp)
     const struct kp_offset_fetch_response *fetched = resp;
     const struct kp_offset_commit_response *committed = resp;
     const struct kp_delete_groups_response *deleted = resp;
+    const struct kp_streams_group_describe_response *streams = resp;
     switch (key) {
+    case KP_API_STREAMS_GROUP_DESCRIBE:
+        return streams->groups_n ? streams->groups[0].error_code : 0;
     case KP_API_CONSUMER_GROUP_DESCRIBE:
         return modern->groups_n ? modern->groups[0].error_code : 0;
     case KP_API_DESCRIBE_GROUPS:
@@ -436,9 +440,8 @@ int group_list(struct admin *a, const struct slice *states, int32_t states_n, co
     for (int32_t i = 0; i < m.brokers_n; i++)
         for (int32_t k = 0; k < resp[i].groups_n; k++) {
             const struct kp_list_groups_response_listed_group *g = &resp[i].groups[k];
-            if (g->protocol_type.n && !slice_eq_cstr(g->protocol_type, "consumer"))
-                continue; /* share, streams, connect */
-            if (slice_eq_cstr(g->group_type, "share") || slice_eq_cstr(g->group_type, "streams")) continue;
+            bool named = types_n == 1 && slice_eq(g->protocol_type, types[0]); /* share or streams */
+            if (!named && g->protocol_type.n && !slice_eq_cstr(g->protocol_type, "consumer")) continue;
             v[(*n)++] = (struct group_listed){g->group_id, g->group_state, g->group_type};
         }
     return 0;

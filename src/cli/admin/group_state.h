@@ -50,7 +50,8 @@ struct group_offset *group_offset_add(struct admin *a, struct group_offsets *o, 
 bool group_offsets_merge(struct group_offsets *o, struct topic_part *twice);
 /* Of offsets that are by topic and partition, as group_committed gives them. */
 struct group_offset *group_offset_find(const struct group_offsets *o, struct topic_part tp);
-/* The cluster's groups of consumers, from every broker: those of the states and types given (none: all). */
+/* The cluster's groups of consumers, from every broker: those of the states and types given (none: all).
+ * Other kinds of groups are listed if theirs is the only type, in lower case. */
 struct group_listed {
     struct slice id, state, type;
 };

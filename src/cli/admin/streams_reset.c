@@ -2,6 +2,7 @@
  * application's input offsets and deletes its internal topics. Unlike Kafka's tool, it checks the options
  * before it changes anything. */
 #include "admin/group_reset.h"
+#include "admin/streams_state.h"
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/usage.h"
@@ -12,9 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define INTERNAL_NAMES                                                                                       \
-    ".*-(changelog|repartition|subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-("     \
-    "REGISTRATION|RESPONSE)-[0-9]+-topic)"
 #define ILLEGAL_ARGUMENT "java.lang.IllegalArgumentException"
 
 struct topic_names {
@@ -63,7 +61,7 @@ static int streams_find_topics(struct streams_reset *s)
     struct name_filter *filter;
     struct slice prefix = slice_cstr(arena_printf(&a->c.arena, "%s-", s->id));
     int rc = caller_metadata(&a->c, NULL, -1, &meta, &a->why);
-    if (rc || (rc = name_filter_new(&filter, INTERNAL_NAMES, &a->why)) != 0) return rc;
+    if (rc || (rc = name_filter_new(&filter, STREAMS_INTERNAL_NAMES, &a->why)) != 0) return rc;
     s->input = names_of_option(s, "input-topics");
     s->intermediate = names_of_option(s, "intermediate-topics");
     s->all.v = arena_zalloc(&a->c.arena, (size_t)meta.topics_n, sizeof *s->all.v);
@@ -98,6 +96,14 @@ static int streams_empty_group(struct streams_reset *s)
     struct admin *a = &s->a;
     const struct group_state *g = &s->group;
     int rc = group_describe(a, slice_cstr(s->id), &s->group);
+    if (rc == ERR_GROUP_ID_NOT_FOUND) { /* LeaveGroup cannot remove the members of a streams group */
+        rc = streams_or_group_describe(a, slice_cstr(s->id), &s->group);
+        if (rc == 0 && g->members_n)
+            return admin_fail(a, "java.lang.IllegalStateException",
+                              "Streams group '%s' is still active. Stop all its instances and wait until "
+                              "their sessions end.",
+                              s->id);
+    }
     if (rc || !g->members_n) return rc == ERR_GROUP_ID_NOT_FOUND ? 0 : rc;
     if (!cli_given(s->o, "force")) {
         rc = admin_fail(a, "java.lang.IllegalStateException",

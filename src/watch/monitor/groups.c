@@ -1,5 +1,5 @@
 /* Looks at groups through their coordinators: at share groups, whose offsets are not in __consumer_offsets,
- * and at all groups where that topic may not be read.
+ * at the members of streams groups, and at all groups where that topic may not be read.
  *
  *   watch_groups_go -> ListGroups of each broker, which names those it coordinates
  *             -> for up to ASK_GROUPS of them at a time: offsets, members
@@ -11,6 +11,7 @@
 #include "kp/describe_share_group_offsets.h"
 #include "kp/list_groups.h"
 #include "kp/offset_fetch.h"
+#include "client/streams_inputs.h"
 #include "monitor/owners.h"
 
 #include <stdlib.h>
@@ -18,7 +19,7 @@
 #define ASK_GROUPS 200
 #define ASK_MS 10000
 
-enum kind { LIST, OFFSETS, SHARE_OFFSETS, MEMBERS, NEW_MEMBERS };
+enum kind { LIST, OFFSETS, SHARE_OFFSETS, MEMBERS, STREAMS_MEMBERS, NEW_MEMBERS };
 struct ask {
     struct list link;
     struct groups *g;
@@ -31,6 +32,7 @@ struct ask {
         struct kp_describe_share_group_offsets_request share;
         struct kp_describe_groups_request members;
         struct kp_consumer_group_describe_request new_members;
+        struct kp_streams_group_describe_request streams;
     } req;
     union {
         struct kp_list_groups_response list;
@@ -38,6 +40,7 @@ struct ask {
         struct kp_describe_share_group_offsets_response share;
         struct kp_describe_groups_response members;
         struct kp_consumer_group_describe_response new_members;
+        struct kp_streams_group_describe_response streams;
     } resp;
 };
 struct groups {
@@ -56,9 +59,9 @@ static void ask_free(struct ask *a)
 static void ask_done(struct client_call *call, int rc);
 static struct ask *ask_new(struct groups *g, enum kind kind, int32_t node)
 {
-    static const int16_t keys[] = {KP_API_LIST_GROUPS, KP_API_OFFSET_FETCH,
-                                   KP_API_DESCRIBE_SHARE_GROUP_OFFSETS, KP_API_DESCRIBE_GROUPS,
-                                   KP_API_CONSUMER_GROUP_DESCRIBE};
+    static const int16_t keys[] = {
+        KP_API_LIST_GROUPS,     KP_API_OFFSET_FETCH,           KP_API_DESCRIBE_SHARE_GROUP_OFFSETS,
+        KP_API_DESCRIBE_GROUPS, KP_API_STREAMS_GROUP_DESCRIBE, KP_API_CONSUMER_GROUP_DESCRIBE};
     struct ask *a = xcalloc(1, sizeof *a);
     a->g = g;
     a->kind = kind;
@@ -153,6 +156,21 @@ static void new_members_told(struct watch *w, const struct kp_consumer_group_des
         }
     }
 }
+static void streams_members_told(struct watch *w, const struct kp_streams_group_describe_response *m)
+{
+    for (int32_t i = 0; i < m->groups_n; i++) {
+        struct kp_streams_group_describe_response_described_group *g = &m->groups[i];
+        if (g->error_code) continue;
+        size_t n;
+        struct streams_owned *v = streams_inputs(g, &n);
+        lag_store_clear_owners(w->store, w->cluster, g->group_id);
+        for (size_t k = 0; k < n; k++)
+            lag_store_owner(w->store, w->cluster, g->group_id, v[k].topic, v[k].partition,
+                            g->members[v[k].member].client_host, g->members[v[k].member].client_id,
+                            watch_now_ms(w));
+        free(v);
+    }
+}
 
 /* ---- which groups ---- */
 static bool wanted(const struct groups *g, const struct kp_list_groups_response_listed_group *x,
@@ -161,6 +179,7 @@ static bool wanted(const struct groups *g, const struct kp_list_groups_response_
     bool share = slice_eq_cstr(x->group_type, "share") || slice_eq_cstr(x->group_type, "Share");
     bool newer = slice_eq_cstr(x->group_type, "consumer") || slice_eq_cstr(x->group_type, "Consumer");
     if (kind == SHARE_OFFSETS) return share;
+    if (kind == STREAMS_MEMBERS) return slice_eq_cstr(x->protocol_type, "streams");
     if (!g->all || share) return false;
     if (kind == OFFSETS) return true;
     return kind == NEW_MEMBERS ? newer : !newer && slice_eq_cstr(x->protocol_type, "consumer");
@@ -195,6 +214,8 @@ static void groups_ask(struct groups *g, enum kind kind, int32_t node,
             a->req.share.groups[i].group_id = own[i];
             a->req.share.groups[i].topics_n = -1;
         }
+    } else if (kind == STREAMS_MEMBERS) {
+        a->req.streams = (struct kp_streams_group_describe_request){.group_ids = own, .group_ids_n = n};
     } else if (kind == MEMBERS) {
         kp_describe_groups_request_init(&a->req.members);
         a->req.members.groups = own;
@@ -221,6 +242,7 @@ static void ask_done(struct client_call *call, int rc)
     else if (rc == 0 && a->kind == OFFSETS) offsets_told(w, &a->resp.offsets);
     else if (rc == 0 && a->kind == SHARE_OFFSETS) share_told(w, &a->resp.share);
     else if (rc == 0 && a->kind == MEMBERS) members_told(w, &a->resp.members, &a->arena);
+    else if (rc == 0 && a->kind == STREAMS_MEMBERS) streams_members_told(w, &a->resp.streams);
     else if (rc == 0) new_members_told(w, &a->resp.new_members);
     ask_free(a);
     if (list_empty(&g->asks)) g->looked = true;
@@ -234,9 +256,10 @@ void watch_groups_go(struct groups *g, bool all)
         struct ask *a = ask_new(g, LIST, g->w->nodes[i]);
         kp_list_groups_request_init(&a->req.list);
         if (!all) { /* brokers that cannot choose tell of all */
-            a->req.list.types_filter = arena_zalloc(&a->arena, 1, sizeof(struct slice));
+            a->req.list.types_filter = arena_zalloc(&a->arena, 2, sizeof(struct slice));
             a->req.list.types_filter[0] = slice_cstr("share");
-            a->req.list.types_filter_n = 1;
+            a->req.list.types_filter[1] = slice_cstr("streams");
+            a->req.list.types_filter_n = 2;
         }
         client_send(g->w->client, &a->call);
     }

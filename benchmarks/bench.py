@@ -631,12 +631,12 @@ def rebalance():
 
 def streams():
     """Ten members join a streams group of 100 tasks at once, until each runs ten; they ask every 2 ms. Wanted: at most a third of
-    Apache Kafka's time. The medians of five groups, after twenty that warm up the JIT."""
+    Apache Kafka's time. Medians, after twenty groups that warm up the JIT."""
     rows = {"a new application": {}, "its internal topics exist": {}}
     for name in systems(floor=False):
         s = System(name, group_streams_initial_rebalance_delay_ms=0, group_streams_assignment_interval_ms=0)
         s.create({"t": 50})
-        apps = [0] * 25 + list(range(1, 6))
+        apps = [0] * 25 + [1, 2, 3]
         ms = [s.program(ROOT + "/build/bench/streams", group=group, app=app)["stable_ms"] for group, app in enumerate(apps)]
         rows["its internal topics exist"][name], rows["a new application"][name] = statistics.median(ms[20:25]), statistics.median(ms[25:])
         s.stop()

@@ -70,12 +70,12 @@
     X(GROUP_STREAMS_NUM_STANDBY_REPLICAS, "group.streams.num.standby.replicas", INT, "0", MIN(0), READ_ONLY, EFFECT, "Number of standby replicas of each stateful task of a streams group.") \
     X(GROUP_STREAMS_MAX_STANDBY_REPLICAS, "group.streams.max.standby.replicas", INT, "2", MIN(0), READ_ONLY, EFFECT, "Maximum number of standby replicas allowed for a streams group.") \
     X(GROUP_STREAMS_ACCEPTABLE_RECOVERY_LAG, "group.streams.acceptable.recovery.lag", LONG, "10000", MIN(0), READ_ONLY, EFFECT | HIDDEN, "Maximum changelog lag at which a member of a streams group counts as caught up with a task.") \
-    X(GROUP_STREAMS_NUM_WARMUP_REPLICAS, "group.streams.num.warmup.replicas", INT, "2", MIN(0), READ_ONLY, EFFECT | HIDDEN, "Maximum number of warm-up tasks of a streams group.") \
-    X(GROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS, "group.streams.rack.aware.assignment.tags", LIST, "", LIST(NULL), READ_ONLY, EFFECT, "Client tags that members of a streams group should set for the placement of standby tasks.") \
+    X(GROUP_STREAMS_NUM_WARMUP_REPLICAS, "group.streams.num.warmup.replicas", INT, "2", MIN(0), READ_ONLY, NO_EFFECT | HIDDEN, "Maximum number of warm-up tasks of a streams group. moldau assigns none.") \
+    X(GROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS, "group.streams.rack.aware.assignment.tags", LIST, "", LIST(NULL), READ_ONLY, EFFECT, "Client tags that members of a streams group should set. Members without them get a warning; the assignor ignores tags.") \
     X(GROUP_STREAMS_TASK_OFFSET_INTERVAL_MS, "group.streams.task.offset.interval.ms", INT, "60000", MIN(1), READ_ONLY, EFFECT | HIDDEN, "How often members of a streams group report their changelog offsets.") \
     X(GROUP_STREAMS_MIN_TASK_OFFSET_INTERVAL_MS, "group.streams.min.task.offset.interval.ms", INT, "15000", MIN(1), READ_ONLY, EFFECT | HIDDEN, "Minimum task offset interval allowed for a streams group.") \
-    X(GROUP_STREAMS_MAX_WARMUP_REPLICAS, "group.streams.max.warmup.replicas", INT, "20", MIN(0), READ_ONLY, EFFECT | HIDDEN, "Maximum limit of warm-up tasks allowed for a streams group.") \
-    X(GROUP_STREAMS_ASSIGNORS, "group.streams.assignors", LIST, "sticky", LIST_SOME(NULL), READ_ONLY, EFFECT, "Task assignors of streams groups; the first is the default.") \
+    X(GROUP_STREAMS_MAX_WARMUP_REPLICAS, "group.streams.max.warmup.replicas", INT, "20", MIN(0), READ_ONLY, NO_EFFECT | HIDDEN, "Maximum limit of warm-up tasks allowed for a streams group. moldau assigns none.") \
+    X(GROUP_STREAMS_ASSIGNORS, "group.streams.assignors", LIST, "sticky", LIST_SOME(NULL), READ_ONLY, NO_EFFECT, "Task assignors of streams groups; the first is the default. moldau always uses sticky.") \
     X(GROUP_STREAMS_TOPOLOGY_DESCRIPTION_PLUGIN_CLASS, "group.streams.topology.description.plugin.class", CLASS, NULL, ANY, READ_ONLY, NO_EFFECT, "Java class that stores the topology descriptions of streams groups. moldau loads no Java classes.") \
     X(OFFSET_METADATA_MAX_BYTES, "offset.metadata.max.bytes", INT, "4096", ANY, READ_ONLY, EFFECT, "Maximum size of the metadata stored with a committed offset.") \
     X(OFFSETS_COMMIT_TIMEOUT_MS, "offsets.commit.timeout.ms", INT, "5000", MIN(1), READ_ONLY, NO_EFFECT, "Timeout for replicating an offset commit.") \

@@ -68,10 +68,10 @@
     X(PERGROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS, "streams.initial.rebalance.delay.ms", INT, "3000", MIN(0), GROUP, EFFECT, "How long the first assignment of this streams group waits for more members.") \
     X(PERGROUP_STREAMS_NUM_STANDBY_REPLICAS, "streams.num.standby.replicas", INT, "0", MIN(0), GROUP, EFFECT, "Number of standby replicas of each stateful task of this streams group.") \
     X(PERGROUP_STREAMS_ACCEPTABLE_RECOVERY_LAG, "streams.acceptable.recovery.lag", LONG, "10000", MIN(0), GROUP, EFFECT | HIDDEN, "Maximum changelog lag at which a member of this streams group counts as caught up with a task.") \
-    X(PERGROUP_STREAMS_NUM_WARMUP_REPLICAS, "streams.num.warmup.replicas", INT, "2", MIN(0), GROUP, EFFECT | HIDDEN, "Maximum number of warm-up tasks of this streams group.") \
-    X(PERGROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS, "streams.rack.aware.assignment.tags", LIST, "", LIST(NULL), GROUP, EFFECT, "Client tags that members of this streams group should set for the placement of standby tasks.") \
+    X(PERGROUP_STREAMS_NUM_WARMUP_REPLICAS, "streams.num.warmup.replicas", INT, "2", MIN(0), GROUP, NO_EFFECT | HIDDEN, "Maximum number of warm-up tasks of this streams group. moldau assigns none.") \
+    X(PERGROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS, "streams.rack.aware.assignment.tags", LIST, "", LIST(NULL), GROUP, EFFECT, "Client tags that members of this streams group should set. Members without them get a warning; the assignor ignores tags.") \
     X(PERGROUP_STREAMS_TASK_OFFSET_INTERVAL_MS, "streams.task.offset.interval.ms", INT, "60000", MIN(1), GROUP, EFFECT | HIDDEN, "How often members of this streams group report their changelog offsets.") \
-    X(PERGROUP_STREAMS_ASSIGNOR_NAME, "streams.assignor.name", STRING, NULL, ANY, GROUP, EFFECT, "Task assignor of this streams group, one of group.streams.assignors.") \
+    X(PERGROUP_STREAMS_ASSIGNOR_NAME, "streams.assignor.name", STRING, NULL, ANY, GROUP, NO_EFFECT, "Task assignor of this streams group, one of group.streams.assignors. moldau always uses sticky.") \
     X(PERGROUP_STREAMS_SESSION_TIMEOUT_MS, "streams.session.timeout.ms", INT, "45000", MIN(1), GROUP, EFFECT, "A member of this streams group is removed after this long without a heartbeat.")
 
 /* Settings of one client metrics subscription. */

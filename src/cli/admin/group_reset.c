@@ -477,11 +477,11 @@ int group_plan_commit(struct admin *a, const struct group_state *g, const struct
 static void print_rows(const struct slice *groups, const struct group_offsets *plans, int n)
 {
     int group_w = 15, topic_w = 15;
-    for (int i = 0; i < n; i++)
-        for (int32_t k = 0; k < plans[i].n; k++) {
-            if ((int)groups[i].n > group_w) group_w = (int)groups[i].n;
+    for (int i = 0; i < n; i++) {
+        if ((int)groups[i].n > group_w) group_w = (int)groups[i].n;
+        for (int32_t k = 0; k < plans[i].n; k++)
             if ((int)plans[i].v[k].tp.topic.n > topic_w) topic_w = (int)plans[i].v[k].tp.topic.n;
-        }
+    }
     printf("\n%-*s %-*s %-10s %s", group_w, "GROUP", topic_w, "TOPIC", "PARTITION", "NEW-OFFSET");
     for (int i = 0; i < n; i++)
         for (int32_t k = 0; k < plans[i].n; k++) {

@@ -1,6 +1,8 @@
 /* Files on their way out.
  *
- *   trash_add -> items, by due time --timer--> remove (pool) -> freed */
+ *   trash_add -> items, by due time --timer--> remove (pool) -> freed
+ *
+ * One is removed at a time: reads on the pool, and a stop, must not wait for all that are due. */
 #include "part/trash.h"
 #include "base/logline.h"
 
@@ -10,6 +12,7 @@ struct trash_item {
     struct list link;
     struct os_job job;
     struct os *os;
+    struct trash *trash;
     int64_t due_ns;
     bool tree;
     char *path;
@@ -22,27 +25,33 @@ static void remove_run(struct os_job *j)
     if (rc && rc != ERR_NOENT) logline(LOG_ERROR, x->path, "cannot remove a deleted file: %s", os_why());
 }
 
-static void remove_done(struct os_job *j, void *owner)
+static void item_free(struct trash_item *x)
 {
-    struct trash_item *x = CONTAINER_OF(j, struct trash_item, job);
-    (void)owner;
+    list_remove(&x->link);
     free(x->path);
     free(x);
+}
+
+static void trash_arm(struct trash *t)
+{
+    if (t->removing || list_empty(&t->items)) return;
+    timer_set(t->shard, &t->timer, LIST_ENTRY(t->items.next, struct trash_item, link)->due_ns);
+}
+
+static void remove_done(struct os_job *j, void *owner)
+{
+    struct trash *t = CONTAINER_OF(j, struct trash_item, job)->trash;
+    (void)owner;
+    item_free(t->removing);
+    t->removing = NULL;
+    trash_arm(t);
 }
 
 static void fire(struct timer *timer, struct shard *s)
 {
     struct trash *t = CONTAINER_OF(timer, struct trash, timer);
-    int64_t now = os_mono_ns(s->os);
-    while (!list_empty(&t->items)) {
-        struct trash_item *x = LIST_ENTRY(t->items.next, struct trash_item, link);
-        if (x->due_ns > now) {
-            timer_set(s, timer, x->due_ns);
-            return;
-        }
-        list_remove(&x->link);
-        os_submit(s->os, &x->job);
-    }
+    t->removing = LIST_ENTRY(list_pop_front(&t->items), struct trash_item, link);
+    os_submit(s->os, &t->removing->job);
 }
 
 void trash_init(struct trash *t, struct shard *s)
@@ -58,6 +67,7 @@ void trash_add(struct trash *t, char *path_take, bool tree, int64_t delay_ms)
     struct list *at = &t->items;
     list_init(&x->link);
     x->os = s->os;
+    x->trash = t;
     x->path = path_take;
     x->tree = tree;
     x->due_ns = os_mono_ns(s->os) + min_i64(max_i64(delay_ms, 0), INT64_MAX / 4000000) * 1000000;
@@ -67,11 +77,12 @@ void trash_add(struct trash *t, char *path_take, bool tree, int64_t delay_ms)
     while (at->prev != &t->items && LIST_ENTRY(at->prev, struct trash_item, link)->due_ns > x->due_ns)
         at = at->prev;
     list_insert_before(at, &x->link);
-    timer_set(s, &t->timer, LIST_ENTRY(t->items.next, struct trash_item, link)->due_ns);
+    trash_arm(t);
 }
 
 void trash_fini(struct trash *t)
 {
     timer_cancel(t->shard, &t->timer);
-    LIST_FOREACH(l, &t->items) remove_done(&LIST_ENTRY(l, struct trash_item, link)->job, NULL);
+    LIST_FOREACH(l, &t->items) item_free(LIST_ENTRY(l, struct trash_item, link));
+    if (t->removing) item_free(t->removing);
 }

@@ -337,10 +337,11 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
 }
 
 struct leftover {
-    struct os *os;
+    struct trash *trash;
     const char *dir;
 };
-/* Directories of deleted partitions that a crash left behind. */
+/* Directories of deleted partitions that the last run left behind. Removing thousands can take minutes, so
+ * the start does not wait for it. */
 static int remove_leftover(void *arg, const char *name, bool is_dir)
 {
     struct leftover *x = arg;
@@ -348,7 +349,7 @@ static int remove_leftover(void *arg, const char *name, bool is_dir)
     if (!is_dir || n < 8 || strcmp(name + n - 7, "-delete") != 0) return 0;
     char path[4200];
     snprintf(path, sizeof path, "%s/%s", x->dir, name);
-    if (os_remove_tree(x->os, path)) logline(LOG_WARN, "storage", "cannot remove %s: %s", path, os_why());
+    trash_add(x->trash, xstrdup(path), true, 0);
     return 0;
 }
 
@@ -433,7 +434,7 @@ static int read_checkpoints(struct server *sv, struct strbuf *why)
         char path[4200];
         struct log_dir *d = &sv->node.dirs[i];
         if (!d->online) continue;
-        struct leftover left = {os, d->path};
+        struct leftover left = {&sv->brokers[0].parts.trash, d->path};
         if (os_list_dir(os, d->path, remove_leftover, &left))
             logline(LOG_WARN, "storage", "cannot list %s: %s", d->path, os_why());
         snprintf(path, sizeof path, "%s/recovery-point-offset-checkpoint", d->path);

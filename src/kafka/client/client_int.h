@@ -96,6 +96,7 @@ struct client {
     struct kp_metadata_response metadata_resp;
     int64_t metadata_n; /* answers so far */
     int32_t controller; /* -1: not known */
+    struct timer succession; /* armed for a while after it changed */
     struct map topics, coordinators;
 };
 

@@ -6,6 +6,9 @@
 #include <stdlib.h>
 
 #define SEED 0x6d6f6c646175u
+/* A replaced controller has this long to tell what became of its calls. If it hangs, they go to the new one.
+ */
+#define SUCCESSION_MS 3000
 
 /* ---- metadata ---- */
 static bool topic_eq(const void *value, const void *key)
@@ -72,10 +75,35 @@ void client_teach(struct client *c, int32_t node, struct slice host, uint16_t po
     node_learn(c, node, host, port);
     client_replace(c);
 }
+static bool is_asked_as_controller(const struct client_peer *p)
+{
+    for (int i = 0; i < p->flights_n; i++) {
+        const struct client_call *call = p->flights[(p->flights_at + i) % p->flights_cap].call;
+        if (call && call->to == CLIENT_CONTROLLER) return true;
+    }
+    LIST_FOREACH(it, &p->queue)
+    {
+        if (LIST_ENTRY(it, struct client_call, link)->to == CLIENT_CONTROLLER) return true;
+    }
+    return false;
+}
+static void succession_over(struct timer *t, struct shard *s)
+{
+    struct client *c = CONTAINER_OF(t, struct client, succession);
+    (void)s;
+    LIST_FOREACH(it, &c->peers)
+    {
+        struct client_peer *p = LIST_ENTRY(it, struct client_peer, link);
+        if (c->controller >= 0 && p->id != c->controller && is_asked_as_controller(p))
+            peer_break(p, ERR_REQUEST_TIMED_OUT, "another controller has taken over");
+    }
+}
 void client_teach_controller(struct client *c, int32_t node)
 {
     if (c->controller == node) return;
     c->controller = node;
+    c->succession.fire = succession_over;
+    timer_set_ms(c->shard, &c->succession, SUCCESSION_MS);
     client_replace(c);
 }
 static void metadata_done(struct client_call *call, int rc)
@@ -299,6 +327,7 @@ void route_forget(struct client *c, const struct client_call *call)
 
 void route_free(struct client *c)
 {
+    timer_cancel(c->shard, &c->succession);
     client_call_fini(&c->metadata);
     metadata_free(c);
     MAP_FOREACH(it, struct topic_leaders, t, &c->topics)

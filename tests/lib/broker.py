@@ -1,6 +1,8 @@
 """A broker under test, and small helpers for end-to-end tests. Standard library only."""
+import collections
 import contextlib
 import os
+import random
 import shutil
 import signal
 import socket
@@ -17,22 +19,26 @@ MOLDAU_ASAN = ROOT + "/build/asan/moldau"
 JAVAC = "javac", "-J-XX:+UseSerialGC", "-J-XX:TieredStopAtLevel=1"  # half the CPU time for a few files
 
 
-def free_port():
-    with contextlib.closing(socket.socket()) as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
+_reserved = collections.deque(maxlen=200)
+
+
+def free_port(n=1):
+    """The first of n free ports in a row. They lie below those that the system gives to connections, and a socket named after
+    each keeps other tests from choosing it, so they stay free until a server listens, and while it restarts."""
+    while True:
+        first = random.SystemRandom().randrange(10000, 32000)
+        with contextlib.suppress(OSError):
+            for port in range(first, first + n):
+                _reserved.append(mark := socket.socket(socket.AF_UNIX))
+                mark.bind("\0moldau-test-port-%d" % port)
+                with socket.socket() as s:
+                    s.bind(("127.0.0.1", port))
+            return first
 
 
 def port_pair():
     """A free port whose successor, the controller's, is free too."""
-    while True:
-        port = free_port()
-        with socket.socket() as s:
-            try:
-                s.bind(("127.0.0.1", port + 1))
-                return port
-            except OSError:
-                pass
+    return free_port(2)
 
 
 class Broker:

@@ -1,32 +1,15 @@
 """Apache Kafka, the reference, as a broker under the same tests."""
 import atexit
-import contextlib
 import os
-import random
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import threading
 
-from broker import ROOT, sh, until
+from broker import ROOT, port_pair, sh, until
 
 PEER = ROOT + "/tests/peer/kafka-peer"
-
-
-def port_pair():
-    """Two neighbours that are free, below those that the system gives to connections: until the Java process binds them
-    a second goes by, in which the tests beside this one open hundreds."""
-    while True:
-        port = random.randrange(15000, 30000)
-        try:
-            for p in (port, port + 1):
-                with contextlib.closing(socket.socket()) as s:
-                    s.bind(("127.0.0.1", p))
-            return port
-        except OSError:
-            continue
 
 
 class Kafka:

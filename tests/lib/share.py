@@ -93,3 +93,7 @@ class Member(Asker):
         r = self.request(ACKNOWLEDGE, (), share_session_epoch=-1)
         equal((r["error_code"], r["responses"]), (0, []))
         equal(self.beat(member_epoch=-1)["error_code"], 0)
+        port = self.sock.getpeername()[1]
+        self.sock.close()  # Kafka keeps the partition's state until then
+        super().__init__(port)
+        self.metadata([])

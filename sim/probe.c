@@ -1,11 +1,15 @@
 /* The clients' end of the protocol. */
 #include "probe.h"
+#include "base/hash.h"
 #include "kp/header.h"
 
 #include <stdlib.h>
 
 #define ANSWER_WITHIN (60 * SIM_S)
+#define REPEATS_FREE 50
 #define RESPONSE_STRUCT_MAX 512
+
+int64_t probe_backoff_ns;
 
 static void on_data(void *arg, const uint8_t *p, size_t n);
 static void on_closed(void *arg);
@@ -14,6 +18,7 @@ void probe_init(struct probe *c, struct machine *m, void *arg)
 {
     *c = (struct probe){.machine = m, .arg = arg, .patience_ns = ANSWER_WITHIN};
     strbuf_init(&c->in);
+    strbuf_init(&c->held);
     arena_init(&c->arena);
 }
 
@@ -47,6 +52,19 @@ static void on_closed(void *arg)
     strbuf_reset(&c->in);
     if (c->busy) finish(c, NULL);
 }
+static void count_repeats(struct probe *c)
+{
+    uint64_t hash = hash_bytes(0, c->in.s + 8, c->in.n - 8);
+    bool known = false;
+    for (size_t i = 0; i < NELEMS(c->recent); i++) known |= c->recent[i] == hash;
+    c->recent[(size_t)c->correlation % NELEMS(c->recent)] = hash;
+    c->repeats = known && c->key != KP_API_HEARTBEAT ? c->repeats + 1 : 0;
+}
+static void send_held(void *arg, uint64_t tag)
+{
+    struct probe *c = arg;
+    if (c->busy && (uint64_t)c->correlation == tag) wire_send(c->wire, c->held.s, c->held.n);
+}
 static void on_data(void *arg, const uint8_t *p, size_t n)
 {
     struct probe *c = arg;
@@ -67,6 +85,7 @@ static void on_data(void *arg, const uint8_t *p, size_t n)
         world_fail("an answer to %s does not follow the protocol", api->name);
         return;
     }
+    if (probe_backoff_ns) count_repeats(c);
     struct strbuf keep = c->in; /* resp points into it */
     strbuf_init(&c->in);
     finish(c, resp);
@@ -103,7 +122,12 @@ void probe_call(struct probe *c, int16_t key, int16_t version, const void *req,
     kp_request_header_put(&w, &h);
     api->request->write(&w, version, req);
     store_be32(w.p, (uint32_t)w.n - 4);
-    wire_send(c->wire, w.p, w.n);
+    int64_t pause_ns = min_i64(max_i64(c->repeats - REPEATS_FREE, 0) * SIM_S, probe_backoff_ns);
+    if (pause_ns) {
+        strbuf_reset(&c->held);
+        strbuf_add(&c->held, w.p, w.n);
+        world_at(world.now_ns + pause_ns, send_held, c, (uint64_t)c->correlation);
+    } else wire_send(c->wire, w.p, w.n);
     kp_writer_fini(&w);
-    world_at(world.now_ns + c->patience_ns, late, c, (uint64_t)c->correlation);
+    world_at(world.now_ns + pause_ns + c->patience_ns, late, c, (uint64_t)c->correlation);
 }

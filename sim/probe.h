@@ -19,7 +19,13 @@ struct probe {
     /* resp: a struct of this key's response, NULL if the connection broke or no answer came in time */
     void (*done)(struct probe *c, const void *resp);
     void *arg;
+    uint64_t recent[8]; /* hashes of the last responses */
+    int64_t repeats;    /* of them, in a row */
+    struct strbuf held; /* a request that waits to be sent */
 };
+/* A probe that keeps getting the same responses pauses before its requests, for this long at most. In a run
+ * of weeks a partition is offline for hours, and retries would be nearly all that happens. */
+extern int64_t probe_backoff_ns;
 void probe_init(struct probe *c, struct machine *m, void *arg);
 void probe_call(struct probe *c, int16_t key, int16_t version, const void *req,
                 void (*done)(struct probe *c, const void *resp));

@@ -199,6 +199,7 @@ void fate_draw(int64_t seconds)
     run.apart = world_below(3) == 0;
     world.line = see_line;
     run.pace = max_i64(1, seconds / 600);
+    probe_backoff_ns = seconds > 86400 ? 60 * SIM_S : 0;
     mean_fault_ns = (int64_t)(2 * SIM_S << world_below(6)) * run.pace;
 }
 void fate_start(void)
@@ -217,6 +218,7 @@ void fate_end(void)
     if (world.faults.sync_error || world.faults.write_error || world.faults.read_error)
         machine_kill(run.machine, false); /* partitions that met it come back with the next start */
     world.faults = (struct faults){0};
+    probe_backoff_ns = 0;
     /* What waits for a time must not wait until the clock is there again. */
     if (world_below(2)) step_clock();
     world.full_until_ns = 0; /* room comes back to a broker that runs */

@@ -51,7 +51,9 @@ void buf_put(struct buf *b)
         return;
     }
 #ifdef MOLDAU_VERIFY
-    memset(b->data, 0xdb, b->cap); /* who still reads it shall notice */
+    /* A late reader must notice. Buffers fill from the start, so the rest still has the last poison. */
+    for (size_t at = 0; at < b->cap && load_be64(b->data + at) != UINT64_C(0xdbdbdbdbdbdbdbdb); at += 1024)
+        memset(b->data + at, 0xdb, 1024);
 #endif
     struct buf_class *c = &b->pool->classes[b->class];
     b->next = c->free;

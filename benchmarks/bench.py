@@ -28,12 +28,14 @@ import debian
 import image
 from broker import free_port, sh
 from packages import built
+from messages import Asker
+from share import configure, coordinator
 from wire import Wire, batch, text
 
 import clusters
 import listeners
 from warm import warm_up
-CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "offsets"]
+CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "share", "offsets"]
 CASE_NAMES += listeners.CASE_NAMES + clusters.CASE_NAMES
 USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
 for a in sys.argv[1:]:
@@ -627,6 +629,33 @@ def rebalance():
     for key, title in (("stable_ms", "ms until the group is stable"), ("cpu_s", "seconds of CPU")):
         table("rebalance", title, [("%d members, %s protocol" % (n, "consumer" if c else "classic"), {x: got[x, (n, c)][key] for x in systems(floor=False)})
                                    for n, c in kinds], systems(False))
+
+
+def share():
+    """Eight members of a share group on one partition of 100-byte records in 16 KB batches. Wanted: 3 times Apache Kafka's
+    acknowledged records for a CPU second, and a new member's first record in a third of its time. Medians of three groups. Both
+    brokers ask for heartbeats every 500 ms and assign at once; Kafka's defaults would add five seconds."""
+    got = {}
+    for name in systems(floor=False) + ["moldau-unsynced"]:
+        s = System(name, group_share_assignment_interval_ms=0, group_share_min_heartbeat_interval_ms=500, group_share_heartbeat_interval_ms=500)
+        s.create({"t": 1})
+        records, groups = s.program(FILL, topic="t", mb=scaled(300, 30))["records"], iter(range(100))
+
+        def run():
+            group = next(groups)
+            with Asker(s.port) as a:
+                coordinator(a, "share-%d" % group)
+                configure(a, "share-%d" % group, share_auto_offset_reset="earliest")
+            return s.program(ROOT + "/build/bench/share", group=group, records=records, pid=s.pid)
+        warm_up(lambda: run()["records_s"]) if name == "kafka" else run()
+        got[name] = [run() for _ in range(3)]
+        s.stop()
+    labels = {"records_s": "acknowledged records a second", "records_cpu_s": "the same for a CPU second",
+              "first_ms": "first record of a new group (ms)", "later_ms": "first record of a later member (ms)"}
+    for title, ours in ("share group", "moldau"), ("share group, unsynced as Kafka is", "moldau-unsynced"):
+        table(title, "8 members, 1 partition", [
+            (label, {n: statistics.median(r[k] for r in got[ours if n == "moldau" else n]) for n in systems(False)})
+            for k, label in labels.items()], systems(False))
 
 
 def streams():

@@ -167,7 +167,7 @@ uint64_t lag_current(const struct lag_partition *p, struct lag_log_ends ends)
     if (!p->commits_n || !ends.n) return 0;
     int64_t end = ends.v[ends.n - 1], offset = p->commits[p->commits_n - 1].offset;
     if (p->unread && p->unread->looked_at == offset && p->unread->markers_end >= end) return 0;
-    return behind(end, offset);
+    return p->share_refreshes ? p->share_lag : behind(end, offset);
 }
 
 /* ---- groups ---- */
@@ -468,6 +468,7 @@ static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, 
     struct lag_log_ends ends = lag_topic_ends(s, t, at);
     int64_t end = ends.n ? ends.v[ends.n - 1] : 0;
     int64_t offset = p->commits_n ? p->commits[p->commits_n - 1].offset : end;
+    if (p->share_refreshes) p->share_refreshes--;
     bool at_least = false, looked = p->unread && p->unread->looked_at == offset;
     int64_t time_ms = lag_unread_time(t, p, at, offset, end, now_ms, &at_least);
     bool rests = ends.n > 1 && ends.v[ends.n - 2] == end && end - offset <= UNREAD_FEW;
@@ -566,6 +567,58 @@ int64_t lag_topic_sum(struct lag_store *s, int cluster, struct slice group, stru
         sum += (int64_t)lag_current(&t->partitions[i], lag_topic_ends(s, ends, i));
     }
     return any ? sum : -1;
+}
+
+/* ---- share groups ---- */
+
+#define SHARE_LAG_MAX 0x3fffffff
+#define SHARE_REFRESHES 2
+
+/* The coordinator's log end is newer than ours, so records that arrived in between make the position too
+ * low. A step back that the log's recent growth can explain is therefore not a rewind. */
+int64_t lag_share_position(const struct lag_store *s, int cluster, struct slice group, struct slice topic,
+                           int32_t partition, int64_t start_offset, int64_t lag)
+{
+    struct lag_log_ends ends = lag_topic_ends(s, topic_find(s, cluster, topic), partition);
+    if (start_offset < 0 || lag < 0 || !ends.n) return start_offset;
+    int64_t end = ends.v[ends.n - 1], position = max_i64(start_offset, end - lag);
+    const struct lag_group *g = group_find(s, cluster, group);
+    const struct lag_group_topic *t = g ? lag_group_topic(g, topic) : NULL;
+    const struct lag_partition *p = t && partition < t->partitions_n ? &t->partitions[partition] : NULL;
+    if (!p || !p->commits_n || ends.n < 2) return position;
+    int64_t last = p->commits[p->commits_n - 1].offset;
+    return position < last && last - position <= end - ends.v[ends.n - 2] ? last : position;
+}
+
+void lag_store_share(struct lag_store *s, int cluster, struct slice group, struct slice topic,
+                     int32_t partition, int64_t lag, uint32_t look)
+{
+    struct lag_group *g = group_find(s, cluster, group);
+    bool found = false;
+    int at = g ? group_topic_at(g, topic, &found) : 0;
+    if (!found || partition < 0 || partition >= g->topics[at].partitions_n) return;
+    struct lag_partition *p = &g->topics[at].partitions[partition];
+    g->topics[at].share_look = look;
+    p->share_lag = (uint64_t)lag & SHARE_LAG_MAX;
+    p->share_refreshes = lag >= 0 && lag <= SHARE_LAG_MAX ? SHARE_REFRESHES : 0;
+}
+
+void lag_store_share_sweep(struct lag_store *s, int cluster, uint32_t look)
+{
+    struct lag_group **gone = NULL;
+    int n = 0, cap = 0;
+    MAP_FOREACH(it, struct lag_group, g, &cluster_at(s, cluster)->groups)
+    {
+        int had = g->topics_n;
+        for (int i = had; i--;)
+            if (g->topics[i].share_look && g->topics[i].share_look != look)
+                group_drop_topic(s, g, lag_name_slice(g->topics[i].name));
+        if (!had || g->topics_n) continue;
+        gone = grown(gone, n, &cap, sizeof *gone);
+        gone[n++] = g;
+    }
+    for (int i = 0; i < n; i++) group_delete(s, cluster, gone[i]);
+    free(gone);
 }
 
 /* ---- lists ---- */

@@ -39,6 +39,8 @@ struct __attribute__((packed, aligned(4))) lag_commit {
 struct lag_partition {          /* of a group */
     struct lag_commit *commits; /* oldest first, room for `intervals`; NULL: no commit, no owner so far */
     int commits_n;
+    unsigned share_lag : 30;         /* as the coordinator of a share group reported it */
+    unsigned share_refreshes : 2;    /* until share_lag is out of date */
     struct lag_name *owner, *client; /* host and client id of the member that has it; NULL: nobody */
     struct unread *unread; /* NULL: what is unread came within the last minute, if there is anything */
 };
@@ -60,6 +62,7 @@ struct lag_group_topic {
     struct lag_minute minute;
     struct lag_partition *partitions;
     int32_t partitions_n; /* as many as the topic had when the group was last heard of */
+    uint32_t share_look;  /* the last look that found a share group here; 0: another kind of group */
 };
 struct lag_group {
     struct lag_name *name;
@@ -162,6 +165,15 @@ static inline int64_t lag_topic_start(const struct lag_topic *t, int32_t partiti
 {
     return t && t->starts && partition >= 0 && partition < t->partitions_n ? t->starts[partition] : -1;
 }
+/* A share group's position, which stands in for a commit: the log end less the lag (-1: unknown) that its
+ * coordinator reports. Returns -1 if the group has no start offset. */
+int64_t lag_share_position(const struct lag_store *s, int cluster, struct slice group, struct slice topic,
+                           int32_t partition, int64_t start_offset, int64_t lag);
+/* Follows the commit of that position, and makes lag_current return this lag. Looks count from 1. */
+void lag_store_share(struct lag_store *s, int cluster, struct slice group, struct slice topic,
+                     int32_t partition, int64_t lag, uint32_t look);
+/* Forgets the share groups, and their topics, that this look did not find. */
+void lag_store_share_sweep(struct lag_store *s, int cluster, uint32_t look);
 /* The member that has a partition: its host and client id. */
 enum lag_taken lag_store_owner(struct lag_store *s, int cluster, struct slice group, struct slice topic,
                                int32_t partition, struct slice host, struct slice client_id, int64_t now_ms);

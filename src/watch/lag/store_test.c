@@ -126,4 +126,27 @@ TEST(no_history_breaks_the_store)
     }
 }
 
+TEST(records_that_arrive_between_looks_neither_inflate_nor_rewind_a_share_group)
+{
+    struct lag_store s;
+    const struct slice g = slice_cstr("group-0"), t = slice_cstr("topic-0");
+    lag_store_init(&s, &(struct lag_store_config){0});
+    lag_store_add_cluster(&s, "c");
+    lag_store_log_end(&s, 0, t, 0, 1, 1000);
+    commit(&s, 0, 0, 0, lag_share_position(&s, 0, g, t, 0, 900, 40));
+    lag_store_share(&s, 0, g, t, 0, 40, 1);
+    lag_store_log_end(&s, 0, t, 0, 1, 1100);
+    lag_store_refreshed(&s, 0, T0);
+    CHECK(lag_topic_sum(&s, 0, g, t, T0) == 40);
+    CHECK(lag_share_position(&s, 0, g, t, 0, 900, 145) == 960);
+    CHECK(lag_share_position(&s, 0, g, t, 0, 0, 1105) == 0); /* a reset */
+    lag_store_refreshed(&s, 0, T0 + 10000);                  /* the coordinator has not answered */
+    CHECK(lag_topic_sum(&s, 0, g, t, T0) == 140);
+    commit(&s, 1, 0, 0, 5);
+    lag_store_share_sweep(&s, 0, 2);
+    CHECK(s.groups_n == 1 && !lag_store_group(&s, 0, g, T0));
+    lag_store_check(&s);
+    lag_store_fini(&s);
+}
+
 TEST_MAIN

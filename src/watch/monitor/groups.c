@@ -11,6 +11,7 @@
 #include "kp/describe_share_group_offsets.h"
 #include "kp/list_groups.h"
 #include "kp/offset_fetch.h"
+#include "kp/share_group_describe.h"
 #include "client/streams_inputs.h"
 #include "monitor/owners.h"
 
@@ -19,7 +20,7 @@
 #define ASK_GROUPS 200
 #define ASK_MS 10000
 
-enum kind { LIST, OFFSETS, SHARE_OFFSETS, MEMBERS, STREAMS_MEMBERS, NEW_MEMBERS };
+enum kind { LIST, OFFSETS, SHARE_OFFSETS, SHARE_MEMBERS, MEMBERS, STREAMS_MEMBERS, NEW_MEMBERS };
 struct ask {
     struct list link;
     struct groups *g;
@@ -30,6 +31,7 @@ struct ask {
         struct kp_list_groups_request list;
         struct kp_offset_fetch_request offsets;
         struct kp_describe_share_group_offsets_request share;
+        struct kp_share_group_describe_request share_members;
         struct kp_describe_groups_request members;
         struct kp_consumer_group_describe_request new_members;
         struct kp_streams_group_describe_request streams;
@@ -38,6 +40,7 @@ struct ask {
         struct kp_list_groups_response list;
         struct kp_offset_fetch_response offsets;
         struct kp_describe_share_group_offsets_response share;
+        struct kp_share_group_describe_response share_members;
         struct kp_describe_groups_response members;
         struct kp_consumer_group_describe_response new_members;
         struct kp_streams_group_describe_response streams;
@@ -47,6 +50,8 @@ struct groups {
     struct watch *w;
     struct list asks;
     bool all, looked;
+    uint32_t look;   /* counts the looks */
+    bool incomplete; /* this look may have missed a group */
 };
 
 static void ask_free(struct ask *a)
@@ -59,9 +64,13 @@ static void ask_free(struct ask *a)
 static void ask_done(struct client_call *call, int rc);
 static struct ask *ask_new(struct groups *g, enum kind kind, int32_t node)
 {
-    static const int16_t keys[] = {
-        KP_API_LIST_GROUPS,     KP_API_OFFSET_FETCH,           KP_API_DESCRIBE_SHARE_GROUP_OFFSETS,
-        KP_API_DESCRIBE_GROUPS, KP_API_STREAMS_GROUP_DESCRIBE, KP_API_CONSUMER_GROUP_DESCRIBE};
+    static const int16_t keys[] = {KP_API_LIST_GROUPS,
+                                   KP_API_OFFSET_FETCH,
+                                   KP_API_DESCRIBE_SHARE_GROUP_OFFSETS,
+                                   KP_API_SHARE_GROUP_DESCRIBE,
+                                   KP_API_DESCRIBE_GROUPS,
+                                   KP_API_STREAMS_GROUP_DESCRIBE,
+                                   KP_API_CONSUMER_GROUP_DESCRIBE};
     struct ask *a = xcalloc(1, sizeof *a);
     a->g = g;
     a->kind = kind;
@@ -109,27 +118,55 @@ static void offsets_told(struct watch *w, const struct kp_offset_fetch_response 
                                 m->groups[i].topics[t].partitions[p].partition_index,
                                 m->groups[i].topics[t].partitions[p].committed_offset);
 }
-/* The start offset of a share group moves behind what it has done, so the lag is told beside it (KIP-1226).
- */
-static void share_told(struct watch *w, const struct kp_describe_share_group_offsets_response *m)
+/* A share group may have finished records beyond its start offset, so it reports its lag too (KIP-1226). */
+static void share_topic_told(struct groups *g, struct slice group,
+                             const struct kp_describe_share_group_offsets_response_topic *t)
 {
-    for (int32_t i = 0; i < m->groups_n; i++)
-        for (int32_t t = 0; t < m->groups[i].topics_n; t++) {
-            struct slice topic = m->groups[i].topics[t].topic_name;
-            const struct watched_topic *known = watch_topic(w, topic);
-            for (int32_t p = 0; p < m->groups[i].topics[t].partitions_n; p++) {
-                const struct kp_describe_share_group_offsets_response_partition *x =
-                    &m->groups[i].topics[t].partitions[p];
-                int32_t at = x->partition_index;
-                int64_t end = known && at >= 0 && at < known->partitions_n ? known->partitions[at].end : -1;
-                if (!x->error_code)
-                    offset_told(w, m->groups[i].group_id, topic, at,
-                                x->lag >= 0 && end >= x->lag ? end - x->lag : x->start_offset);
-            }
-        }
+    struct watch *w = g->w;
+    if (!watch_topic(w, t->topic_name)) watch_look_soon(w);
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        const struct kp_describe_share_group_offsets_response_partition *x = &t->partitions[i];
+        int32_t at = x->partition_index;
+        if (!x->error_code)
+            offset_told(
+                w, group, t->topic_name, at,
+                lag_share_position(w->store, w->cluster, group, t->topic_name, at, x->start_offset, x->lag));
+        lag_store_share(w->store, w->cluster, group, t->topic_name, at, x->error_code ? -1 : x->lag, g->look);
+    }
+}
+static void share_told(struct groups *g, const struct kp_describe_share_group_offsets_response *m)
+{
+    for (int32_t i = 0; i < m->groups_n; i++) {
+        int16_t code = m->groups[i].error_code;
+        g->incomplete |= code && code != KERR_GROUP_AUTHORIZATION_FAILED;
+        for (int32_t t = 0; t < m->groups[i].topics_n; t++)
+            share_topic_told(g, m->groups[i].group_id, &m->groups[i].topics[t]);
+    }
 }
 
 /* ---- members ---- */
+/* A partition has room for one owner, so the last of its members stands for all. */
+static void share_members_told(struct watch *w, const struct kp_share_group_describe_response *m)
+{
+    int64_t now = watch_now_ms(w);
+    for (int32_t i = 0; i < m->groups_n; i++) {
+        struct slice id = m->groups[i].group_id;
+        const struct lag_group *known = lag_store_group(w->store, w->cluster, id, now);
+        if (m->groups[i].error_code || !known) continue;
+        lag_store_clear_owners(w->store, w->cluster, id);
+        for (int32_t k = 0; k < m->groups[i].members_n; k++) {
+            const struct kp_share_group_describe_response_member *x = &m->groups[i].members[k];
+            for (int32_t t = 0; t < x->assignment.topic_partitions_n; t++) {
+                const struct kp_share_group_describe_response_topic_partitions *has =
+                    &x->assignment.topic_partitions[t];
+                if (!lag_group_topic(known, has->topic_name)) continue;
+                for (int32_t p = 0; p < has->partitions_n; p++)
+                    lag_store_owner(w->store, w->cluster, id, has->topic_name, has->partitions[p],
+                                    x->client_host, x->client_id, now);
+            }
+        }
+    }
+}
 static void members_told(struct watch *w, const struct kp_describe_groups_response *m, struct arena *arena)
 {
     for (int32_t i = 0; i < m->groups_n; i++) {
@@ -178,7 +215,7 @@ static bool wanted(const struct groups *g, const struct kp_list_groups_response_
 {
     bool share = slice_eq_cstr(x->group_type, "share") || slice_eq_cstr(x->group_type, "Share");
     bool newer = slice_eq_cstr(x->group_type, "consumer") || slice_eq_cstr(x->group_type, "Consumer");
-    if (kind == SHARE_OFFSETS) return share;
+    if (kind == SHARE_OFFSETS || kind == SHARE_MEMBERS) return share;
     if (kind == STREAMS_MEMBERS) return slice_eq_cstr(x->protocol_type, "streams");
     if (!g->all || share) return false;
     if (kind == OFFSETS) return true;
@@ -214,6 +251,8 @@ static void groups_ask(struct groups *g, enum kind kind, int32_t node,
             a->req.share.groups[i].group_id = own[i];
             a->req.share.groups[i].topics_n = -1;
         }
+    } else if (kind == SHARE_MEMBERS) {
+        a->req.share_members = (struct kp_share_group_describe_request){.group_ids = own, .group_ids_n = n};
     } else if (kind == STREAMS_MEMBERS) {
         a->req.streams = (struct kp_streams_group_describe_request){.group_ids = own, .group_ids_n = n};
     } else if (kind == MEMBERS) {
@@ -235,23 +274,29 @@ static void ask_done(struct client_call *call, int rc)
     struct watch *w = g->w;
     /* A broker that knows no share groups has none. */
     if (rc && rc != ERR_UNSUPPORTED_VERSION) watch_tell(w, strbuf_cstr(&call->why));
+    g->incomplete |= rc || (a->kind == LIST && a->resp.list.error_code);
     if (rc == 0 && a->kind == LIST)
         for (enum kind kind = OFFSETS; kind <= NEW_MEMBERS; kind++)
             for (int32_t at = 0; at < a->resp.list.groups_n;)
                 groups_ask(g, kind, call->node, &a->resp.list, &at);
     else if (rc == 0 && a->kind == OFFSETS) offsets_told(w, &a->resp.offsets);
-    else if (rc == 0 && a->kind == SHARE_OFFSETS) share_told(w, &a->resp.share);
+    else if (rc == 0 && a->kind == SHARE_OFFSETS) share_told(g, &a->resp.share);
+    else if (rc == 0 && a->kind == SHARE_MEMBERS) share_members_told(w, &a->resp.share_members);
     else if (rc == 0 && a->kind == MEMBERS) members_told(w, &a->resp.members, &a->arena);
     else if (rc == 0 && a->kind == STREAMS_MEMBERS) streams_members_told(w, &a->resp.streams);
     else if (rc == 0) new_members_told(w, &a->resp.new_members);
     ask_free(a);
-    if (list_empty(&g->asks)) g->looked = true;
+    if (!list_empty(&g->asks)) return;
+    g->looked = true;
+    if (!g->incomplete) lag_store_share_sweep(w->store, w->cluster, g->look);
 }
 
 void watch_groups_go(struct groups *g, bool all)
 {
     if (!list_empty(&g->asks)) return;
     g->all = all;
+    g->look++;
+    g->incomplete = false;
     for (int32_t i = 0; i < g->w->nodes_n; i++) {
         struct ask *a = ask_new(g, LIST, g->w->nodes[i]);
         kp_list_groups_request_init(&a->req.list);

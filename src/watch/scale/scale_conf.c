@@ -302,6 +302,7 @@ static void read_scaler(struct reading *r, const struct toml *t, struct scale_on
     scale_conf_defaults(out, t->key);
     for (const struct toml *x = t->type == TOML_TABLE ? t->u.in.first : NULL; x; x = x->next) {
         const struct setting *s = find(scale_settings, NELEMS(scale_settings), x->key);
+        out->scaler.idle_given |= same_key("allow-idle-consumers", x->key);
         if (s) put(r, x, s, out);
         else if (same_key("topics", x->key))
             out->scaler.topics = (const char *const *)texts(r, x, &out->scaler.topics_n);

@@ -17,6 +17,7 @@ struct scaler {
     struct timer poll;
     struct keda_partition *parts; /* of the last look, in a steady order */
     int32_t parts_n, parts_cap;
+    bool share; /* the last look found a share group */
     struct hpa hpa;
     const struct rule *up, *down;
     int64_t active_ms, changed_ms; /* when it was last active; when the number last changed */
@@ -42,11 +43,13 @@ static bool look(struct scaler *s, int64_t now)
     int32_t n = 0;
     int topics_n;
     struct lag_topic **topics = lag_store_topics(s->store, s->cluster, &topics_n);
+    s->share = false;
     for (int i = 0; i < topics_n; i++) {
         struct slice name = lag_name_slice(topics[i]->name);
         const struct lag_group_topic *t = g ? lag_group_topic(g, name) : NULL;
         /* Of all topics only those that the group knows; a named one counts before its first commit, too. */
         if (!wants_topic(&s->conf, name) || (!t && !s->conf.topics_n)) continue;
+        s->share |= t && t->share_look;
         for (int32_t p = 0; p < topics[i]->partitions_n; p++) {
             struct lag_log_ends ends = lag_topic_ends(s->store, topics[i], p);
             const struct lag_partition *x = t && p < t->partitions_n ? &t->partitions[p] : NULL;
@@ -109,7 +112,9 @@ static int32_t by_keda(struct scaler *s, int64_t now, char why[WHY_MAX])
     int32_t running = target_running(s->target);
     const struct scaler_conf *c = &s->conf;
     struct keda_lag lag;
-    keda_lag(&c->keda, s->parts, s->parts_n, &lag);
+    struct keda_conf keda = c->keda;
+    keda.allow_idle_consumers |= s->share && !c->idle_given;
+    keda_lag(&keda, s->parts, s->parts_n, &lag);
     int64_t total = averaged(s, lag.total, now);
     if (lag.active) s->active_ms = now;
     /* The autoscaler has one consumer at least; from there to none is for those who know no least number. */

@@ -21,6 +21,7 @@ struct scaler_conf {
     int64_t poll_ms, cooldown_ms;
     int64_t average_ms; /* the lag is averaged over so long; 0: it is not */
     struct keda_conf keda;
+    bool idle_given; /* allow-idle-consumers is set; otherwise it is true for share groups */
     struct hpa_conf hpa;
     const struct rule_conf *up, *down; /* SCALER_STEPS: the alarms */
     int32_t up_to, down_to;

@@ -268,7 +268,7 @@ static void ticked(struct timer *t, struct shard *s)
     struct real *r = CONTAINER_OF(t, struct real, tick);
     timer_set_ms(s, t, max_i64(1000 / r->stage.speed, 10));
     if (!producer_idle(r->producer)) return;
-    if (r->phase > 0) onlooker_look(r->onlooker);
+    if (r->phase > 0 && !r->ledger.share) onlooker_look(r->onlooker);
     if (!r->phase) {
         const struct scenario_phase *p = &r->scenario->phases[0];
         r->phase = 1;

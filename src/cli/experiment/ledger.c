@@ -92,7 +92,12 @@ void ledger_done(struct ledger *l, int consumer, int32_t partition, int64_t offs
 void ledger_committed(struct ledger *l, int32_t partition, int64_t offset)
 {
     if (tapped(l, 'c', partition, offset, 0, 0, 0, 0)) return;
-    l->partitions[partition].committed = offset;
+    struct ledger_record *r = record_of(l, partition, offset - 1);
+    if (!l->share) l->partitions[partition].committed = offset;
+    else if (r && !r->accepted) {
+        r->accepted = true;
+        l->partitions[partition].committed++;
+    }
 }
 int64_t ledger_lag(const struct ledger *l)
 {
@@ -178,8 +183,9 @@ int ledger_idle(const struct ledger *l, int consumers)
     int waiting = 0, worked_on = 0;
     for (int32_t i = 0; i < l->partitions_n; i++) {
         const struct ledger_partition *p = &l->partitions[i];
-        worked_on += p->hands > 0;
-        waiting += p->hands > 0 || (int64_t)p->n > max_i64(p->committed, p->passed);
+        worked_on += l->share ? p->hands : p->hands > 0;
+        if (l->share) waiting += (int)((int64_t)p->n - p->committed);
+        else waiting += p->hands > 0 || (int64_t)p->n > max_i64(p->committed, p->passed);
     }
     int useful = waiting < consumers ? waiting : consumers;
     return useful > worked_on ? useful - worked_on : 0;

@@ -11,6 +11,7 @@ struct ledger_record {
     int64_t produced_ms, first_ms, last_ms; /* the first and last time that work on it ended; -1: never */
     int32_t begun, done;                    /* how often */
     bool crowded; /* begun while another consumer worked on a record of the same partition */
+    bool accepted; /* by a share group */
     int32_t by;   /* the consumer that ended it first; -1 */
 };
 struct ledger_partition {
@@ -28,6 +29,7 @@ enum ledger_cause {
     LEDGER_RESET_EARLIEST, /* it began at the start: n records were done before */
     LEDGER_NO_OFFSET,      /* auto.offset.reset=none and no committed offset: the consumer ended */
     LEDGER_RETENTION,      /* n records were deleted before anybody read them */
+    LEDGER_SHARE_REFUSED,  /* a consumer could not join its share group; n: the error code */
     LEDGER_CAUSES_N,
 };
 struct ledger_event {
@@ -56,6 +58,7 @@ struct ledger {
     void (*tap)(void *arg,
                 const struct ledger_entry *e); /* each entry, instead of counting it here; NULL: none */
     void *tap_arg;
+    bool share; /* a commit covers only the record before its offset, and `committed` counts such records */
     struct ledger_partition *partitions;
     int32_t partitions_n;
     struct ledger_consumer consumers[LEDGER_CONSUMERS_MAX];

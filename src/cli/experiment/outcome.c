@@ -43,11 +43,32 @@ static void span(char out[32], int64_t ms)
     else snprintf(out, 32, "%.1f days", (double)s / 86400);
 }
 
+static int share_why(const struct outcome *o, char (*out)[320], int out_n)
+{
+    const struct outcome_cause *join = &o->causes[LEDGER_SHARE_REFUSED],
+                               *accept = &o->causes[LEDGER_COMMIT_REFUSED];
+    int n = 0;
+    int64_t crowded = 0;
+    for (int i = 0; i < o->phases_n; i++) crowded += o->phases[i].sum.crowded;
+    if (join->times && n < out_n)
+        snprintf(out[n++], 320, "%lld consumers could not join the share group (%s).", (long long)join->times,
+                 kafka_error_name((int)join->n));
+    if (accept->times && n < out_n)
+        snprintf(out[n++], 320, "%lld acknowledgements failed (%s).", (long long)accept->times,
+                 kafka_error_name((int)accept->n));
+    if (crowded && n < out_n)
+        snprintf(
+            out[n++], 320,
+            "Members of a share group work in the same partition by design, so records finish out of order.");
+    return n;
+}
+
 int outcome_why(const struct outcome *o, char (*out)[320], int out_n)
 {
     const struct outcome_cause *c = o->causes;
     char at[32], work[32];
     int n = 0;
+    if (o->style == WORKER_SHARE) return share_why(o, out, out_n);
     if (c[LEDGER_POLL_LATE].times && n < out_n) {
         span(at, c[LEDGER_POLL_LATE].first_ms);
         snprintf(

@@ -10,7 +10,7 @@
 #define PARTITIONS_MAX 1000
 
 static const char *const resets[] = {"earliest", "latest", "none"};
-static const char *const styles[] = {"tutorial", "moldau"};
+static const char *const styles[] = {"tutorial", "moldau", "share"};
 
 const char *scenario_reset_name(enum consumer_reset r)
 {
@@ -198,6 +198,9 @@ int scenario_read(struct scenario *p, const char *path, struct slice text, struc
     const struct toml *t = toml_parse(&p->arena, text, &wrong);
     if (!t) strbuf_printf(why, "%s:%s", path, strbuf_cstr(&wrong));
     for (const struct toml *x = t ? t->u.in.first : NULL; x; x = x->next) read_key(&r, x);
+    for (int i = 0; i < p->styles_n; i++)
+        if (p->styles[i] == WORKER_SHARE && (p->resets_n > 1 || p->resets[0] != RESET_EARLIEST))
+            refuse(&r, toml_get(t, "reset"), "consumers = \"share\" requires reset = \"earliest\"");
     if (t && !why->n && !p->phases_n)
         strbuf_printf(why, "%s: there is no phase; write one, such as [phase.first] send = 1000 run = 1",
                       path);

@@ -4,9 +4,8 @@
  *     topic = "Topic_P5"
  *     partitions = 5
  *     reset = ["latest", "earliest", "none"]      # one run for each
- *     scale-to = [8, 5]                           # the most consumers of phases that are scaled; one run for
- * each consumers = "tutorial"                      # behave as its Spring application; "moldau": as moldau
- * app consumer
+ *     scale-to = [8, 5]                           # the most consumers of phases that are scaled
+ *     consumers = "tutorial"                      # or "moldau" or "share": see enum worker_style
  *
  *     [phase.first]            # phases follow one another
  *     send = 1000              # records at its beginning, or
@@ -48,7 +47,7 @@ struct scenario {
     bool keys;
     enum consumer_reset resets[3];
     int resets_n;
-    enum worker_style styles[2];
+    enum worker_style styles[3];
     int styles_n;
     int32_t scale_to[4];
     int scale_to_n;

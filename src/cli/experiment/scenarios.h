@@ -16,6 +16,7 @@
     X(p5_up_1000, "Topic_P5_up-1000")                                                                        \
     X(p100_ten, "Topic_P100-ten")                                                                            \
     X(side_by_side, "side-by-side")                                                                          \
+    X(queue, "queue")                                                                                        \
     X(incident, "incident")
 
 struct scenario_file {

@@ -160,6 +160,7 @@ void stage_begin(struct stage *s)
     s->phase = &s->scenario->phases[s->out->phases_n];
     s->record = &s->out->phases[s->out->phases_n++];
     *s->record = (struct outcome_phase){.from_ms = now_ms(s)};
+    s->ledger->share = s->out->style == WORKER_SHARE;
     s->ending = false;
     s->to_send = s->phase->send;
     for (int i = 0; i < STAGE_SEATS; i++) s->idle_ms[i] = -1;

@@ -1,4 +1,5 @@
 #include "experiment/worker.h"
+#include "experiment/sharer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@ struct worker {
     int me; /* in the ledger */
     char name[32];
     struct consumer *consumer;
+    struct sharer *sharer; /* instead of the consumer, with WORKER_SHARE */
     struct job *jobs; /* of the last poll */
     int jobs_n, at;
     int64_t poll_ms; /* when it came */
@@ -49,7 +51,8 @@ static void closed(void *arg)
 static void close_it(struct worker *w)
 {
     w->closing = true;
-    consumer_close(w->consumer);
+    if (w->sharer) sharer_close(w->sharer);
+    else consumer_close(w->consumer);
 }
 void worker_stop(struct worker *w)
 {
@@ -74,7 +77,8 @@ int worker_left(const struct worker *w)
 /* ---- work ---- */
 static void commit(struct worker *w)
 {
-    consumer_commit(w->consumer, w->commit, w->ledger->partitions_n);
+    if (w->sharer) sharer_accept(w->sharer);
+    else consumer_commit(w->consumer, w->commit, w->ledger->partitions_n);
 }
 static void begin(struct worker *w)
 {
@@ -89,24 +93,25 @@ static void worked(struct timer *t, struct shard *s)
     (void)s;
     ledger_done(w->ledger, w->me, j->partition, j->offset, now_ms(w), j->work_ms);
     w->commit[j->partition] = j->offset + 1;
-    if (w->conf.style == WORKER_MOLDAU || w->at == w->jobs_n) commit(w);
+    if (w->conf.style != WORKER_SPRING || w->at == w->jobs_n) commit(w);
     else begin(w);
 }
 static void committed(void *arg, int code)
 {
     struct worker *w = arg;
-    if (w->closing) return;
+    if (w->closing && !w->sharer) return;
     if (code) tell(w, LEDGER_COMMIT_REFUSED, -1, code, 0);
     for (int32_t i = 0; i < w->ledger->partitions_n; i++) {
         if (!code && w->commit[i] >= 0) ledger_committed(w->ledger, i, w->commit[i]);
         w->commit[i] = -1;
     }
-    go(w);
+    if (!w->closing) go(w);
 }
 static void go(struct worker *w)
 {
     if (w->stopping) close_it(w);
     else if (w->at < w->jobs_n) begin(w);
+    else if (w->sharer) sharer_poll(w->sharer);
     else consumer_poll(w->consumer);
 }
 
@@ -156,7 +161,7 @@ static void late(void *arg)
 static void failed(void *arg, int code)
 {
     struct worker *w = arg;
-    tell(w, LEDGER_NO_OFFSET, -1, code, 0);
+    tell(w, w->sharer ? LEDGER_SHARE_REFUSED : LEDGER_NO_OFFSET, -1, code, 0);
     ended(w);
 }
 
@@ -183,7 +188,8 @@ struct worker *worker_new(struct shard *s, const struct worker_conf *conf, struc
                               .cooperative = !spring,
                               .commits_position = true};
     struct consumer_events events = {polled, committed, assigned, revoked, reset, late, failed, closed, w};
-    w->consumer = consumer_new(s, &c, &events);
-    consumer_poll(w->consumer);
+    if (conf->style == WORKER_SHARE) w->sharer = sharer_new(s, &c, &events);
+    else w->consumer = consumer_new(s, &c, &events);
+    go(w);
     return w;
 }

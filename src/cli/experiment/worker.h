@@ -11,6 +11,7 @@ enum worker_style {
     WORKER_SPRING, /* a poll's records one after the other, then one commit, then the next poll: the
                       tutorial's */
     WORKER_MOLDAU, /* a commit after each record; polls go on while it works; a stop waits for one record */
+    WORKER_SHARE,  /* a member of a share group, which acquires and accepts one record at a time */
 };
 struct worker_conf {
     enum worker_style style;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #define TEXT(s) (int)(s).n, (const char *)(s).p
+#define LIST_GROUPS_TYPED 5 /* the first version that filters by type */
 
 static struct cli_option options[] = {
     {.name = "bootstrap-server", .takes_value = true, .help = "the cluster: host:port,host:port"},
@@ -30,12 +31,16 @@ static void advise(const struct group_pace *p)
     double arrives = (double)p->arrived / p->seconds, done = (double)p->done / p->seconds;
     int32_t parts = p->n, members = p->group.members_n, busy = p->busy;
     tool_line(
-        "group %.*s: %d consumers, %d of them with partitions; %.1f records per second processed, lag %lld",
-        TEXT(p->group.id), members, busy, done, (long long)p->lag);
-    if (members > busy)
+        "%sgroup %.*s: %d consumers, %d of them with partitions; %.1f records per second processed, lag %lld",
+        p->share ? "share " : "", TEXT(p->group.id), members, busy, done, (long long)p->lag);
+    if (members > busy && !p->share)
         printf("  %d consumers have nothing to do: there are %d partitions, and each is read by only one "
                "consumer in a group.\n",
                members - busy, parts);
+    if (members > busy && members > parts && !p->share)
+        printf(
+            "  If the order of records does not matter, a share group lets all %d work (docs/QUEUES.md).\n",
+            members);
     if (!members) {
         printf("  The group has no consumers. Start one and run this again to measure its throughput.\n");
         return;
@@ -45,9 +50,9 @@ static void advise(const struct group_pace *p)
         return;
     }
     if (!p->done) {
-        tool_line("  Nothing was committed during the measurement. Measure longer (--seconds), or run moldau "
+        tool_line("  Nothing was %s during the measurement. Measure longer (--seconds), or run moldau "
                   "lag explain %.*s.",
-                  TEXT(p->group.id));
+                  p->share ? "finished" : "committed", TEXT(p->group.id));
         return;
     }
     double each = done / busy;
@@ -60,10 +65,12 @@ static void advise(const struct group_pace *p)
     printf(
         "  Each consumer processes %.1f records per second. To keep up and catch up it takes %lld consumers",
         each, (long long)need);
-    if (need > parts)
+    if (p->share) printf("; a share group needs no more partitions for them.\n");
+    else if (need > parts)
         printf(", and %lld partitions for them; the topic has %d. Without more partitions the %d%s consumer "
                "will be idle. Adding partitions changes which partition a key goes to. Alternatively, moldau "
-               "listen --order key lets one consumer process many records of a partition at once.\n",
+               "listen --order key lets one consumer process many records of a partition at once, and a "
+               "share group lets many consumers read one partition, out of order.\n",
                (long long)need, parts, parts + 1, ordinal(parts + 1));
     else printf("; the topic has enough partitions.\n");
 }
@@ -104,6 +111,27 @@ static int measure(struct admin *a, const struct slice *groups, int n, struct sl
     return rc;
 }
 
+/* Consumer groups, then streams groups, then share groups. */
+static int list_all(struct admin *a, struct slice **ids, int *n)
+{
+    const struct slice types[] = {slice_cstr("streams"), slice_cstr("share")};
+    int rc = group_list_ids(a, ids, n);
+    bool typed = a->c.version >= LIST_GROUPS_TYPED;
+    for (size_t t = 0; rc == 0 && typed && t < NELEMS(types); t++) {
+        struct group_listed *v;
+        int32_t more;
+        rc = group_list(a, NULL, 0, &types[t], 1, &v, &more);
+        if (rc || !more) continue;
+        struct slice *all = arena_zalloc(&a->c.arena, (size_t)*n + (size_t)more, sizeof *all);
+        memcpy(all, *ids, (size_t)*n * sizeof *all);
+        for (int32_t i = 0; i < more; i++) all[*n + i] = v[i].id;
+        qsort(all + *n, (size_t)more, sizeof *all, slice_qsort_cmp);
+        *ids = all;
+        *n += more;
+    }
+    return rc;
+}
+
 int advise_main(int argc, char **argv)
 {
     struct admin a;
@@ -126,7 +154,7 @@ int advise_main(int argc, char **argv)
     if (rc == 0 && one.p) {
         groups = &one;
         n = 1;
-    } else if (rc == 0) rc = group_list_ids(&a, &groups, &n);
+    } else if (rc == 0) rc = list_all(&a, &groups, &n);
     if (rc == 0) printf("topic %s: %d partitions\n", rest[0], meta.topics[0].partitions_n);
     if (rc == 0) rc = measure(&a, groups, n, topic, ms, !one.p);
     if (rc) fprintf(stderr, "moldau advise: %s\n", strbuf_cstr(&a.why));

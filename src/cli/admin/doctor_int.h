@@ -36,5 +36,9 @@ struct findings {
     int n;
 };
 void doctor_judge(const struct exam *x, struct findings *out);
+/* doctor_groups.c: examines share groups and streams groups, where each question follows from the last
+ * answer. */
+struct admin;
+void doctor_groups(struct admin *a, const struct exam *x, struct findings *out);
 
 #endif

@@ -24,6 +24,7 @@ struct group_pace {
     double seconds;
     int64_t lag, arrived, done;
     int32_t busy; /* members that have a partition */
+    bool share;   /* a share group: `committed` is the log end less its lag */
 };
 /* The first look. topic.p NULL: all topics of the group. ERR_GROUP_ID_NOT_FOUND, … as group_describe. */
 int group_pace_begin(struct admin *a, struct slice group, struct slice topic,

@@ -80,6 +80,36 @@ static void of_partitions(struct findings *f, const struct group_pace *p)
               stuck, p->seconds, TEXT(example->tp.topic), example->tp.part, (long long)example->committed,
               TEXT(example->member->client_id), TEXT(example->member->host));
 }
+static void of_share_group(struct findings *f, const struct group_pace *p)
+{
+    int32_t none = 0, stuck = 0;
+    for (int32_t i = 0; i < p->n; i++) {
+        const struct pace_partition *x = &p->v[i];
+        none += x->committed < 0;
+        stuck += x->member && x->committed >= 0 && x->end > x->committed && !x->done;
+        if (x->committed >= 0 && x->start > x->committed)
+            found(f,
+                  "%.*s-%d: retention has deleted records that the group had not finished. Raise "
+                  "retention.ms or retention.bytes of the topic, or add members.",
+                  TEXT(x->tp.topic), x->tp.part);
+    }
+    if (!p->group.members_n) found(f, "The share group has no members. New members will resume its work.");
+    if (p->group.members_n > p->busy)
+        found(f, "%d of its %d members have no partition. If this persists, run moldau doctor.",
+              p->group.members_n - p->busy, p->group.members_n);
+    if (none)
+        found(f,
+              "%d partitions have no start offset yet: the group's share.auto.offset.reset decides where "
+              "reading starts.",
+              none);
+    if (stuck)
+        found(f,
+              "%d partitions have lag and members, but no record was finished in %.0f s. Either a poll takes "
+              "longer than that, or members release their records, or locks expire first: lower "
+              "max.poll.records with share.acquire.mode=record_limit, or raise the group's "
+              "share.record.lock.duration.ms.",
+              stuck, p->seconds);
+}
 static void of_pace(struct findings *f, const struct group_pace *p)
 {
     double in = (double)p->arrived / p->seconds, out = (double)p->done / p->seconds;
@@ -144,8 +174,11 @@ int lag_explain(const struct cli_option *options, const char *group)
         if (known) snprintf(lag, sizeof lag, "lag %lld", (long long)p.lag);
         tool_line("%s: %.*s, %d members, %d partitions, %s", group, TEXT(p.group.state), p.group.members_n,
                   p.n, lag);
-        of_members(&f, &p);
-        of_partitions(&f, &p);
+        if (p.share) of_share_group(&f, &p);
+        else {
+            of_members(&f, &p);
+            of_partitions(&f, &p);
+        }
         of_pace(&f, &p);
         if (page.n) of_metrics(&f, strbuf_cstr(&page), group);
         if (!f.n) printf("- No problems found.\n");

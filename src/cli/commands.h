@@ -40,6 +40,8 @@
     X("settings", settings_main, "print the reference of all settings")                                      \
     X("broker-api-versions", broker_api_versions_main, "show the API versions that the brokers support")     \
     X("client-metrics", client_metrics_main, "choose the metrics that clients push")                         \
+    X("share-groups", share_groups_main, "list, describe, reset and delete share groups")                    \
+    X("console-share-consumer", console_share_main, "print records as a member of a share group")            \
     X("streams-groups", streams_groups_main, "list, describe, reset and delete streams groups")              \
     X("streams-application-reset", streams_reset_main, "make a Kafka Streams application start over")        \
     X("replica-verification", replica_verification_main, "check that replicas hold the same records")        \
@@ -49,6 +51,8 @@
     X("e2e-latency", e2e_latency_main, "measure the time from producer to consumer")                         \
     X("verifiable-producer", verifiable_producer_main, "send numbers and print each result as JSON")         \
     X("verifiable-consumer", verifiable_consumer_main, "print a group member's events as JSON")              \
+    X("share-consumer-perf-test", share_perf_main, "measure a share group's throughput")                     \
+    X("verifiable-share-consumer", verifiable_share_main, "print a share consumer's events as JSON")         \
     X("completion", completion_main, "print a completion script for bash, zsh or fish")                      \
     X("man", man_main, "print a manual page")
 
@@ -63,6 +67,7 @@ TOOL_COMMANDS(X)
         "transactions", "features", "delegation-tokens", "cluster", "metadata-quorum", "leader-election",    \
         "reassign-partitions", "producer-perf-test", "consumer-perf-test", "e2e-latency",                    \
         "verifiable-producer", "verifiable-consumer", "client-metrics", "streams-application-reset",         \
-        "replica-verification", "metadata-shell", "streams-groups"
+        "replica-verification", "metadata-shell", "streams-groups", "share-groups",                          \
+        "console-share-consumer", "share-consumer-perf-test", "verifiable-share-consumer"
 
 #endif

@@ -20,18 +20,15 @@ struct open_id {
     uint8_t b[];
 };
 
-bool once_id(const rd_kafka_message_t *m, const char *by, struct slice *id)
+bool once_id(const struct moldau_record *m, const char *by, struct slice *id)
 {
-    rd_kafka_headers_t *h;
-    const void *value;
-    size_t n;
     if (strcmp(by, "key") == 0) {
-        *id = slice_of(m->key, m->key_len);
+        *id = slice_of(m->key, m->key_n);
         return m->key != NULL;
     }
-    if (rd_kafka_message_headers(m, &h) || rd_kafka_header_get_last(h, by, &value, &n) || !value)
-        return false;
-    *id = slice_of(value, n);
+    const struct moldau_header *h = moldau_header(m, by);
+    if (!h || !h->value) return false;
+    *id = slice_of(h->value, h->value_n);
     return true;
 }
 

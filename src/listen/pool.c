@@ -63,7 +63,7 @@ static void call_listener(struct pool *p, struct job *j, const struct moldau_rec
     struct moldau_call call = {.why = &j->why, .n = 1, .failed_at = -1, .nack_at = -1};
     struct strbuf why = {0};
     struct slice id;
-    bool once = p->c.once && once_id(j->task->message, p->o->once_by, &id);
+    bool once = p->c.once && once_id(r, p->o->once_by, &id);
     int rc = once ? once_begin(p->c.once, id, &why) : 0;
     j->result = LISTEN_OK;
     if (rc == 0 && !(p->o->filter && p->o->filter(p->o->arg, r))) {

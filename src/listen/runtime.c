@@ -56,6 +56,8 @@ struct runtime {
     int full_n;    /* places that are full and not stuck: nothing is polled meanwhile */
     int leaving_n; /* partitions that leave and have something running */
     int seeking_n;
+    int fed_n;
+    uint32_t fed_serial;
     int event;
     int64_t commit_due_ms; /* -1: not armed */
     int64_t deadline_ms;
@@ -157,11 +159,25 @@ static void stop_full(struct runtime *r)
     }
 }
 
+void task_view(struct task *t)
+{
+    if (t->view.topic) return;
+    message_record(t->message, rd_kafka_topic_name(t->message->rkt), &t->headers, &t->view);
+    message_point(&t->headers, &t->view, 1);
+}
+
 static void task_free(struct task *t)
 {
+    struct runtime *r = t->runtime;
     rd_kafka_message_t *m;
     memcpy(&m, &t->message, sizeof m);
-    rd_kafka_message_destroy(m);
+    if (m) rd_kafka_message_destroy(m);
+    else {
+        r->fed_n--;
+        runtime_withdraw(t);
+        r->o.returned(r->o.arg, t);
+    }
+    message_headers_fini(&t->headers);
     strbuf_fini(&t->why);
     free(t);
 }
@@ -226,6 +242,8 @@ void task_done(struct task *t, enum listen_result result, const char *why)
     ev.result = result;
     bool over = result == LISTEN_DEAD || (result == LISTEN_RETRY && t->attempt >= r->o.listen.attempts_max);
     if (over) r->o.given_up(r->o.arg, t);
+    if (result == LISTEN_OK) t->fate = TASK_HANDLED;
+    else if (over && !r->o.listen.dead_letters) t->fate = TASK_GIVEN_UP;
     step(r, &ev);
 }
 
@@ -238,42 +256,50 @@ static void header_int(rd_kafka_headers_t *h, const char *name, uint64_t v, size
 }
 
 /* Spring's names; numbers as Java's ByteBuffer writes them. */
-rd_kafka_headers_t *runtime_dead_headers(const rd_kafka_message_t *m, const char *group, const char *why)
+static rd_kafka_headers_t *dead_headers(const struct moldau_record *m, const char *group, const char *why)
 {
-    rd_kafka_headers_t *old, *h;
-    rd_kafka_timestamp_type_t type;
-    int64_t time = rd_kafka_message_timestamp(m, &type);
-    h = rd_kafka_message_headers(m, &old) ? rd_kafka_headers_new(12) : rd_kafka_headers_copy(old);
-    rd_kafka_header_add(h, "kafka_dlt-original-topic", -1, rd_kafka_topic_name(m->rkt), -1);
+    rd_kafka_headers_t *h = m->headers_n ? message_headers_of(m) : rd_kafka_headers_new(12);
+    rd_kafka_header_add(h, "kafka_dlt-original-topic", -1, m->topic, -1);
     header_int(h, "kafka_dlt-original-partition", (uint32_t)m->partition, 4);
     header_int(h, "kafka_dlt-original-offset", (uint64_t)m->offset, 8);
-    header_int(h, "kafka_dlt-original-timestamp", (uint64_t)time, 8);
+    header_int(h, "kafka_dlt-original-timestamp", (uint64_t)m->timestamp_ms, 8);
     rd_kafka_header_add(h, "kafka_dlt-original-timestamp-type", -1,
-                        type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME ? "LogAppendTime" : "CreateTime", -1);
+                        m->timestamp_type == MOLDAU_TIMESTAMP_LOG_APPEND ? "LogAppendTime" : "CreateTime",
+                        -1);
     rd_kafka_header_add(h, "kafka_dlt-original-consumer-group", -1, group, -1);
     rd_kafka_header_add(h, "kafka_dlt-exception-fqcn", -1, "moldau.listen.HandlerFailed", -1);
     rd_kafka_header_add(h, "kafka_dlt-exception-message", -1, why, -1);
     return h;
 }
 
+rd_kafka_headers_t *runtime_dead_headers(const rd_kafka_message_t *m, const char *group, const char *why)
+{
+    struct task t = {.message = m};
+    task_view(&t);
+    rd_kafka_headers_t *h = dead_headers(&t.view, group, why);
+    message_headers_fini(&t.headers);
+    return h;
+}
+
 static void sent(struct runtime *r, struct task *t, bool ok)
 {
     struct listen_event ev = {.type = LISTEN_SENT, .record = t->record, .ok = ok};
-    step(r, &ev);
+    if (ok) t->fate = TASK_GIVEN_UP;
+    if (t->record) step(r, &ev);
 }
 
 static rd_kafka_resp_err_t produce(struct runtime *r, struct task *t, const char *topic, int32_t partition)
 {
-    const rd_kafka_message_t *m = t->message;
-    if (!t->too_large && (int64_t)m->len > rk_queue_bytes(r->producer))
+    const struct moldau_record *m = &t->view;
+    if (!t->too_large && (int64_t)m->value_n > rk_queue_bytes(r->producer))
         return RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
-    rd_kafka_headers_t *h = runtime_dead_headers(m, r->o.group, strbuf_cstr(&t->why));
-    if (t->too_large) header_int(h, RUNTIME_TOO_LARGE_HEADER, m->len, 8);
-    rd_kafka_resp_err_t err =
-        rd_kafka_producev(r->producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(partition),
-                          RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_KEY(m->key, m->key_len),
-                          RD_KAFKA_V_VALUE(t->too_large ? NULL : m->payload, t->too_large ? 0 : m->len),
-                          RD_KAFKA_V_HEADERS(h), RD_KAFKA_V_OPAQUE(t), RD_KAFKA_V_END);
+    rd_kafka_headers_t *h = dead_headers(m, r->o.group, strbuf_cstr(&t->why));
+    if (t->too_large) header_int(h, RUNTIME_TOO_LARGE_HEADER, m->value_n, 8);
+    rd_kafka_resp_err_t err = rd_kafka_producev(
+        r->producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(partition),
+        RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_KEY(m->key, m->key_n),
+        RD_KAFKA_V_VALUE(t->too_large ? NULL : (void *)m->value, t->too_large ? 0 : m->value_n),
+        RD_KAFKA_V_HEADERS(h), RD_KAFKA_V_OPAQUE(t), RD_KAFKA_V_END);
     if (err) rd_kafka_headers_destroy(h);
     return err;
 }
@@ -283,9 +309,10 @@ static void send_dead_letter(struct runtime *r, struct task *t)
 {
     struct strbuf topic;
     strbuf_init(&topic);
+    task_view(t);
     if (r->o.dead_topic) strbuf_add_cstr(&topic, r->o.dead_topic);
-    else strbuf_printf(&topic, "%s%s", rd_kafka_topic_name(t->message->rkt), r->o.dead_suffix);
-    rd_kafka_resp_err_t err = produce(r, t, strbuf_cstr(&topic), t->message->partition);
+    else strbuf_printf(&topic, "%s%s", t->view.topic, r->o.dead_suffix);
+    rd_kafka_resp_err_t err = produce(r, t, strbuf_cstr(&topic), t->view.partition);
     if (err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION)
         err = produce(r, t, strbuf_cstr(&topic), RD_KAFKA_PARTITION_UA);
     if (err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && !t->too_large) {
@@ -369,7 +396,7 @@ static rd_kafka_resp_err_t commit_wait(struct runtime *r, const rd_kafka_topic_p
 static void commit(struct runtime *r, bool leaving)
 {
     struct commit c = {r, rd_kafka_topic_partition_list_new(8), leaving};
-    listen_each_partition(&r->core, add_commit, &c);
+    if (r->consumer) listen_each_partition(&r->core, add_commit, &c);
     if (!leaving) { /* else the others' commit stays due */
         r->commit_due_ms = -1;
         r->since_commit = 0;
@@ -602,12 +629,11 @@ static void wake(struct runtime *r)
     rd_kafka_topic_partition_list_destroy(l);
 }
 
-void runtime_step(struct runtime *r)
+static void poll_consumer(struct runtime *r)
 {
     int n = 0;
     int64_t bytes = 0;
     rd_kafka_message_t *m;
-    tick(r);
     finish_seeks(r);
     stop_full(r);
     while (n < POLL_MESSAGES && !r->full_n && (m = rd_kafka_consumer_poll(r->consumer, 0)) != NULL) {
@@ -618,6 +644,12 @@ void runtime_step(struct runtime *r)
     if (ahead_is_low(&r->ahead, (int64_t)rd_kafka_queue_length(r->queue), n, bytes, os_now_mono_ms()))
         wake(r);
     r->more = n == POLL_MESSAGES;
+}
+
+void runtime_step(struct runtime *r)
+{
+    tick(r);
+    if (r->consumer) poll_consumer(r);
     if (r->producer) rd_kafka_poll(r->producer, 0);
     if (r->commit_due_ms >= 0 && r->commit_due_ms <= os_now_mono_ms()) commit(r, false);
 }
@@ -631,6 +663,43 @@ int64_t runtime_wait_ms(const struct runtime *r)
         if (r->places[i].full && !r->places[i].stuck) due = min_i64(due, r->places[i].full_ms + FULL_MS);
     if (r->commit_due_ms >= 0) due = min_i64(due, r->commit_due_ms);
     return max_i64(due - now, 0);
+}
+
+/* ---- records that are fed: each is a partition of its own to the core, since each can be lost alone ---- */
+int64_t runtime_room(const struct runtime *r)
+{
+    const struct listen_config *c = &r->o.listen;
+    int64_t room = min_i64(c->workers_max - listen_busy(&r->core), c->window_max - r->fed_n);
+    if (c->records_max) room = min_i64(room, c->records_max - r->done_n - r->fed_n);
+    return r->stopping ? 0 : room;
+}
+
+void runtime_feed(struct runtime *r, struct task *t)
+{
+    t->runtime = r;
+    t->place = (int32_t)(r->fed_serial++ & INT32_MAX);
+    r->fed_n++;
+    step(r, &(struct listen_event){.type = LISTEN_ASSIGNED, .partition = t->place});
+    step(r, &(struct listen_event){.type = LISTEN_RECORD, .partition = t->place, .cookie = t});
+}
+
+void runtime_withdraw(struct task *t)
+{
+    step(t->runtime, &(struct listen_event){.type = LISTEN_LOST, .partition = t->place});
+}
+
+void runtime_abandon(struct task *t, const char *why)
+{
+    struct runtime *r = t->runtime;
+    t->record = NULL; /* the core does not hear of it */
+    strbuf_printf(&t->why, "%s%s", t->why.n ? "; " : "", why);
+    r->o.given_up(r->o.arg, t);
+    if (r->producer) send_dead_letter(r, t);
+}
+
+void runtime_flush(struct runtime *r)
+{
+    if (r->producer) rd_kafka_flush(r->producer, CLOSE_FLUSH_MS);
 }
 
 /* ---- life ---- */
@@ -656,28 +725,36 @@ int runtime_new(const struct runtime_options *o, struct runtime **out, struct st
     r->commit_due_ms = -1;
     r->deadline_ms = INT64_MAX;
     r->seed = (uint64_t)os_now_wall_ms();
-    listen_init(&r->core, &o->listen, hash_u64(r->seed));
+    struct listen_config config = o->listen;
+    if (!o->consumer) config.window_max = INT32_MAX; /* runtime_room applies it */
+    listen_init(&r->core, &config, hash_u64(r->seed));
     r->event = os_event_new();
-    rd_kafka_conf_set_rebalance_cb(o->consumer, rebalanced);
-    r->consumer = client_new(r, RD_KAFKA_CONSUMER, o->consumer, why);
+    if (o->consumer) {
+        rd_kafka_conf_set_rebalance_cb(o->consumer, rebalanced);
+        r->consumer = client_new(r, RD_KAFKA_CONSUMER, o->consumer, why);
+    }
     if (o->producer) {
         rd_kafka_conf_set_dr_msg_cb(o->producer, delivered);
         r->producer = client_new(r, RD_KAFKA_PRODUCER, o->producer, why);
     }
-    if (!r->consumer || (o->producer && !r->producer) || r->event < 0) {
+    if ((o->consumer && !r->consumer) || (o->producer && !r->producer) || r->event < 0) {
         if (r->event < 0) strbuf_add_cstr(why, "no file descriptor is left");
         runtime_free(r);
         return ERR_INVALID_CONFIG;
+    }
+    if (r->producer) {
+        r->reports = rd_kafka_queue_get_main(r->producer);
+        rd_kafka_queue_io_event_enable(r->reports, r->event, &one, sizeof one);
+    }
+    if (!r->consumer) {
+        *out = r;
+        return 0;
     }
     rd_kafka_poll_set_consumer(r->consumer);
     r->queue = rd_kafka_queue_get_consumer(r->consumer);
     ahead_init(&r->ahead, rd_kafka_conf(r->consumer));
     r->commits = rd_kafka_queue_new(r->consumer);
     rd_kafka_queue_io_event_enable(r->queue, r->event, &one, sizeof one);
-    if (r->producer) {
-        r->reports = rd_kafka_queue_get_main(r->producer);
-        rd_kafka_queue_io_event_enable(r->reports, r->event, &one, sizeof one);
-    }
     rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(o->topics_n);
     for (int i = 0; i < o->topics_n; i++)
         rd_kafka_topic_partition_list_add(topics, o->topics[i], RD_KAFKA_PARTITION_UA);
@@ -743,8 +820,8 @@ bool runtime_stopped(struct runtime *r)
     commit(r, false);
     r->closed = true;
     /* The close hands back what is assigned: it is committed, and nothing runs. */
-    close_consumer(r);
-    if (r->producer) rd_kafka_flush(r->producer, CLOSE_FLUSH_MS);
+    if (r->consumer) close_consumer(r);
+    runtime_flush(r);
     return true;
 }
 

@@ -5,6 +5,7 @@
 #define MOLDAU_RUNTIME_H
 
 #include "listen/listen.h"
+#include "listen/message.h"
 
 #include <librdkafka/rdkafka.h>
 
@@ -16,10 +17,17 @@
 /* An error of librdkafka's callback that says so. */
 bool runtime_away(int err);
 
+enum task_fate { TASK_OPEN, TASK_HANDLED, TASK_GIVEN_UP /* and its dead letter, if any, is safe */ };
+
 struct runtime;
 /* One attempt to handle a record; the runtime's until task_done. */
 struct task {
-    const rd_kafka_message_t *message;
+    const rd_kafka_message_t *message; /* NULL: it was fed */
+    struct moldau_record view;         /* of a message, only after task_view */
+    struct message_headers headers;
+    void *origin;  /* the feeder's */
+    int32_t place; /* of one that was fed */
+    enum task_fate fate;
     int attempt;   /* 1 for the first */
     void *handler; /* the caller's */
     struct runtime *runtime;
@@ -58,6 +66,8 @@ struct runtime_options {
     /* Waits for handlers that run, at most so long; their ends are told in here. For a rebalance, which waits
      * for what runs. */
     void (*wait)(void *arg, int64_t ms);
+    /* The end of a task that was fed; it is freed afterwards. */
+    void (*returned)(void *arg, struct task *t);
     void (*say)(void *arg, const char *level, const char *text);
     /* May be NULL. In a rebalance, on the runtime's thread. offsets: of commits; else only partitions. */
     void (*event)(void *arg, enum runtime_event event, const rd_kafka_topic_partition_list_t *parts,
@@ -80,6 +90,7 @@ int runtime_fd(const struct runtime *r);
 /* Until something is due; -1: nothing is. */
 int64_t runtime_wait_ms(const struct runtime *r);
 void runtime_step(struct runtime *r);
+void task_view(struct task *t);
 /* How a task ended. why: for the log and the dead letter, may be NULL. The task is the runtime's again. */
 void task_done(struct task *t, enum listen_result result, const char *why);
 /* Nothing is fetched while it is paused; what is here is worked on. */
@@ -100,5 +111,18 @@ const char *runtime_fatal(const struct runtime *r);
 int64_t runtime_done_n(const struct runtime *r);
 /* A dead letter's headers: the record's own, and Spring's. The caller's, or librdkafka's once it is sent. */
 rd_kafka_headers_t *runtime_dead_headers(const rd_kafka_message_t *m, const char *group, const char *why);
+
+/* ---- Without a consumer configuration, the caller feeds the records, which have no order and no commits.
+ * ---- */
+/* How many more records could begin now. */
+int64_t runtime_room(const struct runtime *r);
+/* Takes a task from the heap that has only view and origin set. It may be returned before this call ends. */
+void runtime_feed(struct runtime *r, struct task *t);
+/* Returns the task now, or when its handler ends. All tasks must be returned before runtime_free. */
+void runtime_withdraw(struct task *t);
+/* After runtime_stopped: gives a waiting task up. Call runtime_flush before withdrawing it. */
+void runtime_abandon(struct task *t, const char *why);
+/* Waits a few seconds at most for dead letters. */
+void runtime_flush(struct runtime *r);
 
 #endif

@@ -56,7 +56,8 @@ class Tools:
             "metadata-shell": "org.apache.kafka.shell.MetadataShell", "topics": "TopicCommand", "configs": "ConfigCommand",
             "storage": "kafka.tools.StorageTool", "dump-log": "DumpLogSegments", "acls": "AclCommand", "features": "FeatureCommand",
             "consumer-groups": "consumer.group.ConsumerGroupCommand", "groups": "GroupsCommand", "transactions": "TransactionsCommand",
-            "streams-groups": "streams.StreamsGroupCommand",
+            "streams-groups": "streams.StreamsGroupCommand", "share-groups": "consumer.group.ShareGroupCommand",
+            "share-consumer-perf-test": "ShareConsumerPerformance",
             "get-offsets": "GetOffsetShell", "log-dirs": "LogDirsCommand", "delete-records": "DeleteRecordsCommand"}
 
     def __init__(self, cwd=None):

@@ -1,4 +1,4 @@
-/* console-consumer: the records of topics on standard output.
+/* console-consumer and console-share-consumer: the records of topics on standard output.
  *
  *   start --(--partition)--> assigned to one partition
  *         --(no group, ends by itself: --max-messages or --timeout-ms)--> assigned to all partitions of
@@ -10,8 +10,11 @@
  */
 #include "admin/coordinator_format.h"
 #include "admin/record_format.h"
-#include "cli/rk_tool.h"
+#include "base/grow.h"
+#include "cli/commands.h"
+#include "cli/share_tool.h"
 #include "cli/tools.h"
+#include "cli/usage.h"
 #include "listen/ahead.h"
 #include "listen/pattern.h"
 #include "os/blocking.h"
@@ -43,6 +46,7 @@ struct console_consumer {
     bool assigned; /* by itself: the group has no say */
     struct strbuf out;
     struct ahead ahead;
+    struct message_headers headers;
 };
 
 static void error_cb(rd_kafka_t *rk, int err, const char *reason, void *opaque)
@@ -121,13 +125,22 @@ static rd_kafka_resp_err_t begin(struct console_consumer *c)
     return err;
 }
 
-/* Prints a record; ERR_FORMAT if it could not be and that ends the run. */
-static int show(struct console_consumer *c, const rd_kafka_message_t *m, struct strbuf *why)
+static int record_print(struct console_consumer *c, const struct moldau_record *r, struct strbuf *why)
 {
     c->seen++;
     if (c->quiet) return 0;
-    int rc = c->coordinator ? coordinator_format_add(c->coordinator, m, c->coordinator_end, &c->out, why)
-                            : record_format_add(&c->format, m, &c->out, why);
+    return c->coordinator ? coordinator_format_add(c->coordinator, r, c->coordinator_end, &c->out, why)
+                          : record_format_add(&c->format, r, &c->out, why);
+}
+
+/* Prints a record; ERR_FORMAT if it could not be and that ends the run. */
+static int show(struct console_consumer *c, const rd_kafka_message_t *m, struct strbuf *why)
+{
+    struct moldau_record r;
+    message_record(m, NULL, &c->headers, &r);
+    message_point(&c->headers, &r, 1);
+    r.attempt = 0;
+    int rc = record_print(c, &r, why);
     if (rc && c->skip_errors) {
         rk_say("ERROR", "Error processing message, skipping this message: %s", why->s);
         strbuf_reset(why);
@@ -396,8 +409,125 @@ int console_consumer_main(int argc, char **argv)
     strbuf_init(&c.out);
     fflush(stdout);
     int rc = run(&c, &props);
+    message_headers_fini(&c.headers);
     strbuf_fini(&c.out);
     properties_free(&props);
     properties_free(&shape);
     return rc;
+}
+
+/* ---- console-share-consumer ---- */
+
+/* Prints the waiting records. They get their verdict only once they are written. */
+static int share_print(struct console_consumer *c, struct share_consumer *from, enum share_verdict verdict)
+{
+    struct share_record **shown = NULL, *r;
+    struct strbuf why = {0};
+    struct arena arena;
+    int n = 0, cap = 0, rc = 0;
+    arena_init(&arena);
+    while (rc == 0 && c->seen < c->messages_max && (r = share_consumer_next(from)) != NULL) {
+        const struct moldau_record view = share_tool_view(r, &arena);
+        strbuf_reset(&why);
+        if (record_print(c, &view, &why) == 0) {
+            shown = grown(shown, n, &cap, sizeof(struct share_record *));
+            shown[n++] = r;
+            continue;
+        }
+        rk_say("ERROR", "%s: \norg.apache.kafka.common.errors.SerializationException: %s",
+               c->skip_errors ? "Error processing message, rejecting this message"
+                              : "Unknown error when running consumer",
+               why.s);
+        share_consumer_settle(from, r, c->skip_errors ? VERDICT_REJECT : VERDICT_RELEASE);
+        if (!c->skip_errors) rc = ERR_FORMAT;
+    }
+    flush(c);
+    for (int i = 0; i < n; i++) share_consumer_settle(from, shown[i], c->closed ? VERDICT_RELEASE : verdict);
+    free(shown);
+    arena_fini(&arena);
+    strbuf_fini(&why);
+    return rc;
+}
+
+static int share_run(struct console_consumer *c, const struct properties *p, enum share_verdict verdict)
+{
+    struct share_tool t;
+    int64_t since_ms = os_now_mono_ms();
+    int rc = 0;
+    share_tool_init(&t, p, &c->topic, 1);
+    /* Records acquired beyond the last one would use up a delivery unseen. */
+    if (c->messages_max < 0) c->messages_max = INT64_MAX;
+    else t.conf.record_limit |= !properties_get(p, "share.acquire.mode");
+    rk_catch_signals();
+    share_tool_start(&t);
+    while (rc == 0 && !c->closed && c->seen < c->messages_max &&
+           share_tool_turn(&t, c->messages_max - c->seen, WAIT_MS)) {
+        int64_t before = c->seen;
+        rc = share_print(c, t.consumer, verdict);
+        if (c->seen > before) since_ms = os_now_mono_ms();
+        else if (c->timeout_ms >= 0 && os_now_mono_ms() - since_ms > c->timeout_ms) {
+            rk_say("ERROR", "Error processing message, terminating consumer process: "
+                            "\norg.apache.kafka.common.errors.TimeoutException");
+            break;
+        }
+    }
+    int code = share_tool_fini(&t);
+    fprintf(stderr, "Processed a total of %lld messages\n", (long long)c->seen);
+    return rc ? 1 : code;
+}
+
+int console_share_main(int argc, char **argv)
+{
+    struct cli_option o[] = {
+        USAGE_VALUE("bootstrap-server", "REQUIRED: the servers to connect to, HOST1:PORT1,HOST2:PORT2"),
+        USAGE_VALUE("topic", "REQUIRED: the topic to consume from"),
+        USAGE_VALUE("group", "the share group (default: console-share-consumer)"),
+        USAGE_VALUE("max-messages", "exit after this many records"),
+        USAGE_VALUE("timeout-ms", "exit if no record arrives for this many milliseconds"),
+        USAGE_FLAG("release", "release the records instead of accepting them"),
+        USAGE_FLAG("reject", "reject the records instead of accepting them"),
+        USAGE_FLAG("reject-message-on-error", "reject a record that cannot be shown instead of exiting"),
+        USAGE_VALUE("formatter", "one of the formatters of console-consumer"),
+        USAGE_VALUE("formatter-property", "as in console-consumer; print.delivery shows the delivery count"),
+        USAGE_VALUE("property", "the older name of --formatter-property"),
+        USAGE_VALUE("formatter-config", "a file of formatter properties"),
+        USAGE_VALUE("key-deserializer",
+                    "String, Integer, Long, Short, Float, Double, UUID, Boolean or ByteArray"),
+        USAGE_VALUE("value-deserializer", "like --key-deserializer, for values"),
+        USAGE_VALUE("command-property", "a consumer property, name=value"),
+        USAGE_VALUE("consumer-property", "the older name of --command-property"),
+        USAGE_VALUE("command-config", "a file of consumer properties"),
+        USAGE_VALUE("consumer-config", "the older name of --command-config"),
+        USAGE_FLAG("enable-systest-events", "print shutdown_complete at the end"),
+        {0},
+    };
+    cli_parse(argc, argv,
+              "moldau console-share-consumer: print a topic's records as a member of a share group", o, NULL,
+              NULL);
+    struct console_consumer c = {.topic = cli_value(o, "topic"),
+                                 .skip_errors = cli_given(o, "reject-message-on-error"),
+                                 .messages_max = number(o, "max-messages", -1),
+                                 .timeout_ms = number(o, "timeout-ms", -1)};
+    struct properties props = {0}, shape = {0};
+    bool reject = cli_given(o, "reject"), release = cli_given(o, "release");
+    if (!c.topic) tool_usage_error("--topic is a required argument");
+    if (reject && release) tool_usage_error("At most one of --reject and --release may be specified.");
+    rk_client_properties(&props, o, "Option", "consumer-config", "consumer-property");
+    formatter(&c, o, &shape);
+    if (properties_get(&props, "auto.offset.reset"))
+        tool_usage_error("auto.offset.reset does not apply to a share group; set the group's "
+                         "share.auto.offset.reset with moldau configs");
+    const char *group = group_of(o, &props);
+    if (!properties_get(&props, "group.id"))
+        properties_set(&props, "group.id", group ? group : "console-share-consumer");
+    if (!properties_get(&props, "client.id")) properties_set(&props, "client.id", "console-share-consumer");
+    properties_set(&props, "bootstrap.servers", cli_bootstrap(o));
+    fflush(stdout);
+    int code = share_run(&c, &props, reject ? VERDICT_REJECT : release ? VERDICT_RELEASE : VERDICT_ACCEPT);
+    if (cli_given(o, "enable-systest-events")) printf("shutdown_complete\n");
+    strbuf_fini(&c.out);
+    properties_free(&props);
+    properties_free(&shape);
+    cli_options_free(o);
+    return code;
 }

@@ -35,7 +35,7 @@ const struct coordinator_format *coordinator_format_find(const char *class)
     return NULL;
 }
 
-int coordinator_format_add(const struct coordinator_format *f, const rd_kafka_message_t *m, const char *end,
+int coordinator_format_add(const struct coordinator_format *f, const struct moldau_record *m, const char *end,
                            struct strbuf *out, struct strbuf *why)
 {
     struct strbuf key, value, reason;
@@ -43,7 +43,7 @@ int coordinator_format_add(const struct coordinator_format *f, const rd_kafka_me
     strbuf_init(&key);
     strbuf_init(&value);
     strbuf_init(&reason);
-    int rc = dump_coordinator(f->log, slice_of(m->key, m->key_len), slice_of(m->payload, m->len), true, &key,
+    int rc = dump_coordinator(f->log, slice_of(m->key, m->key_n), slice_of(m->value, m->value_n), true, &key,
                               &value, &reason);
     if (rc == ERR_FORMAT)
         strbuf_printf(why, "Could not read record at offset %lld due to: %s", (long long)m->offset,
@@ -52,7 +52,7 @@ int coordinator_format_add(const struct coordinator_format *f, const rd_kafka_me
         int16_t type = (int16_t)load_be16(m->key);
         if (type >= f->type_min && type <= f->type_max)
             strbuf_printf(out, "{\"key\":%s,\"value\":%s}%s", strbuf_cstr(&key),
-                          m->payload ? strbuf_cstr(&value) : "null", end);
+                          m->value ? strbuf_cstr(&value) : "null", end);
     }
     strbuf_fini(&key);
     strbuf_fini(&value);

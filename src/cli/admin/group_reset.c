@@ -208,8 +208,7 @@ int group_plan_ask(struct admin *a, struct group_offsets *plan, int64_t time)
     return rc ? rc : check_answers(a, plan);
 }
 
-/* The wanted offsets stand in committed; cuts them to what the partitions hold. */
-static int bound_all(struct admin *a, struct group_offsets *plan)
+int group_plan_bound(struct admin *a, struct group_offsets *plan)
 {
     int64_t *earliest = xcalloc((size_t)plan->n + 1, sizeof *earliest);
     int rc = group_plan_ask(a, plan, TIME_EARLIEST);
@@ -256,7 +255,7 @@ static int shift(struct admin *a, struct group_offsets *plan, const struct group
                 (int)plan->v[i].tp.topic.n, (const char *)plan->v[i].tp.topic.p, plan->v[i].tp.part);
         plan->v[i].committed = c->committed + by;
     }
-    return bound_all(a, plan);
+    return group_plan_bound(a, plan);
 }
 
 static int to_current(struct admin *a, struct group_offsets *plan, const struct group_offsets *committed)
@@ -364,7 +363,7 @@ static int from_file(struct admin *a, const struct rows *rows, struct slice grou
     if (!plan->n)
         printf("\nError: No reset plan for group %.*s found.\n", (int)group.n, (const char *)group.p);
     (void)group_offsets_merge(plan, &twice); /* the last row of a partition counts */
-    return bound_all(a, plan);
+    return group_plan_bound(a, plan);
 }
 
 int group_plan_read(struct admin *a, const char *path, struct slice group, struct group_offsets *plan)
@@ -404,7 +403,7 @@ int group_plan_fill(struct admin *a, const struct cli_option *o, const struct gr
     if (cli_given(o, "shift-by")) return shift(a, plan, committed, number(o, "shift-by"));
     if (cli_given(o, "to-offset")) {
         for (int32_t i = 0; i < plan->n; i++) plan->v[i].committed = number(o, "to-offset");
-        return bound_all(a, plan);
+        return group_plan_bound(a, plan);
     }
     if (cli_given(o, "to-datetime")) {
         if (datetime_parse(cli_value(o, "to-datetime"), &ms))
@@ -474,7 +473,7 @@ int group_plan_commit(struct admin *a, const struct group_state *g, const struct
     return rc;
 }
 
-static void print_rows(const struct slice *groups, const struct group_offsets *plans, int n)
+void group_plans_print(const struct slice *groups, const struct group_offsets *plans, int n)
 {
     int group_w = 15, topic_w = 15;
     for (int i = 0; i < n; i++) {
@@ -578,6 +577,6 @@ int group_reset(struct admin *a, const struct cli_option *o, int *code)
     free(rows.v);
     if (rc) return rc;
     if (cli_given(o, "export")) group_plans_export(groups, plans, n);
-    else print_rows(groups, plans, n);
+    else group_plans_print(groups, plans, n);
     return 0;
 }

@@ -17,12 +17,15 @@ int group_plan_read(struct admin *a, const char *path, struct slice group,
 /* The same within the partitions' bounds. several: the rows must name their groups. */
 int group_plan_import(struct admin *a, const char *path, bool several, struct slice group,
                       struct group_offsets *plan) MUST_USE;
+void group_plans_print(const struct slice *groups, const struct group_offsets *plans, int n);
 void group_plans_export(const struct slice *groups, const struct group_offsets *plans, int n);
 /* Sets the offsets of the plan's partitions as --to-earliest, --shift-by and the like say. */
 int group_plan_fill(struct admin *a, const struct cli_option *o, const struct group_offsets *committed,
                     struct group_offsets *plan) MUST_USE;
 /* Like offsets_of_partitions, but fails if any partition has an error. */
 int group_plan_ask(struct admin *a, struct group_offsets *plan, int64_t time) MUST_USE;
+/* Moves offsets that lie outside their partitions to the nearer end. */
+int group_plan_bound(struct admin *a, struct group_offsets *plan) MUST_USE;
 /* Sorts it like a Java HashMap of partitions. */
 void group_plan_order(struct group_offsets *plan);
 int group_plan_commit(struct admin *a, const struct group_state *g,

@@ -119,43 +119,39 @@ static int add_field(const struct record_format *f, enum record_type type, struc
     return 0;
 }
 
-static int add_headers(const struct record_format *f, const rd_kafka_message_t *m, struct strbuf *out,
+static int add_headers(const struct record_format *f, const struct moldau_record *m, struct strbuf *out,
                        struct strbuf *why)
 {
-    rd_kafka_headers_t *h;
-    if (rd_kafka_message_headers(m, &h) || rd_kafka_header_cnt(h) == 0) {
+    if (!m->headers_n) {
         strbuf_add_cstr(out, "NO_HEADERS");
         return 0;
     }
-    const char *name;
-    const void *value;
-    size_t n;
     int rc = 0;
-    for (size_t i = 0; rc == 0 && rd_kafka_header_get_all(h, i, &name, &value, &n) == 0; i++) {
+    for (size_t i = 0; rc == 0 && i < m->headers_n; i++) {
         if (i) strbuf_add_cstr(out, f->headers_separator);
-        strbuf_printf(out, "%s:", name);
-        rc = add_field(f, f->headers_type, slice_of(value, n), out, why);
+        strbuf_printf(out, "%s:", m->headers[i].name);
+        rc = add_field(f, f->headers_type, slice_of(m->headers[i].value, m->headers[i].value_n), out, why);
     }
     return rc;
 }
 
-int record_format_add(const struct record_format *f, const rd_kafka_message_t *m, struct strbuf *out,
+int record_format_add(const struct record_format *f, const struct moldau_record *m, struct strbuf *out,
                       struct strbuf *why)
 {
     const char *sep = "";
     int rc = 0;
     if (f->timestamp) {
-        rd_kafka_timestamp_type_t type;
-        int64_t ms = rd_kafka_message_timestamp(m, &type);
-        if (type == RD_KAFKA_TIMESTAMP_NOT_AVAILABLE) strbuf_add_cstr(out, "NO_TIMESTAMP");
+        int64_t ms = m->timestamp_ms;
+        if (m->timestamp_type == MOLDAU_TIMESTAMP_NONE) strbuf_add_cstr(out, "NO_TIMESTAMP");
         else
             strbuf_printf(out, "%s:%" PRId64,
-                          type == RD_KAFKA_TIMESTAMP_CREATE_TIME ? "CreateTime" : "LogAppendTime", ms);
+                          m->timestamp_type == MOLDAU_TIMESTAMP_CREATE ? "CreateTime" : "LogAppendTime", ms);
         sep = f->separator;
     }
     if (f->partition) strbuf_printf(out, "%sPartition:%" PRId32, sep, m->partition), sep = f->separator;
     if (f->offset) strbuf_printf(out, "%sOffset:%" PRId64, sep, m->offset), sep = f->separator;
-    if (f->delivery) strbuf_printf(out, "%sDelivery:NOT_PRESENT", sep), sep = f->separator;
+    if (f->delivery && m->attempt) strbuf_printf(out, "%sDelivery:%d", sep, m->attempt), sep = f->separator;
+    else if (f->delivery) strbuf_printf(out, "%sDelivery:NOT_PRESENT", sep), sep = f->separator;
     if (f->epoch) strbuf_printf(out, "%sEpoch:NOT_PRESENT", sep), sep = f->separator;
     if (f->headers) {
         strbuf_add_cstr(out, sep);
@@ -164,12 +160,12 @@ int record_format_add(const struct record_format *f, const rd_kafka_message_t *m
     }
     if (rc == 0 && f->key) {
         strbuf_add_cstr(out, sep);
-        rc = add_field(f, f->key_type, slice_of(m->key, m->key_len), out, why);
+        rc = add_field(f, f->key_type, slice_of(m->key, m->key_n), out, why);
         sep = f->separator;
     }
     if (rc == 0 && f->value) {
         strbuf_add_cstr(out, sep);
-        rc = add_field(f, f->value_type, slice_of(m->payload, m->len), out, why);
+        rc = add_field(f, f->value_type, slice_of(m->value, m->value_n), out, why);
     }
     strbuf_add_cstr(out, f->line_separator);
     return rc;

@@ -3,8 +3,7 @@
 #define MOLDAU_RECORD_FORMAT_H
 
 #include "cli/cli.h"
-
-#include <librdkafka/rdkafka.h>
+#include "listen/message.h"
 
 enum record_type {
     TYPE_TEXT,
@@ -25,8 +24,9 @@ struct record_format {
 /* Texts are borrowed from p. ERR_INVALID_CONFIG with a sentence in why for a deserializer that is not known.
  */
 int record_format_init(struct record_format *f, const struct properties *p, struct strbuf *why) MUST_USE;
-/* Adds a line. ERR_FORMAT with a sentence in why if the bytes do not fit the deserializer. */
-int record_format_add(const struct record_format *f, const rd_kafka_message_t *m, struct strbuf *out,
+/* Adds a line. The attempt is shown as the delivery count, unless it is 0. ERR_FORMAT with a sentence in why
+ * if the bytes do not fit the deserializer. */
+int record_format_add(const struct record_format *f, const struct moldau_record *m, struct strbuf *out,
                       struct strbuf *why) MUST_USE;
 
 #endif

@@ -65,6 +65,7 @@ struct completion {
     const char *command;           /* NULL until one is typed */
     const struct help_item *takes; /* the option whose value comes next */
     const char *bootstrap, *config, *entity_type;
+    bool share;              /* the line has --share */
     const char *word, *stem; /* the last word, and the part of it that is completed */
 };
 
@@ -93,31 +94,42 @@ static void completion_offer_list(const struct completion *c, const char *list)
 }
 
 /* Asks only a cluster that the line names. A failure just leaves no candidates. */
-static void completion_offer_live(struct completion *c, bool groups)
+static void completion_offer_live(struct completion *c, bool groups, const char *type)
 {
     if (!c->bootstrap) return;
     const struct cli_option o[] = {{"command-config", true, NULL, &c->config, c->config != NULL}, {0}};
     struct admin a = {.security = tool_security(o), .timeout_ms = REQUEST_TIMEOUT_MS};
     struct client_conf conf = {.bootstrap = c->bootstrap, .timeout_ms = a.timeout_ms, .security = a.security};
     struct kp_metadata_response meta;
-    struct slice *ids;
+    const struct slice only = slice_cstr(type);
+    struct group_listed *v;
     int n, rc = caller_open(&a.c, &conf, &a.why);
-    if (rc == 0 && groups && group_list_ids(&a, &ids, &n) == 0)
-        for (int i = 0; i < n; i++) completion_offer(c, ids[i], "");
+    if (rc == 0 && groups && group_list(&a, NULL, 0, &only, type != NULL, &v, &n) == 0)
+        for (int i = 0; i < n; i++) completion_offer(c, v[i].id, "");
     if (rc == 0 && !groups && caller_metadata(&a.c, NULL, -1, &meta, &a.why) == 0)
         for (int32_t i = 0; i < meta.topics_n; i++) completion_offer(c, meta.topics[i].name, "");
     admin_close(&a);
 }
 
+/* NULL stands for consumer groups. */
+static const char *completion_group_type(const struct completion *c)
+{
+    if (!c->command) return NULL;
+    if (c->share || strstr(c->command, "share-")) return "share";
+    return strcmp(c->command, "streams-groups") == 0 ? "streams" : NULL;
+}
+
 static void completion_offer_values(struct completion *c, const char *option)
 {
     if (strcmp(option, "--entity-name") == 0 && c->entity_type) option = c->entity_type;
-    if (is_one_of(option, "topics,--topic,--topic-list,--input-topics,--internal-topics")) {
+    if (is_one_of(option, "topics,--topic,--topic-list,--input-topic,--input-topics,--internal-topics")) {
         const char *comma = strrchr(c->stem, ',');
         if (comma) c->stem = comma + 1;
-        completion_offer_live(c, false);
+        completion_offer_live(c, false, NULL);
     }
-    if (is_one_of(option, "groups,--group,--group-id,--application-id")) completion_offer_live(c, true);
+    if (is_one_of(option, "groups,--group,--group-id,--application-id"))
+        completion_offer_live(c, true, completion_group_type(c));
+    if (strcmp(option, "--from-consumer-group") == 0) completion_offer_live(c, true, NULL);
     for (size_t i = 0; i < NELEMS(choices); i++)
         if (strcmp(option, choices[i][0]) == 0) completion_offer_list(c, choices[i][1]);
 }
@@ -141,7 +153,8 @@ static void completion_note_value(struct completion *c, const char *value)
     value = completion_expand(&c->arena, value);
     if (is_one_of(option, ids ? "--bootstrap-server" : "--bootstrap-server,--broker-list"))
         c->bootstrap = value;
-    if (is_one_of(option, "--command-config,--consumer.config,--producer.config")) c->config = value;
+    if (is_one_of(option, "--command-config,--consumer.config,--consumer-config,--producer.config"))
+        c->config = value;
     if (strcmp(option, "--entity-type") == 0) c->entity_type = value;
     c->takes = NULL;
 }
@@ -162,6 +175,7 @@ static void completion_note(struct completion *c, const char *word)
                            *command = help_find(c->help.commands, word);
     if (c->takes) completion_note_value(c, word);
     else if (strcmp(word, "--") == 0) c->help = (struct help){0}; /* another program's arguments follow */
+    else if (strcmp(word, "--share") == 0) c->share = true;
     else if (option && option->value) c->takes = option;
     else if (command && c->command) c->help = help_read(&c->arena, c->command, command->name);
     else if (command) {

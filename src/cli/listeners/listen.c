@@ -15,6 +15,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define OWN_FDS 2 /* the runtime's and the share consumer's */
+
 static void listener_say(void *arg, const char *level, const char *text)
 {
     const struct listener *l = arg;
@@ -25,8 +27,8 @@ void listen_failed(struct task *t, enum listen_result result, const char *why)
 {
     struct strbuf shown = {0}; /* a worker may have made it of the record */
     text_add_printable(&shown, slice_cstr(why));
-    rk_say("WARN", "%s-%d at offset %lld, attempt %d: %s", rd_kafka_topic_name(t->message->rkt),
-           t->message->partition, (long long)t->message->offset, t->attempt, strbuf_cstr(&shown));
+    rk_say("WARN", "%s-%d at offset %lld, attempt %d: %s", t->view.topic, t->view.partition,
+           (long long)t->view.offset, t->attempt, strbuf_cstr(&shown));
     strbuf_fini(&shown);
     task_done(t, result, why);
 }
@@ -34,7 +36,7 @@ void listen_failed(struct task *t, enum listen_result result, const char *why)
 /* ---- each record once ---- */
 static bool id_of(const struct listener *l, const struct task *t, struct slice *id)
 {
-    return l->once && once_id(t->message, l->once_by, id);
+    return l->once && once_id(&t->view, l->once_by, id);
 }
 
 static void begin(void *arg, struct task *t)
@@ -42,6 +44,7 @@ static void begin(void *arg, struct task *t)
     struct listener *l = arg;
     struct strbuf why = {0};
     struct slice id;
+    task_view(t);
     int rc = id_of(l, t, &id) ? once_try(l->once, id, &why) : 0;
     if (rc == 0) l->handlers->begin(l->state, t);
     else if (rc == ERR_BUSY) {
@@ -81,9 +84,9 @@ static void given_up(void *arg, const struct task *t)
 {
     const struct listener *l = arg;
     (void)l;
-    rk_say("ERROR", "%s-%d at offset %lld failed permanently after %d attempt%s: %s",
-           rd_kafka_topic_name(t->message->rkt), t->message->partition, (long long)t->message->offset,
-           t->attempt, t->attempt == 1 ? "" : "s", t->why.n ? t->why.s : "");
+    rk_say("ERROR", "%s-%d at offset %lld failed permanently after %d attempt%s: %s", t->view.topic,
+           t->view.partition, (long long)t->view.offset, t->attempt, t->attempt == 1 ? "" : "s",
+           t->why.n ? t->why.s : "");
 }
 
 /* Waits for handlers, and for fd, unless that is -1. */
@@ -92,10 +95,11 @@ static void wait_for(struct listener *l, int fd, int64_t ms)
     int64_t left = l->handlers->due_ms(l->state);
     if (left != INT64_MAX) ms = min_i64(ms, max_i64(left - os_now_mono_ms(), 0));
     l->fds[0] = (struct pollfd){.fd = fd, .events = POLLIN};
-    int n = 1 + l->handlers->fds(l->state, l->fds + 1);
+    l->fds[1] = (struct pollfd){.fd = l->share ? listen_share_fd(l->share, &ms) : -1, .events = POLLIN};
+    int n = OWN_FDS + l->handlers->fds(l->state, l->fds + OWN_FDS);
     if (poll(l->fds, (nfds_t)n, (int)ms) < 0) return; /* a signal */
     if (l->fds[0].revents) os_event_clear(fd);
-    l->handlers->ready(l->state, l->fds + 1);
+    l->handlers->ready(l->state, l->fds + OWN_FDS);
 }
 
 static void wait_handlers(void *arg, int64_t ms)
@@ -121,13 +125,14 @@ static int serve(struct listener *l)
             runtime_stop(l->runtime);
         } else if (rk_signal) hurry(l);
         runtime_step(l->runtime);
-        if (runtime_fatal(l->runtime) ||
+        if ((l->share && !listen_share_step(l)) || runtime_fatal(l->runtime) ||
             (l->records_max >= 0 && runtime_done_n(l->runtime) >= l->records_max)) {
             l->stopping = true;
             runtime_stop(l->runtime);
         }
         if (!runtime_stopped(l->runtime)) wait_for(l, runtime_fd(l->runtime), runtime_wait_ms(l->runtime));
     }
+    if (l->share && !listen_share_close(l)) return 1;
     if (runtime_fatal(l->runtime)) {
         rk_say("ERROR", "%s", runtime_fatal(l->runtime));
         return 1;
@@ -304,7 +309,8 @@ int listen_main(int argc, char **argv)
         {.name = "topic",
          .takes_value = true,
          .help = "REQUIRED: comma-separated topics; a name starting with ^ is a regular expression"},
-        {.name = "group", .takes_value = true, .help = "REQUIRED: the consumer group"},
+        {.name = "group", .takes_value = true, .help = "REQUIRED: the group"},
+        {.name = "share", .help = "join a share group, whose members all work on the same partitions"},
         {.name = "post",
          .takes_value = true,
          .help = "POST each record to this URL instead of running a command; the response status is the "
@@ -395,7 +401,7 @@ int listen_main(int argc, char **argv)
     l.handlers = handlers_of(o);
     if (l.handlers != &listen_json && l.in_flight > 1)
         tool_usage_error("--in-flight requires --workers json");
-    l.fds = xcalloc((size_t)(1 + LISTEN_FDS_OF_WORKER * l.workers_n), sizeof *l.fds);
+    l.fds = xcalloc((size_t)(OWN_FDS + LISTEN_FDS_OF_WORKER * l.workers_n), sizeof *l.fds);
     r.listen = (struct listen_config){.order = order_of(o),
                                       .workers_max = l.workers_n * l.in_flight,
                                       .window_max = (int)tool_number(o, "max-in-flight", 500, 1, 100000),
@@ -403,13 +409,14 @@ int listen_main(int argc, char **argv)
     retry_options(o, &s, 10, &r.listen);
     r.listen.dead_letters &= !(dlt && strcmp(dlt, "none") == 0);
     if (r.listen.dead_letters) r.dead_topic = dlt;
-    ack_mode_of(o, &s, &r);
+    bool share = cli_given(o, "share");
+    if (share) listen_share_check(o, &r);
+    else ack_mode_of(o, &s, &r);
     struct properties given = {0};
     consumer_properties(o, &s, &given);
-    r.consumer = consumer_conf(o, &given, group);
+    r.consumer = share ? NULL : consumer_conf(o, &given, group);
     r.producer = r.listen.dead_letters ? producer_conf(o, &given, &s) : NULL;
-    properties_free(&given);
-    if (begins_at_the_end(r.consumer))
+    if (!share && begins_at_the_end(r.consumer))
         listener_say(
             &l, "INFO",
             "a new group begins at the end of its topics; use --from-beginning to read existing records");
@@ -418,6 +425,7 @@ int listen_main(int argc, char **argv)
     r.ended = ended;
     r.given_up = given_up;
     r.wait = wait_handlers;
+    r.returned = listen_share_returned;
     r.say = listener_say;
     r.arg = &l;
     struct strbuf why;
@@ -431,14 +439,17 @@ int listen_main(int argc, char **argv)
         rk_say("ERROR", "%s", strbuf_cstr(&why));
         return 1;
     }
+    if (share) l.share = listen_share_new(o, &given, &r);
+    properties_free(&given);
     /* Polls go on while handlers run, so how long they take is no matter to the group. */
-    (void)advice_give(&(struct advice){.conf = r.consumer,
-                                       .topics = r.topics,
-                                       .topics_n = r.topics_n,
-                                       .group = group,
-                                       .group_written = spring_group_written(&s, group),
-                                       .consumers_n = 1,
-                                       .warn = rk_warn});
+    if (!share)
+        (void)advice_give(&(struct advice){.conf = r.consumer,
+                                           .topics = r.topics,
+                                           .topics_n = r.topics_n,
+                                           .group = group,
+                                           .group_written = spring_group_written(&s, group),
+                                           .consumers_n = 1,
+                                           .warn = rk_warn});
     if (runtime_new(&r, &l.runtime, &why)) {
         rk_say("ERROR", "%s", strbuf_cstr(&why));
         return 1;

@@ -64,14 +64,12 @@ static void env_int(struct listen_env *e, const char *name, int64_t v)
 }
 
 /* MOLDAU_HEADER_ and the header's name, in which all but letters and digits are underscores. */
-static void env_headers(struct listen_env *e, const rd_kafka_message_t *m)
+static void env_headers(struct listen_env *e, const struct moldau_record *m)
 {
-    rd_kafka_headers_t *h;
-    const char *name;
-    const void *value;
-    size_t n;
-    if (rd_kafka_message_headers(m, &h)) return;
-    for (size_t i = 0; i < HEADERS_MAX && rd_kafka_header_get_all(h, i, &name, &value, &n) == 0; i++) {
+    for (size_t i = 0; i < min_size(m->headers_n, HEADERS_MAX); i++) {
+        const char *name = m->headers[i].name;
+        const void *value = m->headers[i].value;
+        size_t n = m->headers[i].value_n;
         struct strbuf full;
         strbuf_init(&full);
         strbuf_add_cstr(&full, "MOLDAU_HEADER_");
@@ -86,16 +84,15 @@ static void env_headers(struct listen_env *e, const rd_kafka_message_t *m)
 
 static void env_of(struct listen_env *e, const struct task *t)
 {
-    const rd_kafka_message_t *m = t->message;
-    rd_kafka_timestamp_type_t type;
+    const struct moldau_record *m = &t->view;
     listen_env_init(e);
-    listen_env_add(e, "MOLDAU_TOPIC", rd_kafka_topic_name(m->rkt), strlen(rd_kafka_topic_name(m->rkt)));
+    listen_env_add(e, "MOLDAU_TOPIC", m->topic, strlen(m->topic));
     env_int(e, "MOLDAU_PARTITION", m->partition);
     env_int(e, "MOLDAU_OFFSET", m->offset);
-    env_int(e, "MOLDAU_TIMESTAMP", rd_kafka_message_timestamp(m, &type));
+    env_int(e, "MOLDAU_TIMESTAMP", m->timestamp_ms);
     env_int(e, "MOLDAU_ATTEMPT", t->attempt);
-    if (m->key && !memchr(m->key, 0, m->key_len)) listen_env_add(e, "MOLDAU_KEY", m->key, m->key_len);
-    if (!m->payload) listen_env_add(e, "MOLDAU_TOMBSTONE", "1", 1);
+    if (m->key && !memchr(m->key, 0, m->key_n)) listen_env_add(e, "MOLDAU_KEY", m->key, m->key_n);
+    if (!m->value) listen_env_add(e, "MOLDAU_TOMBSTONE", "1", 1);
     env_headers(e, m);
 }
 
@@ -162,11 +159,11 @@ static void start_again(struct exec *x, struct worker *w, int64_t now)
 
 static void feed(struct worker *w)
 {
-    const rd_kafka_message_t *m = w->task->message;
+    const struct moldau_record *m = &w->task->view;
     while (w->child.in_fd >= 0) {
-        ssize_t n = w->written < m->len ? os_child_write(&w->child, (const char *)m->payload + w->written,
-                                                         m->len - w->written)
-                                        : 0;
+        ssize_t n = w->written < m->value_n ? os_child_write(&w->child, (const char *)m->value + w->written,
+                                                             m->value_n - w->written)
+                                            : 0;
         if (n == ERR_BUSY) return;
         if (n <= 0) { /* all of it, or it reads no more: its exit code says what that means */
             os_child_close_input(&w->child);

@@ -23,6 +23,7 @@ struct listener {
     struct task **deferred; /* somebody else does their id just now */
     int deferred_n, deferred_cap;
     struct runtime *runtime;
+    struct listen_share *share; /* NULL: a consumer group */
     struct pollfd *fds;
 };
 
@@ -50,6 +51,17 @@ extern const struct handlers listen_post; /* an HTTP request for each record */
 #define LISTEN_TELL_MS 60000 /* that a program cannot be started */
 /* What a shell says of a program that it cannot run, or cannot find. */
 #define LISTEN_NOT_STARTED(status) ((status) == 126 || (status) == 127)
+
+/* listen_share.c. The first two end the process if the options or settings do not fit a share group. */
+void listen_share_check(const struct cli_option *o, const struct runtime_options *r);
+struct listen_share *listen_share_new(const struct cli_option *o, const struct properties *given,
+                                      const struct runtime_options *r);
+void listen_share_returned(void *listener, struct task *t);
+/* The descriptor to wait for; shortens the wait if a timer is due sooner. */
+int listen_share_fd(const struct listen_share *s, int64_t *wait_ms);
+/* Both return false if the consumer has failed. Close it after runtime_stopped. */
+bool listen_share_step(struct listener *l);
+bool listen_share_close(struct listener *l);
 
 /* A failure of a task, in the log, and told to the runtime. */
 void listen_failed(struct task *t, enum listen_result result, const char *why);

@@ -65,43 +65,41 @@ static void add_bytes(struct strbuf *b, const char *name, const void *p, size_t 
     }
 }
 
-static void add_headers(struct strbuf *b, const rd_kafka_message_t *m)
+static void add_headers(struct strbuf *b, const struct moldau_record *m)
 {
-    rd_kafka_headers_t *h;
-    const char *name;
-    const void *value;
-    size_t n;
     strbuf_add_cstr(b, ",\"headers\":[");
-    if (!rd_kafka_message_headers(m, &h))
-        for (size_t i = 0; rd_kafka_header_get_all(h, i, &name, &value, &n) == 0; i++) {
-            strbuf_add_cstr(b, i ? ",[" : "[");
-            strbuf_add_json(b, slice_cstr(name));
-            strbuf_add_char(b, ',');
-            if (!value) strbuf_add_cstr(b, "null");
-            else if (listen_is_utf8(value, n)) strbuf_add_json(b, slice_of(value, n));
-            else {
-                strbuf_add_cstr(b, "{\"base64\":");
-                strbuf_add_base64(b, slice_of(value, n));
-                strbuf_add_char(b, '}');
-            }
-            strbuf_add_char(b, ']');
+    for (size_t i = 0; i < m->headers_n; i++) {
+        const char *name = m->headers[i].name;
+        const void *value = m->headers[i].value;
+        size_t n = m->headers[i].value_n;
+        strbuf_add_cstr(b, i ? ",[" : "[");
+        strbuf_add_json(b, slice_cstr(name));
+        strbuf_add_char(b, ',');
+        if (!value) strbuf_add_cstr(b, "null");
+        else if (listen_is_utf8(value, n)) strbuf_add_json(b, slice_of(value, n));
+        else {
+            strbuf_add_cstr(b, "{\"base64\":");
+            strbuf_add_base64(b, slice_of(value, n));
+            strbuf_add_char(b, '}');
         }
+        strbuf_add_char(b, ']');
+    }
     strbuf_add_char(b, ']');
 }
 
 static void add_line(struct strbuf *b, const struct task *t, int64_t id)
 {
-    const rd_kafka_message_t *m = t->message;
-    rd_kafka_timestamp_type_t type;
-    int64_t time = rd_kafka_message_timestamp(m, &type);
+    const struct moldau_record *m = &t->view;
+    int64_t time = m->timestamp_ms;
     strbuf_printf(b, "{\"id\":%lld,\"topic\":", (long long)id);
-    strbuf_add_json(b, slice_cstr(rd_kafka_topic_name(m->rkt)));
+    strbuf_add_json(b, slice_cstr(m->topic));
     strbuf_printf(b, ",\"partition\":%d,\"offset\":%lld", m->partition, (long long)m->offset);
-    add_bytes(b, "key", m->key, m->key_len);
-    add_bytes(b, "value", m->payload, m->len);
+    add_bytes(b, "key", m->key, m->key_n);
+    add_bytes(b, "value", m->value, m->value_n);
     add_headers(b, m);
     strbuf_printf(b, ",\"timestamp\":%lld,\"timestampType\":\"%s\",\"attempt\":%d}\n", (long long)time,
-                  type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME ? "LogAppendTime" : "CreateTime", t->attempt);
+                  m->timestamp_type == MOLDAU_TIMESTAMP_LOG_APPEND ? "LogAppendTime" : "CreateTime",
+                  t->attempt);
 }
 
 /* ---- workers ---- */

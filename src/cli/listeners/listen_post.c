@@ -87,14 +87,14 @@ static size_t on_answer(char *s, size_t size, size_t n, void *arg)
 }
 
 /* ---- a record as a request ---- */
-static const char *content_type(const rd_kafka_message_t *m)
+static const char *content_type(const struct moldau_record *m)
 {
-    if (!m->payload) return "application/octet-stream";
-    json_t *v = json_loadb(m->payload, m->len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    if (!m->value) return "application/octet-stream";
+    json_t *v = json_loadb(m->value, m->value_n, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
     json_decref(v);
-    return v                                    ? "application/json"
-           : listen_is_utf8(m->payload, m->len) ? "text/plain; charset=utf-8"
-                                                : "application/octet-stream";
+    return v                                      ? "application/json"
+           : listen_is_utf8(m->value, m->value_n) ? "text/plain; charset=utf-8"
+                                                  : "application/octet-stream";
 }
 
 /* What a header cannot hold comes as %XX, and so does the percent sign. */
@@ -133,30 +133,26 @@ static void add_int(struct post *p, struct request *q, const char *name, int64_t
     add_header(p, q, name, NULL, text, (size_t)n);
 }
 
-static void add_record_headers(struct post *p, struct request *q, const rd_kafka_message_t *m)
+static void add_record_headers(struct post *p, struct request *q, const struct moldau_record *m)
 {
-    rd_kafka_headers_t *h;
-    const char *name;
-    const void *value;
-    size_t n;
-    if (rd_kafka_message_headers(m, &h)) return;
-    for (size_t i = 0; i < HEADERS_MAX && rd_kafka_header_get_all(h, i, &name, &value, &n) == 0; i++)
-        add_header(p, q, "X-Moldau-Header-", name, value, value ? n : 0);
+    for (size_t i = 0; i < min_size(m->headers_n, HEADERS_MAX); i++) {
+        const struct moldau_header *h = &m->headers[i];
+        add_header(p, q, "X-Moldau-Header-", h->name, h->value, h->value ? h->value_n : 0);
+    }
 }
 
 static void add_headers(struct post *p, struct request *q, const struct task *t)
 {
-    const rd_kafka_message_t *m = t->message;
-    const char *topic = rd_kafka_topic_name(m->rkt), *type = content_type(m);
-    rd_kafka_timestamp_type_t time_type;
+    const struct moldau_record *m = &t->view;
+    const char *topic = m->topic, *type = content_type(m);
     q->headers = p->curl.slist_append(NULL, "Expect:"); /* do not ask before sending a large value */
     add_header(p, q, "Content-Type", NULL, type, strlen(type));
     add_header(p, q, "X-Moldau-Topic", NULL, topic, strlen(topic));
     add_int(p, q, "X-Moldau-Partition", m->partition);
     add_int(p, q, "X-Moldau-Offset", m->offset);
-    if (m->key) add_header(p, q, "X-Moldau-Key", NULL, m->key, m->key_len);
-    if (!m->payload) add_header(p, q, "X-Moldau-Tombstone", NULL, "1", 1);
-    add_int(p, q, "X-Moldau-Timestamp", rd_kafka_message_timestamp(m, &time_type));
+    if (m->key) add_header(p, q, "X-Moldau-Key", NULL, m->key, m->key_n);
+    if (!m->value) add_header(p, q, "X-Moldau-Tombstone", NULL, "1", 1);
+    add_int(p, q, "X-Moldau-Timestamp", m->timestamp_ms);
     add_int(p, q, "X-Moldau-Attempt", t->attempt);
     add_record_headers(p, q, m);
 }
@@ -172,8 +168,8 @@ static void begin(void *state, struct task *t)
     q->error[0] = 0;
     add_headers(p, q, t);
     p->curl.easy_setopt(q->easy, CURLOPT_HTTPHEADER, q->headers);
-    p->curl.easy_setopt(q->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)t->message->len);
-    p->curl.easy_setopt(q->easy, CURLOPT_POSTFIELDS, t->message->payload ? t->message->payload : "");
+    p->curl.easy_setopt(q->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)t->view.value_n);
+    p->curl.easy_setopt(q->easy, CURLOPT_POSTFIELDS, t->view.value ? t->view.value : "");
     p->curl.multi_add_handle(p->multi, q->easy);
 }
 

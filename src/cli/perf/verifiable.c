@@ -1,6 +1,10 @@
-/* moldau verifiable-producer and verifiable-consumer: the clients of Apache Kafka 4.4's system tests. They
- * print each event as a line of JSON. */
+/* moldau verifiable-producer, verifiable-consumer and verifiable-share-consumer: the clients of Apache
+ * Kafka 4.4's system tests. They print each event as a line of JSON. */
 #include "perf/perf.h"
+#include "base/grow.h"
+#include "base/i64s.h"
+#include "base/text.h"
+#include "cli/share_tool.h"
 #include "cli/tools.h"
 #include "listen/ahead.h"
 #include "os/blocking.h"
@@ -8,6 +12,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 static void event_begin(const char *name)
 {
@@ -334,4 +339,155 @@ int verifiable_consumer_main(int argc, char **argv)
     if (!interrupted) event_plain(&v.client, "shutdown_requested");
     cli_options_free(o);
     return code;
+}
+
+/* ---- the share consumer ---- */
+
+static const char *const verdict_names[] = {"GAP", "ACCEPT", "RELEASE", "REJECT", "RENEW"};
+
+struct verifiable_share {
+    struct share_tool tool;
+    struct perf_client client; /* its properties and failure only */
+    struct i64s pattern;
+    struct share_record **polled;
+    size_t polled_cap;
+    int64_t acknowledged, pending;
+    bool verbose;
+};
+
+static void share_event_records(const char *name, struct share_record *const *v, size_t n)
+{
+    event_begin(name);
+    printf(",\"count\":%zu,\"partitions\":[", n);
+    for (size_t at = 0, end = 0; at < n; at = end) {
+        while (end < n && v[end]->partition == v[at]->partition) end++;
+        event_text(at ? ",{" : "{", "topic", slice_cstr(v[at]->topic));
+        printf(",\"partition\":%d,\"count\":%zu,\"offsets\":[", v[at]->partition, end - at);
+        for (size_t i = at; i < end; i++) printf("%s%lld", i > at ? "," : "", (long long)v[i]->data.offset);
+        printf("]}");
+    }
+    putchar(']');
+}
+
+static void verifiable_share_settled_cb(void *tool, struct share_record *const *v, size_t n, int16_t code)
+{
+    struct verifiable_share *s = CONTAINER_OF(tool, struct verifiable_share, tool);
+    size_t counts[NELEMS(verdict_names)] = {0};
+    s->pending -= (int64_t)n;
+    share_event_records("offsets_acknowledged", v, n);
+    printf(",\"success\":%s", code ? "false" : "true");
+    if (code) event_text(",", "error", slice_cstr(kafka_error_text(code)));
+    else s->acknowledged += (int64_t)n;
+    if (!code && s->pattern.n) {
+        for (size_t i = 0; i < n; i++) counts[v[i]->verdict]++;
+        printf(",\"ackTypeCounts\":{");
+        for (size_t i = 0, shown = 0; i < NELEMS(counts); i++)
+            if (counts[i]) printf("%s\"%s\":%zu", shown++ ? "," : "", verdict_names[i], counts[i]);
+        putchar('}');
+    }
+    event_end(&s->client);
+}
+
+static void verifiable_share_poll(struct verifiable_share *s)
+{
+    size_t n = 0;
+    for (struct share_record *r; (r = share_consumer_next(s->tool.consumer)) != NULL;) {
+        s->polled = grown_z(s->polled, n, &s->polled_cap, sizeof(struct share_record *));
+        s->polled[n++] = r;
+        if (!s->verbose) continue;
+        event_begin("record_data");
+        event_text(",", "key", r->data.key);
+        event_text(",", "value", r->data.value);
+        event_text(",", "topic", slice_cstr(r->topic));
+        printf(",\"partition\":%d,\"offset\":%lld", r->partition, (long long)r->data.offset);
+        event_end(&s->client);
+    }
+    if (!n) return;
+    share_event_records("records_consumed", s->polled, n);
+    event_end(&s->client);
+    s->pending += (int64_t)n;
+    for (size_t i = 0; i < n; i++) {
+        struct share_record *r = s->polled[i];
+        enum share_verdict verdict = VERDICT_ACCEPT;
+        if (s->pattern.n)
+            verdict = (enum share_verdict)
+                          s->pattern.v[(r->data.offset % s->pattern.n + r->renewals) % s->pattern.n];
+        share_consumer_settle(s->tool.consumer, r, s->client.failed ? VERDICT_RELEASE : verdict);
+    }
+}
+
+static void verifiable_share_pattern(struct verifiable_share *s, const char *list, const char *mode)
+{
+    bool resolves = false, automatic = strcasecmp(mode, "auto") == 0;
+    if (!automatic && strcasecmp(mode, "sync") != 0 && strcasecmp(mode, "async") != 0)
+        usage_error("--acknowledgement-mode must be auto, sync or async, not '%s'", mode);
+    for (struct slice rest = slice_cstr(list), name; text_take_name(&rest, &name);) {
+        int k = VERDICT_RENEW;
+        while (k && (strlen(verdict_names[k]) != name.n ||
+                     strncasecmp(verdict_names[k], (const char *)name.p, name.n) != 0))
+            k--;
+        if (!k) usage_error("--ack-pattern takes accept, release, reject and renew, not '%.*s'", SHOWN(name));
+        resolves |= k != VERDICT_RENEW;
+        i64s_add(&s->pattern, k);
+    }
+    if (s->pattern.n && automatic)
+        usage_error("--ack-pattern requires --acknowledgement-mode to be 'sync' or 'async', not 'auto'");
+    if (s->pattern.n && !resolves) usage_error("--ack-pattern must contain at least one non-RENEW type");
+}
+
+int verifiable_share_main(int argc, char **argv)
+{
+    struct cli_option o[] = {
+        PERF_BOOTSTRAP_OPTIONS,
+        USAGE_VALUE("topic", "REQUIRED: the topic to consume from"),
+        USAGE_VALUE("group-id", "REQUIRED: the share group"),
+        USAGE_VALUE("max-messages", "exit after this many acknowledgements (default: -1, no limit)"),
+        USAGE_VALUE("acknowledgement-mode", "auto (the default), async, or sync to wait for each response"),
+        USAGE_VALUE("ack-pattern", "a cycle of accept, release, reject and renew, indexed by offset"),
+        USAGE_VALUE("offset-reset-strategy", "first set the group's start to earliest or latest"),
+        USAGE_FLAG("verbose", "also print each record"),
+        {0},
+    };
+    usage_parse(argc, argv, "moldau verifiable-share-consumer: print a share consumer's events as JSON", o,
+                NULL, NULL);
+    struct verifiable_share s = {.verbose = cli_given(o, "verbose")};
+    const char *topic = usage_required(o, "topic"), *mode = usage_value(o, "acknowledgement-mode", "auto"),
+               *start = usage_value(o, "offset-reset-strategy", "");
+    int64_t max = usage_number(o, "max-messages", -1, INT32_MIN, INT32_MAX);
+    bool sync = strcasecmp(mode, "sync") == 0;
+    if (max < 0) max = INT64_MAX;
+    if (strcasecmp(start, "earliest") == 0) start = "earliest";
+    else if (strcasecmp(start, "latest") == 0) start = "latest";
+    else if (*start) usage_error("--offset-reset-strategy must be earliest or latest, not '%s'", start);
+    verifiable_share_pattern(&s, usage_value(o, "ack-pattern", ""), mode);
+    perf_load_file(&s.client, o, "command-config");
+    properties_set(&s.client.props, "bootstrap.servers", perf_bootstrap(o));
+    properties_set(&s.client.props, "group.id", usage_required(o, "group-id"));
+    share_tool_init(&s.tool, &s.client.props, &topic, 1);
+    s.tool.conf.settled_cb = verifiable_share_settled_cb;
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    rk_catch_signals();
+    event_plain(&s.client, "startup_complete");
+    if (*start) share_tool_set_start(&s.tool, start);
+    if (*start && !rk_signal) {
+        event_begin("offset_reset_strategy_set");
+        event_text(",", "offsetResetStrategy", slice_cstr(start));
+        event_end(&s.client);
+    }
+    share_tool_start(&s.tool);
+    while (!s.client.failed && s.acknowledged < max) {
+        verifiable_share_poll(&s);
+        if (!share_tool_turn(&s.tool, sync && s.pending ? 0 : max - s.acknowledged - s.pending, PERF_POLL_MS))
+            break;
+    }
+    bool signalled = rk_signal != 0;
+    if (signalled) event_plain(&s.client, "shutdown_requested");
+    int code = share_tool_fini(&s.tool);
+    event_plain(&s.client, "shutdown_complete");
+    if (!signalled) event_plain(&s.client, "shutdown_requested"); /* as Java's shutdown hook does */
+    free(s.polled);
+    i64s_fini(&s.pattern);
+    properties_free(&s.client.props);
+    cli_options_free(o);
+    return s.client.failed ? 1 : code;
 }

@@ -15,6 +15,7 @@
  * 4. A visit may close sockets for which the sleeper has already fetched events; `stale` makes it drop them.
  *    Sockets are level-triggered, so nothing is lost. */
 #include "os/os.h"
+#include "os/nested.h"
 #include "os/blocking.h"
 #include "os/confine.h"
 #include "base/strbuf.h"
@@ -950,6 +951,10 @@ struct os *os_linux_new(struct os_pool *pool)
     os->mono_ns = os_exact_ns(os);
     pthread_mutex_init(&os->turn, NULL);
     return os;
+}
+int os_linux_fd(const struct os *os)
+{
+    return os->epoll_fd;
 }
 bool os_linux_busy(struct os *os)
 {

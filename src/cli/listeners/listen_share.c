@@ -1,0 +1,148 @@
+/* moldau listen --share: feeds the runtime from a share group. It acquires only as many records as handlers
+ * are free, so the rest stay available to other members. Retries keep the lock: releasing a record would use
+ * up its deliveries, without a backoff. */
+#include "listeners/listen_int.h"
+#include "cli/share_tool.h"
+#include "cli/tools.h"
+#include "os/blocking.h"
+#include "os/nested.h"
+
+#include <stdlib.h>
+
+#define JOB_LOOK_MS 5
+#define DRAIN_MS 5000
+#define DRAIN_LOOK_MS 50
+
+struct listen_share {
+    struct share_tool tool;
+    struct properties props;
+    struct list fed;
+};
+struct fed_record {
+    struct list link;
+    struct share_record *record;
+    struct task *task;
+    struct arena headers;
+};
+
+void listen_share_check(const struct cli_option *o, const struct runtime_options *r)
+{
+    static const char *const commits[] = {"ack-mode", "ack-time-ms", "ack-count", "commit-interval-ms"};
+    for (size_t i = 0; i < NELEMS(commits); i++)
+        if (cli_given(o, commits[i]))
+            tool_usage_error(
+                "--%s cannot be used with --share: each record is acknowledged when its handler ends",
+                commits[i]);
+    if (cli_given(o, "order") && r->listen.order != LISTEN_UNORDERED)
+        tool_usage_error(
+            "--order %s cannot be used with --share: a share group does not keep records in order",
+            cli_value(o, "order"));
+    for (int i = 0; i < r->topics_n; i++)
+        if (r->topics[i][0] == '^')
+            tool_usage_error("a regular expression cannot be used with --share: name each topic");
+}
+
+struct listen_share *listen_share_new(const struct cli_option *o, const struct properties *given,
+                                      const struct runtime_options *r)
+{
+    const char *reset =
+        cli_given(o, "from-beginning") ? "earliest" : properties_get(given, "auto.offset.reset");
+    bool earliest = reset && strcmp(reset, "earliest") == 0;
+    if (reset && !earliest && strcmp(reset, "latest") != 0)
+        tool_usage_error("auto.offset.reset=%s cannot be used with --share: choose earliest or latest",
+                         reset);
+    struct listen_share *s = xcalloc(1, sizeof *s);
+    list_init(&s->fed);
+    rk_default_properties(&s->props, given);
+    properties_set(&s->props, "group.id", r->group);
+    share_tool_init(&s->tool, &s->props, r->topics, r->topics_n);
+    if (!s->tool.conf.client.client_id) s->tool.conf.client.client_id = "moldau-listen";
+    s->tool.conf.record_limit |= !properties_get(given, "share.acquire.mode");
+    s->tool.conf.creates_topics = properties_flag(given, "allow.auto.create.topics", false);
+    if (earliest) share_tool_set_start(&s->tool, "earliest");
+    else
+        r->say(r->arg, "INFO",
+               "a new share group begins at the end of its topics, unless its share.auto.offset.reset says "
+               "otherwise; use --from-beginning to read existing records");
+    share_tool_start(&s->tool);
+    return s;
+}
+
+void listen_share_returned(void *listener, struct task *t)
+{
+    const struct listener *l = listener;
+    struct fed_record *f = t->origin;
+    share_consumer_settle(l->share->tool.consumer, f->record,
+                          t->fate == TASK_HANDLED    ? VERDICT_ACCEPT
+                          : t->fate == TASK_GIVEN_UP ? VERDICT_REJECT
+                                                     : VERDICT_RELEASE);
+    list_remove(&f->link);
+    arena_fini(&f->headers);
+    free(f);
+}
+
+bool listen_share_step(struct listener *l)
+{
+    struct listen_share *s = l->share;
+    share_tool_turn(&s->tool, runtime_room(l->runtime), 0);
+    LIST_FOREACH(it, &s->fed)
+    {
+        const struct fed_record *f = LIST_ENTRY(it, struct fed_record, link);
+        if (share_record_lost(f->record)) runtime_withdraw(f->task);
+    }
+    for (struct share_record *r; (r = share_consumer_next(s->tool.consumer)) != NULL;) {
+        struct fed_record *f = xmalloc(sizeof *f);
+        *f = (struct fed_record){.record = r, .task = xcalloc(1, sizeof *f->task)};
+        arena_init(&f->headers);
+        list_push_back(&s->fed, &f->link);
+        f->task->view = share_tool_view(r, &f->headers);
+        f->task->origin = f;
+        runtime_feed(l->runtime, f->task);
+    }
+    return share_consumer_failure(s->tool.consumer, NULL) == 0;
+}
+
+int listen_share_fd(const struct listen_share *s, int64_t *wait_ms)
+{
+    const struct shard *shard = &s->tool.alone.shard;
+    int64_t left_ns = heap_first_key(&shard->timers) - os_exact_ns(shard->os);
+    *wait_ms = min_i64(*wait_ms, left_ns <= 0 ? 0 : left_ns / 1000000 + 1);
+    if (os_linux_busy(shard->os)) *wait_ms = min_i64(*wait_ms, JOB_LOOK_MS);
+    return os_linux_fd(shard->os);
+}
+
+/* Takes in what the last fetches bring. Unfinished records are then held for the length of a fetch: members
+ * that are stopped together would otherwise pass them around and use up their deliveries. */
+static void listen_share_drain(struct listener *l)
+{
+    struct listen_share *s = l->share;
+    for (int64_t start_ms = os_now_mono_ms(), ms = 0; ms < DRAIN_MS; ms = os_now_mono_ms() - start_ms) {
+        listen_share_step(l);
+        if (!share_consumer_fetching(s->tool.consumer) && (list_empty(&s->fed) || ms > s->tool.conf.wait_ms))
+            return;
+        share_tool_turn(&s->tool, 0, DRAIN_LOOK_MS);
+    }
+}
+
+bool listen_share_close(struct listener *l)
+{
+    struct listen_share *s = l->share;
+    int limit = 0;
+    listen_share_drain(l);
+    LIST_FOREACH(it, &s->fed)
+    {
+        const struct fed_record *f = LIST_ENTRY(it, struct fed_record, link);
+        if (f->record->deliveries == 1) continue;
+        if (!limit) limit = share_tool_delivery_limit(&s->tool);
+        /* The broker would drop it on release. */
+        if (f->record->deliveries >= limit)
+            runtime_abandon(f->task, "the listener stopped during the record's last delivery");
+    }
+    runtime_flush(l->runtime);
+    LIST_FOREACH(it, &s->fed) runtime_withdraw(LIST_ENTRY(it, struct fed_record, link)->task);
+    bool ok = share_tool_fini(&s->tool) != 1;
+    properties_free(&s->props);
+    free(s);
+    l->share = NULL;
+    return ok;
+}

@@ -46,9 +46,11 @@ static struct slice *tool_values(struct tool *t, const char *name, int32_t *n)
     return v;
 }
 
+/* Kafka's sentence, unless the broker has more to say than the code does. */
 static struct slice error_text(int16_t code, struct slice message)
 {
-    return message.n ? message : slice_cstr(group_error_text(code));
+    return message.n && !slice_eq_cstr(message, kafka_error_text(code)) ? message
+                                                                        : slice_cstr(group_error_text(code));
 }
 
 static int tool_check(struct tool *t, int16_t code, struct slice message)

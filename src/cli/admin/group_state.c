@@ -2,12 +2,14 @@
 #include "kp/consumer_group_describe.h"
 #include "kp/consumer_protocol_assignment.h"
 #include "kp/delete_groups.h"
+#include "kp/delete_share_group_offsets.h"
 #include "kp/describe_groups.h"
 #include "kp/list_groups.h"
 #include "kp/list_offsets.h"
 #include "kp/offset_commit.h"
 #include "kp/offset_delete.h"
 #include "kp/offset_fetch.h"
+#include "kp/share_group_describe.h"
 #include "kp/streams_group_describe.h"
 #include "os/blocking.h"
 
@@ -49,7 +51,10 @@ static int16_t coordinator_code(int16_t key, const void *resp)
     const struct kp_offset_commit_response *committed = resp;
     const struct kp_delete_groups_response *deleted = resp;
     const struct kp_streams_group_describe_response *streams = resp;
+    const struct kp_share_group_describe_response *share = resp;
     switch (key) {
+    case KP_API_SHARE_GROUP_DESCRIBE:
+        return share->groups_n ? share->groups[0].error_code : 0;
     case KP_API_STREAMS_GROUP_DESCRIBE:
         return streams->groups_n ? streams->groups[0].error_code : 0;
     case KP_API_CONSUMER_GROUP_DESCRIBE:
@@ -64,6 +69,8 @@ static int16_t coordinator_code(int16_t key, const void *resp)
                    : 0;
     case KP_API_DELETE_GROUPS:
         return deleted->results_n ? deleted->results[0].error_code : 0;
+    case KP_API_DELETE_SHARE_GROUP_OFFSETS:
+        return ((const struct kp_delete_share_group_offsets_response *)resp)->error_code;
     case KP_API_OFFSET_DELETE:
         return ((const struct kp_offset_delete_response *)resp)->error_code;
     case KP_API_LIST_GROUPS:

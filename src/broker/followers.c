@@ -242,7 +242,10 @@ static void begins(struct client_call *call, int rc)
     else if (o->offset > p->log->end_offset) {
         rc = part_restart_at(p, o->offset);
         if (rc == ERR_BUSY) rest(x, BUSY_MS);
-        else if (rc) (void)part_failed(p, rc, "restarting the log");
+        else if (rc) {
+            (void)part_failed(p, rc, "restarting the log");
+            rest_after(x, rc, os_why());
+        }
     } else rest(x, BUSY_MS); /* its log has moved meanwhile */
     struct fetcher *f = x->fetcher;
     offsets_free(x);

@@ -279,15 +279,30 @@ int part_truncate(struct part *p, int64_t offset)
     return rc;
 }
 
+/* Whether files can be created. A log that is wiped and then cannot get its first segment stays offline. */
+static int room_for_files(const struct part *p)
+{
+    struct os *os = p->home->shard->os;
+    struct strbuf path;
+    strbuf_init(&path);
+    strbuf_printf(&path, "%s/room.deleted", p->log->dir);
+    int fd = os_open(os, path.s, OS_WRITE | OS_CREATE);
+    if (fd >= 0) os_close(os, fd);
+    int rc = fd < 0 ? fd : os_unlink(os, path.s);
+    strbuf_fini(&path);
+    return rc;
+}
+
 int part_restart_at(struct part *p, int64_t offset)
 {
     ASSERT(!p->leads);
     if (is_claimed(p, offset) || files_busy(p)) return ERR_BUSY;
-    int rc = log_close(p->log, false);
+    int rc = room_for_files(p);
+    if (rc == 0) rc = log_close(p->log, false);
     if (rc == 0) rc = log_wipe(p->home->shard->os, p->log->dir);
     if (rc) return rc;
     p->log->synced_offset = 0;
-    p->log->start_offset = offset;
+    p->log->start_offset = p->log->end_offset = p->log->flushed_offset = offset;
     p->high_watermark = offset;
     if ((rc = reopen(p, offset)) != 0) return rc;
     p->high_watermark = offset;

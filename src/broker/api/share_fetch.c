@@ -59,7 +59,7 @@ struct share_request {
     struct log_warm warm;
     struct share_item **stops;
     int32_t stops_n, at;
-    int64_t records, bytes, bytes_max;
+    int64_t tours, records, bytes, bytes_max;
     bool last, full, failed;
 };
 
@@ -215,6 +215,8 @@ static int tour_stop(struct share_request *x, struct share_item *it, struct brok
     x->records += it->got.taking.records;
     x->bytes += it->got.range.bytes;
     x->full = it->got.taking.suspect || x->records >= x->in.max_records || x->bytes >= x->bytes_max;
+    /* A member that had to wait gets the first records at once: the other partitions just had none. */
+    x->full |= x->tours > 1 && x->bytes >= x->in.min_bytes;
     return 0;
 }
 
@@ -254,6 +256,7 @@ static void tour_begin(struct share_request *x)
     }
     x->last = os_mono_ns(home->os) >= x->deadline_ns;
     x->at = 0;
+    x->tours++;
     x->tour.run = tour_on;
     tour_on(&x->tour, home);
 }
@@ -500,7 +503,8 @@ static void share_begin(struct share_request *x)
     x->bytes_max =
         min_i64(min_i64(x->in.max_bytes, conf_i64(&b->conf, CONF_FETCH_MAX_BYTES)), REPLY_BYTES_MAX);
     if (r->net->metered) x->bytes_max = min_i64(x->bytes_max, quotas_fetch_max(r));
-    if (x->fetches && x->in.max_records > 0) tour_plan(x);
+    x->full = x->in.max_records <= 0 || x->in.max_bytes <= 0; /* it only waits */
+    if (x->fetches) tour_plan(x);
     acks_send(x);
 }
 

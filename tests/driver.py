@@ -37,6 +37,10 @@ BACKGROUND = ("simulate.test", "lint.test")
 BACKGROUND_SECONDS = 4800
 # These measure how long the product takes, so they run first and one at a time, with only the background beside them.
 ALONE = ("attacks.test", "flood.test")
+# Temporary files lie in memory where there is room: a broker that stops syncs its whole file system, and so would wait for every
+# other test's data. These are about disks, or need what only a real file system has.
+ON_DISK = ("unit ", "long-", "broker.test", "faults.", "log-dirs.", "cluster-disks.", "refused-calls.", "image.", "deb.", "service.", "quickstart.")
+MEMORY, MEMORY_BYTES = "/dev/shm", 16 << 30
 # The kernel shares the processors among sessions before it looks at priorities, unless that is turned off.
 LOWEST = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', "sh"]
 
@@ -133,9 +137,19 @@ def seconds_before():
         return {}
 
 
+def in_memory(name):
+    if name.startswith(ON_DISK) or "TMPDIR" in os.environ or not os.access(MEMORY, os.W_OK):
+        return False
+    fs = os.statvfs(MEMORY)
+    return not fs.f_flag & os.ST_NOEXEC and fs.f_bavail * fs.f_frsize >= MEMORY_BYTES
+
+
 def timed(name, cmd, seconds):
     t = time.time()
-    out, code = run(cmd, seconds)
+    with tempfile.TemporaryDirectory(prefix="t", dir=MEMORY, ignore_cleanup_errors=True) if in_memory(name) else contextlib.nullcontext() as temp:
+        if temp:
+            os.chmod(temp, 0o1777)
+        out, code = run(cmd, seconds, temp and dict(os.environ, TMPDIR=temp))
     return name, out, code, time.time() - t
 
 

@@ -34,7 +34,7 @@ def python():
     def install(d):
         sh(sys.executable, "-m", "venv", d, timeout=120)
         sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", *PYTHON, timeout=600)
-    return once("python", repr(PYTHON), install) + "/bin/python3"
+    return once("python", repr(PYTHON) + sys.version, install) + "/bin/python3"
 
 
 def signer():
@@ -54,7 +54,7 @@ def aws():
     def install(d):
         sh(sys.executable, "-m", "venv", d, timeout=120)
         sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", *packages, timeout=600)
-    return once("aws", repr(packages), install) + "/bin/python3"
+    return once("aws", repr(packages) + sys.version, install) + "/bin/python3"
 
 
 def prometheus():
@@ -116,7 +116,8 @@ def telegraf():
 
 def java_command(libs, *folders):
     """Runs a class of a folder of jars, or of folders of classes, quickly: its archive is libs.jsa, where there is one."""
-    return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:SharedArchiveFile=" + libs + ".jsa", "-cp", ":".join((libs + "/*",) + folders)]
+    return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=5", "-Xmn32m",
+            "-XX:SharedArchiveFile=" + libs + ".jsa", "-cp", ":".join((libs + "/*",) + folders)]
 
 
 def java_libs():

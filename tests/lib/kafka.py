@@ -94,3 +94,10 @@ def java_tool(name, *args, cwd=None, text=True):
             _running[cwd] = Tools(cwd)
             atexit.register(_running[cwd].__exit__)
         return _running[cwd](name, *args, text=text)
+
+
+def java_says(name, *args):
+    """The output of a tool in that process, which must succeed."""
+    p = java_tool(name, *args)
+    assert p.returncode == 0, "%s %s gave %d\n%s%s" % (name, args, p.returncode, p.stdout[-2000:], p.stderr[-2000:])
+    return p.stdout

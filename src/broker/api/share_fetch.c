@@ -1,6 +1,6 @@
 /* ShareFetch and ShareAcknowledge (KIP-932). The latter is handled as a ShareFetch that fetches nothing.
  *
- *   share_begin -> acknowledgements, to all their queues at once -> tour_begin --records--> share_answer
+ *   share_begin -> session_visit -> acknowledgements, all at once -> tour_begin --records--> share_answer
  *                                                                     ^    \--none--> waiting
  *                                                                     +--a queue has some, or time is up--+
  *
@@ -8,7 +8,7 @@
  * all of them together, and an acquisition cannot be taken back.
  *
  * Invariants
- * 1. During a tour the home shard touches only `waiting` and `woken`.
+ * 1. While the request is on another shard, its own touches only `visitor`, `waiting` and `woken`.
  * 2. Nothing points into the request's frame once the session is found. */
 #include "api/handlers.h"
 #include "api/led_by.h"
@@ -30,11 +30,11 @@ struct mention {
     struct share_session_part part;
     struct window_acks acks;
     bool named, forgotten, in_session, twice;
+    bool news; /* new in the session: the response mentions it even without records */
 };
 struct share_item {
     struct mention m;
     struct share_request *x;
-    struct share_session_part *kept; /* NULL: not in the session */
     int shard;
     struct os_msg msg;
     struct queue_ack ack;
@@ -45,7 +45,12 @@ struct share_item {
 struct share_request {
     struct req *r;
     struct kp_share_fetch_request in;
-    struct share_session *session;
+    struct share_session *session; /* to be used on its shard only */
+    struct share_visitor visitor;
+    struct queue_user user;
+    uint64_t conn_id;
+    uint32_t turn;
+    int16_t error;
     struct queue_settings settings;
     bool fetches, acknowledges;
     struct share_item *items;
@@ -120,9 +125,8 @@ static void fetch_response_write(struct share_request *x)
     for (int32_t i = 0; i < x->items_n; i++) {
         struct share_item *it = &x->items[i];
         bool fetched = x->fetches && it->m.part.wanted, acknowledged = x->acknowledges && it->m.named;
-        if (!acknowledged && !(fetched && (it->err || it->got.range.seg || it->m.part.news))) continue;
+        if (!acknowledged && !(fetched && (it->err || it->got.range.seg || it->m.news))) continue;
         if (fetched) {
-            it->kept->news = it->err != 0;
             o->error_code = err_kafka(it->err);
             o->error_message = slice_cstr(it->got.why);
         }
@@ -174,8 +178,8 @@ static void share_answer(struct share_request *x)
     req_begin(r);
     if (r->key == KP_API_SHARE_FETCH) fetch_response_write(x);
     else acknowledge_response_write(x);
-    x->session->request = NULL;
-    if (!x->session->conn || x->in.share_session_epoch == EPOCH_CLOSE) share_session_end(b, x->session);
+    share_visitor_end(b, &x->visitor);
+    share_session_leave(b, x->session);
     if (x->bytes && r->net->metered && !r->conn->closing)
         quotas_ask_fetch(&x->quota, r, x->bytes, share_weighed);
     else req_reply(r);
@@ -209,7 +213,7 @@ static int tour_stop(struct share_request *x, struct share_item *it, struct brok
         .first = !x->records,
         .may_block = x->warm.tries >= LOG_WARM_TRIES,
     };
-    int rc = queue_fetch(b, &x->session->user, it->m.part.topic, it->m.part.index, &x->settings, &it->got);
+    int rc = queue_fetch(b, &x->user, it->m.part.topic, it->m.part.index, &x->settings, &it->got);
     if (rc || !it->got.range.seg) return rc;
     it->file = (struct req_file){it->got.range.seg->fd, it->got.range.pos};
     x->records += it->got.taking.records;
@@ -238,7 +242,7 @@ static void tour_on(struct os_msg *m, void *owner)
         x->failed |= it->err != 0;
     }
     m->run = tour_home;
-    shard_send(s, x->session->user.shard, m);
+    shard_send(s, x->user.shard, m);
 }
 
 static void tour_warmed(struct log_warm *w, void *owner)
@@ -250,7 +254,7 @@ static void tour_begin(struct share_request *x)
 {
     struct shard *home = x->r->net->shard;
     x->waiting = x->woken = false;
-    if (!x->stops_n || x->r->conn->closing) {
+    if (!x->stops_n || x->visitor.dismissed || x->r->conn->closing) {
         share_answer(x);
         return;
     }
@@ -269,7 +273,7 @@ static void tour_plan(struct share_request *x)
     for (int32_t i = 0; i < x->items_n; i++)
         if (x->items[i].m.part.wanted && !x->items[i].err) open[n++] = &x->items[i];
     if (!n) return;
-    uint32_t first = x->session->turn++ % n;
+    uint32_t first = x->turn % n;
     int shards = x->r->net->shard->n;
     x->stops = arena_zalloc(&x->r->arena, n, sizeof(struct share_item *));
     for (int s = 0; s < shards; s++)
@@ -279,9 +283,9 @@ static void tour_plan(struct share_request *x)
         }
 }
 
-static void share_wake(void *request)
+static void share_wake(struct share_visitor *v)
 {
-    struct share_request *x = request;
+    struct share_request *x = CONTAINER_OF(v, struct share_request, visitor);
     if (x->waiting) tour_begin(x);
     else x->woken = true;
 }
@@ -289,7 +293,7 @@ static void share_wake(void *request)
 static void share_time_up(struct timer *t, struct shard *s)
 {
     (void)s;
-    share_wake(CONTAINER_OF(t, struct share_request, timer));
+    share_wake(&CONTAINER_OF(t, struct share_request, timer)->visitor);
 }
 
 static void share_cancel(struct req *r)
@@ -310,14 +314,14 @@ static void ack_done(struct queue_ack *a, struct shard *s)
 {
     struct share_item *it = CONTAINER_OF(a, struct share_item, ack);
     it->msg.run = ack_home;
-    os_post(s->os, s->peers[it->x->session->user.shard]->os, &it->msg);
+    os_post(s->os, s->peers[it->x->user.shard]->os, &it->msg);
 }
 
 static void ack_there(struct os_msg *m, void *owner)
 {
     struct share_item *it = CONTAINER_OF(m, struct share_item, msg);
     struct shard *s = owner;
-    queue_acknowledge(s->broker, &it->x->session->user, it->m.part.topic, it->m.part.index, &it->x->settings,
+    queue_acknowledge(s->broker, &it->x->user, it->m.part.topic, it->m.part.index, &it->x->settings,
                       &it->ack);
 }
 
@@ -385,10 +389,7 @@ static void mention_join(struct mention *to, const struct mention *m)
 
 static bool items_make(struct share_request *x, bool with_session)
 {
-    struct broker *b = req_broker(x->r);
-    const struct image_topic *t = NULL;
     size_t all, n = 0;
-    bool may = false;
     struct mention *v = mentions_of(x, with_session ? x->session->parts_n : 0, &all);
     if (!v) return false;
     for (size_t i = 0; i < all; i++) {
@@ -396,42 +397,45 @@ static bool items_make(struct share_request *x, bool with_session)
         else v[n++] = v[i];
     }
     x->items = arena_zalloc(&x->r->arena, n, sizeof *x->items);
-    for (size_t i = 0; i < n; i++) {
-        struct share_item *it = &x->items[x->items_n++];
-        const struct share_session_part *p = &v[i].part;
+    for (size_t i = 0; i < n; i++) x->items[x->items_n++].m = v[i];
+    return true;
+}
+
+static void items_locate(struct share_request *x)
+{
+    struct broker *b = req_broker(x->r);
+    const struct image_topic *t = NULL;
+    bool may = false;
+    for (int32_t i = 0; i < x->items_n; i++) {
+        struct share_item *it = &x->items[i];
+        const struct share_session_part *p = &it->m.part;
         if (!t || !uuid_eq(t->id, p->topic)) {
             t = image_topic_by_id(&b->image, p->topic);
             may = t && api_authorize(x->r, ACL_READ, ACL_TOPIC, slice_cstr(t->name));
         }
-        it->m = v[i];
         it->x = x;
         if (!t) it->err = ERR_UNKNOWN_TOPIC_ID;
         else if (!may) it->err = ERR_TOPIC_AUTHORIZATION_FAILED;
         else if (p->index < 0 || p->index >= t->parts_n) it->err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
         else it->shard = broker_part_shard(b, p->topic, p->index);
     }
-    return true;
 }
 
-static bool session_update(struct share_request *x)
+static bool session_update(struct broker *b, struct share_request *x)
 {
     int32_t n = 0;
     for (int32_t i = 0; i < x->items_n; i++) {
         struct mention *m = &x->items[i].m;
         bool wanted = m->part.wanted && x->in.share_session_epoch != EPOCH_OPEN;
-        m->part.news |= !wanted;
+        m->news = !wanted;
         m->part.wanted = (wanted || m->named) && !m->forgotten;
-        m->in_session = m->part.wanted || (m->in_session && x->items[i].err != ERR_UNKNOWN_TOPIC_ID);
+        m->in_session = m->part.wanted || (m->in_session && image_topic_by_id(&b->image, m->part.topic));
         n += m->in_session;
     }
-    if (!share_session_resize(req_broker(x->r), x->session, n)) return false;
+    if (!share_session_resize(b, x->session, n)) return false;
     n = 0;
-    for (int32_t i = 0; i < x->items_n; i++) {
-        struct share_item *it = &x->items[i];
-        if (!it->m.in_session) continue;
-        it->kept = &x->session->parts[n++];
-        *it->kept = it->m.part;
-    }
+    for (int32_t i = 0; i < x->items_n; i++)
+        if (x->items[i].m.in_session) x->session->parts[n++] = x->items[i].m.part;
     return true;
 }
 
@@ -452,23 +456,34 @@ static int16_t share_check(struct share_request *x)
     return KERR_NONE;
 }
 
-static int16_t session_enter(struct share_request *x)
+static int16_t session_enter(struct broker *b, struct share_request *x)
 {
     const struct kp_share_fetch_request *q = &x->in;
     int32_t epoch = q->share_session_epoch;
     bool changes = x->r->key == KP_API_SHARE_FETCH && epoch != EPOCH_CLOSE;
-    x->session = share_session_find(x->r->conn, q->group_id, q->member_id);
+    x->session = share_session_find(b, &x->user);
     if (epoch == EPOCH_OPEN) {
         if (!changes) return KERR_INVALID_SHARE_SESSION_EPOCH;
         if (x->acknowledges) return KERR_INVALID_REQUEST;
-        if (!x->session)
-            x->session = share_session_new(req_broker(x->r), x->r->conn, q->group_id, q->member_id);
+        if (!x->session) x->session = share_session_new(b, &x->user);
         if (!x->session) return KERR_SHARE_SESSION_LIMIT_REACHED;
+        x->session->conn_shard = x->user.shard;
+        x->session->conn_id = x->conn_id;
     } else if (!x->session) return KERR_SHARE_SESSION_NOT_FOUND;
     else if (epoch != EPOCH_CLOSE && epoch != x->session->epoch) return KERR_INVALID_SHARE_SESSION_EPOCH;
-    if (!items_make(x, changes) || (changes && !session_update(x))) return KERR_SHARE_SESSION_LIMIT_REACHED;
+    if (!items_make(x, changes) || (changes && !session_update(b, x)))
+        return KERR_SHARE_SESSION_LIMIT_REACHED;
     x->session->epoch = epoch == INT32_MAX ? 1 : epoch + 1;
     x->fetches = changes && !q->is_renew_ack;
+    x->session->requests++;
+    x->user.group = x->session->user.group;
+    x->user.member = x->session->user.member;
+    x->user.session = x->session->user.session;
+    if (x->fetches) {
+        x->session->user = x->user;
+        x->turn = x->session->turn++;
+    }
+    if (epoch == EPOCH_CLOSE) share_session_end(b, x->session);
     return KERR_NONE;
 }
 
@@ -479,24 +494,25 @@ static void limit_tell(struct timer *t, struct shard *s)
     share_refuse(CONTAINER_OF(t, struct share_request, timer)->r, KERR_SHARE_SESSION_LIMIT_REACHED);
 }
 
-static void share_begin(struct share_request *x)
+static void session_visited(struct os_msg *m, void *owner)
 {
+    struct share_request *x = CONTAINER_OF(m, struct share_request, tour);
     struct req *r = x->r;
-    struct broker *b = req_broker(r);
+    struct broker *b = ((struct shard *)owner)->broker;
     int64_t wait_ms = min_i64(max_i64(x->in.max_wait_ms, 0), WAIT_MS_MAX);
-    int16_t error = share_check(x);
-    if (!error) error = session_enter(x);
+    int16_t error = x->error;
+    if (!error) items_locate(x);
     req_drop_frame(r);
     x->timer.fire = error ? limit_tell : share_time_up;
     if (error) {
+        share_visitor_end(b, &x->visitor);
         if (error == KERR_SHARE_SESSION_LIMIT_REACHED)
             timer_set_ms(b->shard, &x->timer, min_i64(wait_ms, 500));
         else share_refuse(r, error);
         return;
     }
-    queue_settings(b, x->session->user.group, &x->settings);
-    x->session->request = r->cancel_arg = x;
-    x->session->wake = share_wake;
+    queue_settings(b, x->user.group, &x->settings);
+    r->cancel_arg = &x->visitor;
     r->cancel = share_cancel;
     x->warm.again = tour_warmed;
     x->deadline_ns = os_mono_ns(b->shard->os) + wait_ms * 1000000;
@@ -506,6 +522,33 @@ static void share_begin(struct share_request *x)
     x->full = x->in.max_records <= 0 || x->in.max_bytes <= 0; /* it only waits */
     if (x->fetches) tour_plan(x);
     acks_send(x);
+}
+
+static void session_visit(struct os_msg *m, void *owner)
+{
+    struct share_request *x = CONTAINER_OF(m, struct share_request, tour);
+    struct shard *s = owner;
+    x->error = session_enter(s->broker, x);
+    m->run = session_visited;
+    shard_send(s, x->user.shard, m);
+}
+
+static void share_begin(struct share_request *x)
+{
+    struct broker *b = req_broker(x->r);
+    struct conn *c = x->r->conn;
+    x->error = share_check(x);
+    if (x->error || c->closing) {
+        share_refuse(x->r, x->error);
+        return;
+    }
+    c->share_sessions |= x->in.share_session_epoch == EPOCH_OPEN;
+    x->conn_id = c->id;
+    x->user = (struct queue_user){.group = x->in.group_id, .member = x->in.member_id};
+    x->visitor.wake = share_wake;
+    share_visitor_begin(b, &x->visitor, &x->user);
+    x->tour.run = session_visit;
+    shard_send(b->shard, share_session_shard(b, &x->user), &x->tour);
 }
 
 void api_share_fetch(struct req *r)

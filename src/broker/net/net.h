@@ -106,7 +106,7 @@ struct conn {
     char *principal;  /* "User:alice"; NULL: User:ANONYMOUS */
     char *also; /* what older releases made of its certificate, which old entries name; NULL: the same */
     struct login *login;
-    struct share_session *share_sessions; /* the first one */
+    bool share_sessions; /* it has opened some */
     struct list in_net;
     struct net *net;
     char peer[64];

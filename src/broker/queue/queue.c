@@ -20,9 +20,10 @@
 /* A session that has fetched from the queue. */
 struct holder {
     uint64_t member;
-    int shard;
     uint64_t session;
-    void (*wake)(struct broker *b, uint64_t session);
+    int shard; /* with ticket and wake: of its last fetch */
+    uint64_t ticket;
+    void (*wake)(struct broker *b, uint64_t ticket);
     struct list waiting;
     int64_t seen; /* it found too few bytes below this offset; -1: it found none */
 };
@@ -62,8 +63,8 @@ struct part *queue_part(const struct queue *q)
 /* ---- holders ---- */
 struct wake {
     struct os_msg msg;
-    void (*wake)(struct broker *b, uint64_t session);
-    uint64_t session;
+    void (*wake)(struct broker *b, uint64_t ticket);
+    uint64_t ticket;
     struct queue *queue; /* which waits for the message to return; or NULL */
     int home;
 };
@@ -81,7 +82,7 @@ static void wake_there(struct os_msg *m, void *owner)
 {
     struct wake *w = CONTAINER_OF(m, struct wake, msg);
     struct shard *s = owner;
-    w->wake(s->broker, w->session);
+    w->wake(s->broker, w->ticket);
     m->run = wake_back;
     if (w->queue) shard_send(s, w->home, m);
     else free(w);
@@ -91,7 +92,7 @@ static void holder_wake(struct queue *q, struct holder *h, bool returns)
 {
     struct shard *s = q->b->shard;
     struct wake *w = xmalloc(sizeof *w);
-    *w = (struct wake){{.run = wake_there}, h->wake, h->session, returns ? q : NULL, s->id};
+    *w = (struct wake){{.run = wake_there}, h->wake, h->ticket, returns ? q : NULL, s->id};
     q->waking |= returns;
     list_remove(&h->waiting);
     os_post(s->os, s->peers[h->shard]->os, &w->msg);
@@ -133,19 +134,14 @@ static bool holder_eq(const void *value, const void *key)
     return ((const struct holder *)value)->member == *(const uint64_t *)key;
 }
 
-static bool holder_is(const struct holder *h, const struct queue_user *u)
-{
-    return h->shard == u->shard && h->session == u->session;
-}
-
 static struct holder *holder_of(struct queue *q, const struct queue_user *u)
 {
     uint64_t member = member_of(q->b, u);
     struct holder *h = map_get(&q->holders, member, &member, holder_eq);
-    if (h && holder_is(h, u)) return h;
+    if (h && h->session == u->session) return h;
     if (h) list_remove(&h->waiting);
     else map_put(&q->holders, member, h = xmalloc(sizeof *h));
-    *h = (struct holder){.member = member, .shard = u->shard, .session = u->session, .wake = u->wake};
+    *h = (struct holder){.member = member, .session = u->session, .wake = u->wake};
     list_init(&h->waiting);
     q->doubted |= q->state == QUEUE_ACTIVE;
     return h;
@@ -375,6 +371,8 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     q->window.rules = settings->rules;
     q->committed = settings->committed;
     struct holder *h = holder_of(q, u);
+    h->shard = u->shard;
+    h->ticket = u->ticket;
     queue_poke(q);
     if (q->err) {
         rc = q->err;
@@ -424,7 +422,7 @@ void queue_leave(struct broker *b, const struct queue_user *u, struct uuid topic
     struct queue *q = queue_find(b, &(struct share_key){u->group, topic, partition});
     uint64_t member = member_of(b, u);
     struct holder *h = q ? map_get(&q->holders, member, &member, holder_eq) : NULL;
-    if (!h || !holder_is(h, u)) return; /* a newer session of the member has its locks */
+    if (!h || h->session != u->session) return; /* a newer session of the member has its locks */
     list_remove(&h->waiting);
     free(map_del(&q->holders, member, &member, holder_eq));
     window_release(&q->window, member, os_mono_ms(b->shard->os));

@@ -13,10 +13,11 @@
 /* A member's session, as queues know it. */
 struct queue_user {
     struct slice group, member;
-    int shard;        /* of the session */
-    uint64_t session; /* its number there */
-    /* Runs on that shard: the member should fetch again. The session may have ended. */
-    void (*wake)(struct broker *b, uint64_t session);
+    uint64_t session; /* tells the member's sessions apart */
+    /* wake runs on this shard when the fetch with this ticket should try again. It may be over by then. */
+    int shard;
+    uint64_t ticket;
+    void (*wake)(struct broker *b, uint64_t ticket);
 };
 
 struct queue_settings {

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>moldau</groupId>
   <artifactId>apache-kafka-libs</artifactId>
-  <version>4.4.0</version>
+  <version>4.3.1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.17</version></dependency>

@@ -34,13 +34,13 @@
     X(GROUP_SHARE_HEARTBEAT_INTERVAL_MS, "group.share.heartbeat.interval.ms", INT, "5000", MIN(1), READ_ONLY, EFFECT, "How often members of share groups send a heartbeat.") \
     X(GROUP_SHARE_MIN_HEARTBEAT_INTERVAL_MS, "group.share.min.heartbeat.interval.ms", INT, "5000", MIN(1), READ_ONLY, EFFECT, "Minimum heartbeat interval allowed for a share group.") \
     X(GROUP_SHARE_MAX_HEARTBEAT_INTERVAL_MS, "group.share.max.heartbeat.interval.ms", INT, "15000", MIN(1), READ_ONLY, EFFECT, "Maximum heartbeat interval allowed for a share group.") \
-    X(GROUP_SHARE_ASSIGNMENT_INTERVAL_MS, "group.share.assignment.interval.ms", INT, "1000", MIN(0), CLUSTER, EFFECT, "Minimum time between assignments of a share group.") \
+    X(GROUP_SHARE_ASSIGNMENT_INTERVAL_MS, "group.share.assignment.interval.ms", INT, "1000", MIN(0), CLUSTER, NO_EFFECT, "Minimum time between assignments of a share group.") \
     X(GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS, "group.share.min.assignment.interval.ms", INT, "0", MIN(0), READ_ONLY, EFFECT, "Minimum assignment interval allowed for a share group.") \
     X(GROUP_SHARE_MAX_ASSIGNMENT_INTERVAL_MS, "group.share.max.assignment.interval.ms", INT, "15000", MIN(0), READ_ONLY, EFFECT, "Maximum assignment interval allowed for a share group.") \
     X(GROUP_SHARE_ASSIGNOR_OFFLOAD_ENABLE, "group.share.assignor.offload.enable", BOOLEAN, "true", ANY, CLUSTER, NO_EFFECT | HIDDEN, "Whether a background thread computes the assignments of share groups.") \
     X(GROUP_SHARE_MAX_SIZE, "group.share.max.size", INT, "200", RANGE(1, 1000), READ_ONLY, EFFECT, "Maximum number of members of a share group.") \
     X(GROUP_SHARE_MAX_SHARE_SESSIONS, "group.share.max.share.sessions", INT, "2000", MIN(1), READ_ONLY, EFFECT, "Share sessions that the broker caches.") \
-    X(GROUP_SHARE_ASSIGNORS, "group.share.assignors", LIST, "simple", LIST_SOME(NULL), READ_ONLY, EFFECT, "Assignors of share groups; the first is the default.") \
+    X(GROUP_SHARE_ASSIGNORS, "group.share.assignors", LIST, "simple", LIST_SOME(NULL), READ_ONLY, NO_EFFECT, "Assignors of share groups; the first is the default.") \
     X(GROUP_SHARE_DELIVERY_COUNT_LIMIT, "group.share.delivery.count.limit", INT, "5", RANGE(2, 10), READ_ONLY, EFFECT, "Maximum number of delivery attempts for a record in a share group.") \
     X(GROUP_SHARE_MIN_DELIVERY_COUNT_LIMIT, "group.share.min.delivery.count.limit", INT, "2", RANGE(2, 5), READ_ONLY, EFFECT, "Minimum delivery count limit allowed for a share group.") \
     X(GROUP_SHARE_MAX_DELIVERY_COUNT_LIMIT, "group.share.max.delivery.count.limit", INT, "10", RANGE(5, 25), READ_ONLY, EFFECT, "Maximum delivery count limit allowed for a share group.") \
@@ -87,12 +87,12 @@
     X(OFFSETS_TOPIC_REPLICATION_FACTOR, "offsets.topic.replication.factor", SHORT, "3", MIN(1), READ_ONLY, EFFECT, "Number of replicas with which the offsets topic is created.") \
     X(OFFSETS_TOPIC_SEGMENT_BYTES, "offsets.topic.segment.bytes", INT, "104857600", MIN(1), READ_ONLY, EFFECT, "Segment size of the offsets topic.") \
     X(SHARE_COORDINATOR_THREADS, "share.coordinator.threads", INT, "1", MIN(1), READ_ONLY, NO_EFFECT, "Number of threads in the share coordinator. moldau runs it on its shards instead.") \
-    X(SHARE_COORDINATOR_APPEND_LINGER_MS, "share.coordinator.append.linger.ms", INT, "-1", MIN(-1), READ_ONLY, EFFECT, "How long the share coordinator batches records; -1 is automatic, 0 writes immediately.") \
+    X(SHARE_COORDINATOR_APPEND_LINGER_MS, "share.coordinator.append.linger.ms", INT, "-1", MIN(-1), READ_ONLY, NO_EFFECT, "How long the share coordinator batches records; -1 is automatic, 0 writes immediately.") \
     X(SHARE_COORDINATOR_CACHED_BUFFER_MAX_BYTES, "share.coordinator.cached.buffer.max.bytes", INT, "1048588", MIN(524288), CLUSTER, NO_EFFECT, "Maximum write buffer the share coordinator keeps for reuse.") \
     X(SHARE_COORDINATOR_LOAD_BUFFER_SIZE, "share.coordinator.load.buffer.size", INT, "5242880", MIN(1), READ_ONLY, NO_EFFECT, "Bytes read at once when share state is loaded.") \
     X(SHARE_COORDINATOR_SNAPSHOT_UPDATE_RECORDS_PER_SNAPSHOT, "share.coordinator.snapshot.update.records.per.snapshot", INT, "500", RANGE(0, 500), READ_ONLY, EFFECT, "Updates of a share partition between snapshots.") \
     X(SHARE_COORDINATOR_COLD_PARTITION_SNAPSHOT_INTERVAL_MS, "share.coordinator.cold.partition.snapshot.interval.ms", INT, "300000", MIN(1), READ_ONLY, EFFECT | HIDDEN, "How often share partitions without traffic are written as a snapshot.") \
-    X(SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC, "share.coordinator.state.topic.compression.codec", INT, "0", ANY, READ_ONLY, EFFECT, "Compression of the share state topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.") \
+    X(SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC, "share.coordinator.state.topic.compression.codec", INT, "0", ANY, READ_ONLY, NO_EFFECT, "Compression of the share state topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR, "share.coordinator.state.topic.min.isr", SHORT, "2", MIN(1), READ_ONLY, EFFECT, "min.insync.replicas of the share state topic.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS, "share.coordinator.state.topic.num.partitions", INT, "50", MIN(1), READ_ONLY, EFFECT, "Number of partitions with which the share state topic is created.") \
     X(SHARE_COORDINATOR_STATE_TOPIC_PRUNE_INTERVAL_MS, "share.coordinator.state.topic.prune.interval.ms", INT, "300000", MIN(1), READ_ONLY, EFFECT | HIDDEN, "How often the share state topic is trimmed.") \

@@ -870,7 +870,9 @@ TEST(records_that_cannot_be_read_are_refused)
     CHECK_INT(grp_step(&s, &ev, &e), ERR_FORMAT);
     ev.record.key = slice_of("\0", 1);
     CHECK_INT(grp_step(&s, &ev, &e), ERR_FORMAT);
-    ev.record.key = slice_of("\0\12x", 3); /* of another kind of group */
+    ev.record.key = slice_of("\0\12x", 3); /* a share member's, cut short */
+    CHECK_INT(grp_step(&s, &ev, &e), ERR_FORMAT);
+    ev.record.key = slice_of("\0\144x", 3); /* of an unknown kind of group */
     CHECK_INT(grp_step(&s, &ev, &e), 0);
     grp_effects_fini(&e);
     grp_fini(&s);

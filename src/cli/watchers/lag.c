@@ -224,7 +224,9 @@ int lag_main(int argc, char **argv)
               "       moldau lag explain GROUP --bootstrap-server HOST:PORT\n"
               "Monitors consumer lag and serves Burrow's HTTP API, or explains why a group is stuck.",
               options, &rest, &rest_n);
-    if (rest_n == 2 && strcmp(rest[0], "explain") == 0) return lag_explain(options, rest[1]);
+    const char *explained = rest_n == 2 && strcmp(rest[0], "explain") == 0 ? rest[1] : NULL;
+    free(rest);
+    if (explained) return lag_explain(options, explained);
     if (rest_n) tool_usage_error("Unexpected arguments; the only subcommand is moldau lag explain GROUP.");
     if (cli_given(options, "record")) return lag_record(options, cli_value(options, "record"));
     if (cli_given(options, "watch")) return lag_watch(options);
@@ -249,6 +251,5 @@ int lag_main(int argc, char **argv)
     lag_config_fini(&config);
     strbuf_fini(&why);
     cli_options_free(options);
-    free(rest);
     return rc ? 1 : 0;
 }

@@ -38,8 +38,9 @@ BACKGROUND_SECONDS = 4800
 # These measure how long the product takes, so they run first and one at a time, with only the background beside them.
 ALONE = ("attacks.test", "flood.test")
 # Temporary files lie in memory where there is room: a broker that stops syncs its whole file system, and so would wait for every
-# other test's data. These are about disks, or need what only a real file system has.
-ON_DISK = ("unit ", "long-", "broker.test", "faults.", "log-dirs.", "cluster-disks.", "refused-calls.", "image.", "deb.", "service.", "quickstart.")
+# other test's data. These are about disks, need what only a real file system has, or mount over MEMORY.
+ON_DISK = ("unit ", "long-", "broker.test", "faults.", "log-dirs.", "cluster-disks.", "refused-calls.", "image.", "deb.", "service.", "quickstart.",
+           "wheel.", "ephemeral.")
 MEMORY, MEMORY_BYTES = "/dev/shm", 16 << 30
 # The kernel shares the processors among sessions before it looks at priorities, unless that is turned off.
 LOWEST = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', "sh"]

@@ -11,7 +11,7 @@ static int by_tp(const void *a, const void *b)
 {
     return grp_tp_cmp(a, b);
 }
-const struct grp_tp *grp_tps_find(const struct grp_tps *s, const struct grp_tp *key)
+struct grp_tp *grp_tps_find(const struct grp_tps *s, const struct grp_tp *key)
 {
     return s->n ? bsearch(key, s->v, s->n, sizeof *s->v, by_tp) : NULL;
 }

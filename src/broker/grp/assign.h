@@ -20,7 +20,7 @@ struct grp_tps {
     size_t n;
 };
 int grp_tp_cmp(const struct grp_tp *a, const struct grp_tp *b);
-const struct grp_tp *grp_tps_find(const struct grp_tps *s, const struct grp_tp *key);
+struct grp_tp *grp_tps_find(const struct grp_tps *s, const struct grp_tp *key);
 static inline void grp_tps_free(struct grp_tps *s)
 {
     free(s->v);

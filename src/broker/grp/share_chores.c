@@ -11,12 +11,6 @@
 #define RETRY_MS 1000
 #define FORGOTTEN (-1)
 
-static struct grp_tp *partition_find(struct share_group *k, const struct grp_tp *key)
-{
-    const struct grp_tp *tp = grp_tps_find(&k->partitions, key);
-    return tp ? &k->partitions.v[tp - k->partitions.v] : NULL;
-}
-
 /* Share coordinators drop the state of deleted topics by themselves. */
 static void partitions_prune(const struct grp_ctx *c, struct share_group *k)
 {
@@ -44,7 +38,7 @@ static void chores_begin(struct grp_ctx *c, struct share_group *k, struct grp_ch
     size_t n = k->partitions.n;
     k->partitions.v = xrealloc(k->partitions.v, (n + x->n + 1) * sizeof *k->partitions.v);
     for (size_t i = 0; i < x->n; i++) {
-        struct grp_tp *tp = partition_find(k, &x->v[i].tp);
+        struct grp_tp *tp = grp_tps_find(&k->partitions, &x->v[i].tp);
         if (!tp) tp = &k->partitions.v[n++];
         *tp = (struct grp_tp){x->v[i].tp.topic, x->v[i].tp.partition, SHARE_PENDING};
     }
@@ -63,7 +57,7 @@ void share_chores_end(struct grp_ctx *c, struct grp_group *g)
     bool any = false;
     k->busy_ms = k->retry_ms = 0;
     for (size_t i = 0; i < x->n; i++) {
-        struct grp_tp *tp = partition_find(k, &x->v[i].tp);
+        struct grp_tp *tp = grp_tps_find(&k->partitions, &x->v[i].tp);
         bool failed = x->v[i].error && x->v[i].error != KERR_FENCED_STATE_EPOCH; /* it has newer state */
         if (failed) k->retry_ms = c->mono_ms + RETRY_MS;
         if (failed || !tp) continue;
@@ -88,7 +82,7 @@ bool share_chores_for_topics(struct grp_ctx *c, struct grp_group *g)
         struct grp_topic t;
         if (!grp_topic_by_name(c->ev->world, name->name, &t)) continue;
         for (int32_t p = 0; p < t.partitions && x->n < HEARTBEAT_CHORES_MAX; p++) {
-            const struct grp_tp key = {t.id, p, 0}, *tp = partition_find(k, &key);
+            const struct grp_tp key = {t.id, p, 0}, *tp = grp_tps_find(&k->partitions, &key);
             if (!tp || tp->epoch != SHARE_READY)
                 x->v[x->n++] = (struct grp_chore){.tp = key, .start_offset = -1};
         }

@@ -177,8 +177,7 @@ static void append_there(struct os_msg *m, void *owner)
     struct dead_letters *d = CONTAINER_OF(m, struct dead_letters, msg);
     struct shard *s = owner;
     struct part *p;
-    d->append = (struct part_append){
-        .records = kp_writer_slice(&d->batch), .acks_all = true, .timeout_ms = WRITE_MS, .done = append_done};
+    d->append.records = kp_writer_slice(&d->batch);
     d->append.err = hosted_part(s->broker, d->topic_id, d->partition, -1, true, &p);
     if (d->append.err) append_done(&d->append, s);
     else part_append(p, &d->append);
@@ -286,6 +285,7 @@ void dead_letters_send(struct queue *q)
     d->generation = q->generation;
     d->topic = slice_own(topic);
     d->home = q->b->shard->id;
+    d->append = (struct part_append){.acks_all = true, .timeout_ms = WRITE_MS, .done = append_done};
     d->warm.again = letters_write;
     d->create =
         (struct auto_create){.names = &d->topic, .names_n = 1, .dead_letters = true, .done = topic_created};

@@ -91,8 +91,9 @@ static void window_extend(struct window *w, int64_t end)
 /* ---- stored progress ---- */
 void window_clear(struct window *w)
 {
+    const struct window empty = {.rules = w->rules};
     free(w->runs);
-    *w = (struct window){.rules = w->rules};
+    memcpy(w, &empty, sizeof empty);
 }
 
 int window_load(struct window *w, const struct share_progress *p)

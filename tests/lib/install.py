@@ -178,9 +178,17 @@ def family():
 
 
 def exactly():
-    """The command that runs programs made with Kafka Streams, Connect and Spring Kafka."""
+    """The command that runs programs made with Kafka Streams and Spring Kafka."""
     d = with_pom("exactly")
     return java_command(d + "/libs", d)
+
+
+def connect():
+    """The command that runs Apache's Connect with the release's jars: the file connector needs a runtime of its own version."""
+    pom = ROOT + "/packaging/release/libs/pom.xml"
+    with open(pom) as f:
+        d = once("connect", f.read(), lambda d: sh("mvn", "-q", "-f", shutil.copy(pom, d), timeout=900))
+    return java_command(d, d)
 
 
 def iam_module(version):

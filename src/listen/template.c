@@ -529,6 +529,9 @@ int moldau_template_in_transaction(struct moldau_template *t, int (*f)(struct mo
     if (rc == 0 && f(t, arg) != 0) {
         template_abort(t);
         strbuf_add_cstr(&text, "the transaction was aborted by its callback");
+        char cause[300];
+        rd_kafka_resp_err_t fatal = rd_kafka_fatal_error(t->rk, cause, sizeof cause);
+        if (fatal) strbuf_printf(&text, "; the producer has failed: %s (%s)", rd_kafka_err2str(fatal), cause);
         rc = -1;
     } else if (rc == 0) rc = template_commit(t, NULL, NULL, &text);
     return told(rc, &text, why, why_n);

@@ -335,6 +335,12 @@ static int send_two(struct moldau_template *t, void *arg)
     return strcmp(arg, "no") == 0;
 }
 
+static int send_and_wait(struct moldau_template *t, void *arg)
+{
+    char why[300];
+    return send_two(t, arg) || moldau_template_flush(t, 20000, why, sizeof why) || send_two(t, arg);
+}
+
 /* Against a cluster with a coordinator; "tx" has "yes yes fine fine" for who reads what was committed. */
 static void transactions(void)
 {
@@ -361,6 +367,14 @@ static void transactions(void)
     why[0] = 0;
     check("the older one is told that it is fenced",
           moldau_template_in_transaction(t, send_two, yes, why, sizeof why) == -1 && strstr(why, "fenced"),
+          why);
+    moldau_template_free(t);
+    t = moldau_template_new(&o, why, sizeof why);
+    check("a third takes it over", moldau_template_in_transaction(t, send_two, no, why, sizeof why) == -1,
+          why);
+    check("fencing is named when the callback meets it first",
+          moldau_template_in_transaction(newer, send_and_wait, yes, why, sizeof why) == -1 &&
+              strstr(why, "fenced"),
           why);
     moldau_template_free(t);
     moldau_template_free(newer);

@@ -476,19 +476,16 @@ static void check_names(const struct configs *c, bool set)
         if (!wrong++)
             fprintf(
                 stderr,
-                "Only %s configs can be %s for '%s' using --bootstrap-server. Unexpected config names: %s%s",
+                "Only %s configs can be %s for '%s' using --bootstrap-server. Unexpected config names: %s",
                 what, set ? "added" : "deleted",
                 ip     ? "ips"
                 : user ? "users"
                        : "clients",
-                ip    ? ""
-                : set ? "Set("
-                      : "ArrayBuffer(",
                 name);
-        else fprintf(stderr, "%s%s", ip ? "," : ", ", name);
+        else fprintf(stderr, ",%s", name);
     }
     if (!wrong) return;
-    fprintf(stderr, ip ? "\n" : ")\n");
+    fprintf(stderr, "\n");
     exit(1);
 }
 static void check_quotas(const struct configs *c)

@@ -219,7 +219,7 @@ static void letters_call(struct dead_letters *d, int32_t leader)
 }
 
 /* ---- the topic ---- */
-/* Whoever may change a group's settings must not be able to write to any topic that way. */
+/* The right to change a group's settings must not give write access to arbitrary topics. */
 static const char *topic_refusal(const struct broker *b, struct slice name, bool exists)
 {
     struct slice prefix = slice_cstr(conf_str(&b->conf, CONF_ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX));

@@ -1,5 +1,5 @@
 #include "broker/tokens.h"
-#include "auth/base64.h"
+#include "base/base64.h"
 #include "base/hash.h"
 #include "broker/broker.h"
 #include "kp/remove_delegation_token_record.h"

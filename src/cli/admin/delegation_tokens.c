@@ -1,7 +1,7 @@
 /* moldau delegation-tokens: what kafka-delegation-tokens.sh of Apache Kafka 4.4 does. */
 #include "cli/report.h"
 #include "cli/tools.h"
-#include "auth/base64.h"
+#include "base/base64.h"
 #include "kp/create_delegation_token.h"
 #include "kp/describe_delegation_token.h"
 #include "kp/expire_delegation_token.h"

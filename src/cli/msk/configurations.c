@@ -1,6 +1,6 @@
 /* Configurations: settings of brokers by name, in revisions that never change. A revision keeps its text in
  * base64, as it is sent. */
-#include "auth/base64.h"
+#include "base/base64.h"
 #include "conf/conf.h"
 #include "msk/msk_int.h"
 

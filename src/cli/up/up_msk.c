@@ -5,7 +5,7 @@
  *   control.json               the last file that is made: with it the folder is whole. What the control
  * plane knows credentials, policy.json   the keys, and what they may do secrets/NAME.json          names and
  * passwords for SCRAM clusters/NAME-xxxxxxxx/    each a folder of moldau up --brokers */
-#include "auth/base64.h"
+#include "base/base64.h"
 #include "up/up_certs.h"
 #include "up/up_fleet.h"
 #include "msk/nodes.h"

@@ -1,6 +1,6 @@
 /* Topics as Amazon MSK's control plane tells of them and changes them. Their settings travel as server
  * properties do: lines name=value in base64. */
-#include "auth/base64.h"
+#include "base/base64.h"
 #include "up/up_fleet.h"
 #include "kp/create_partitions.h"
 #include "kp/create_topics.h"

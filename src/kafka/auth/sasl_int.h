@@ -2,7 +2,7 @@
 #ifndef MOLDAU_SASL_INT_H
 #define MOLDAU_SASL_INT_H
 
-#include "auth/base64.h"
+#include "base/base64.h"
 #include "auth/sasl.h"
 
 struct sasl {

@@ -65,6 +65,7 @@ CLUSTER_MUTANTS = [
 SHARE_MUTANTS = [
     ("accepted-before-it-is-stored", "src/broker/queue/queue.c", "a->err || a->change <= q->window.saved", "true", 80),
     ("locks-never-expire", "src/broker/share/window.c", "(r->member == member || r->until_ms <= now_ms)", "(r->member == member || now_ms < 0)", 80),
+    ("locks-last-for-days", "src/broker/share/window.c", "r->until_ms = t->now_ms + w->rules.lock_ms;", "r->until_ms = t->now_ms + 1000000000;", 80),
     ("gaps-taken-for-done", "src/broker/share/window.c", "window_extend(w, r.first);", "window_skip(w, w->end, r.first - 1);", 80),
     ("deliveries-forgotten", "src/broker/share/window.c", ".deliveries = b->delivery_count", ".deliveries = 0", 80),
     ("updates-not-loaded", "src/broker/share/keeper.c", "return e ? update_load(", "return false ? update_load(", 80),

@@ -1,6 +1,9 @@
 /* The loop and its timers. */
 #include "shard/shard.h"
 
+/* More in one turn means that a timer keeps setting itself to a time that has passed. */
+#define TURN_TIMERS_MAX 1000000
+
 static int64_t visited(void *owner)
 {
     struct shard *s = owner;
@@ -34,7 +37,8 @@ void shard_turn(struct shard *s, int64_t deadline_ns)
 {
     os_turn(s->os, min_i64(deadline_ns, heap_first_key(&s->timers)), s);
     int64_t now = os_mono_ns(s->os);
-    while (heap_first_key(&s->timers) <= now) {
+    for (size_t fired = 0; heap_first_key(&s->timers) <= now; fired++) {
+        VERIFY(fired < TURN_TIMERS_MAX);
         struct timer *t = CONTAINER_OF(heap_first(&s->timers), struct timer, node);
         timer_cancel(s, t);
         t->fire(t, s);

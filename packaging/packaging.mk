@@ -51,11 +51,11 @@ $(B)/wheel.stamp: $(PORTABLE_FILES) packaging/wheel_backend.py $(wildcard packag
 RELEASE := $(B)/release
 ARCHIVE := $(DIST)/moldau-$(VERSION)-linux-$(shell uname -m).tar.gz
 dist-files: $(ARCHIVE)
-$(ARCHIVE): $(PORTABLE_FILES) $(wildcard README.md bin bin/* docs/* packaging/release/*/*)
+$(ARCHIVE): $(PORTABLE_FILES) $(wildcard README.md bin bin/* docs/* examples/grafana/* packaging/release/*/*)
 	@echo "  PACK  $@"
 	@rm -rf $(RELEASE)
 	@mkdir -p $(RELEASE) $(@D)
-	@cp -RP $(PORTABLE)/* packaging/release/* README.md docs $(RELEASE)
+	@cp -RP $(PORTABLE)/* packaging/release/* README.md docs examples/grafana $(RELEASE)
 	@cp -P bin/* $(RELEASE)/bin
 	@chmod -R u=rwX,go=rX $(RELEASE)
 	@tar -czf $@.tmp -C $(B) --sort=name --owner=0 --group=0 --transform 's/^release/moldau-$(VERSION)/S' release
@@ -64,7 +64,7 @@ $(ARCHIVE): $(PORTABLE_FILES) $(wildcard README.md bin bin/* docs/* packaging/re
 # make deb: what `make install` installs, and a service.
 deb-files: $(B)/deb.stamp
 $(B)/deb.stamp: $(addprefix $(B)/,moldau moldau-tools moldau-experiment lib/$(LIB_SO) lib/$(BROKER_SO)) Makefile \
-		$(wildcard bin bin/* docs/* examples/systemd/* packaging/debian/*) | all-files lib-files
+		$(wildcard bin bin/* docs/* examples/systemd/* examples/grafana/* packaging/debian/*) | all-files lib-files
 	@rm -rf $(B)/deb $(DIST)/*.deb
 	@mkdir -p $(DIST)
 	@$(MAKE) -s install PREFIX=/usr DESTDIR=$(B)/deb/moldau

@@ -42,6 +42,10 @@ int64_t os_resident_bytes(void)
 {
     return 0;
 }
+struct os_usage os_process_usage(void)
+{
+    return (struct os_usage){0};
+}
 int os_open_files(void)
 {
     return 0;

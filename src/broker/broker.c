@@ -308,6 +308,7 @@ void broker_fini(struct broker *b)
     parts_fini(&b->parts);
     LIST_FOREACH(l, &b->unopened) unopened_free(LIST_ENTRY(l, struct unopened, link));
     LIST_FOREACH(l, &b->bygones) free(LIST_ENTRY(l, struct bygone, link));
+    traffic_fini(&b->traffic);
     image_fini(&b->image);
     access_fini(&b->access);
     audit_fini(&b->audit);

@@ -2,6 +2,7 @@
 #ifndef MOLDAU_BROKER_H
 #define MOLDAU_BROKER_H
 
+#include "broker/traffic.h"
 #include "base/logline.h"
 #include "broker/access.h"
 #include "broker/audit.h"
@@ -28,7 +29,7 @@ struct node {
     } * dirs;
     int dirs_n;
     int *locks, locks_n; /* the open .lock files of the directories */
-    char *meta_dir; /* of the metadata log: one of dirs, or a directory of its own */
+    char *meta_dir;      /* of the metadata log: one of dirs, or a directory of its own */
     struct uuid meta_dir_id;
     bool formatted; /* by this start, and not by `storage format` */
     int64_t broker_epoch;
@@ -98,9 +99,11 @@ struct broker {
     bool pid_asked;
     struct timer tick;
     int64_t bytes_out; /* of records, in answers to fetches */
-    int64_t retain_ns; /* when retention is due next */
-    bool retaining;    /* the round of upkeep under way looks at retention too */
-    size_t tick_at;    /* where the round under way goes on in the map of partitions; 0: none is */
+    struct traffic traffic;
+    int64_t isr_shrinks, isr_expands, unclean_elections; /* since the start; shard 0 */
+    int64_t retain_ns;                                   /* when retention is due next */
+    bool retaining; /* the round of upkeep under way looks at retention too */
+    size_t tick_at; /* where the round under way goes on in the map of partitions; 0: none is */
     const struct journal *journal; /* what an earlier run left; empty once every partition is open */
     struct list unopened;
     struct list bygones;
@@ -212,6 +215,12 @@ bool controller_joins(const struct broker *zero);
 void controller_node_seen(struct broker *zero, struct conn *c, int32_t node_id);
 /* Whether this node is the active controller. Shard 0. */
 bool controller_decides(const struct broker *zero);
+/* Whether it is, and is making a change rather than replaying the log. */
+bool controller_changing(const struct broker *zero);
+/* This node's place in the quorum, even if it is the only node. Returns the end of its metadata log. Shard 0.
+ */
+struct raft_status;
+int64_t controller_status(const struct broker *zero, struct raft_status *out);
 /* Whether the quorum counts this node's vote. Shard 0. */
 bool controller_has_voter(const struct broker *zero, int32_t node_id);
 /* Whether the log shall say again what a broker does wrong: once a minute. Shard 0. */

@@ -1,6 +1,7 @@
 /* Names and labels are those of Amazon MSK's open monitoring, that is of Prometheus' JMX exporter in front of
- * Apache Kafka; what Kafka has no name for begins with moldau_. */
+ * Apache Kafka; what Kafka has no name for begins with moldau_. boards.c adds the lower-case names. */
 #include "broker/gauges.h"
+#include "broker/boards.h"
 #include "coord/groups.h"
 #include "broker/telemetry.h"
 #include "broker/unopened.h"
@@ -18,7 +19,7 @@ static void put(struct strbuf *b, const char *name, const char *label, int64_t v
     strbuf_printf(b, "%s{name=\"%s\",} %lld.0\n", name, label, (long long)value);
 }
 
-static void head(struct strbuf *b, const char *name, const char *type, const char *help)
+void gauges_head(struct strbuf *b, const char *name, const char *type, const char *help)
 {
     strbuf_printf(b, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
@@ -52,7 +53,25 @@ static void write_times(struct strbuf *t, struct gauges *g)
                           attribute, kp_api_find(key)->name, v);
         }
     }
-    for (size_t i = 0; i < NELEMS(g->times); i++) free(g->times[i]);
+}
+
+static struct cluster_counts count_cluster(const struct broker *b)
+{
+    struct cluster_counts c = {0};
+    MAP_FOREACH(it, const struct image_topic, t, &b->image.by_id)
+    {
+        c.topics++;
+        c.partitions += t->parts_n;
+        for (int32_t k = 0; k < t->parts_n; k++) {
+            const struct image_part *p = &t->parts[k];
+            c.leaderless += p->leader < 0;
+            c.unpreferred += p->replicas_n && p->leader != p->replicas[0];
+            c.under_replicated += p->leader == b->node->id && p->isr_n < p->replicas_n - p->adding_n;
+        }
+    }
+    for (int i = 0; i < b->image.brokers_n; i++) c.fenced_brokers += b->image.brokers[i].fenced;
+    c.active_brokers = b->image.brokers_n - c.fenced_brokers;
+    return c;
 }
 
 /* On shard 0, when all have told. */
@@ -62,74 +81,83 @@ static void write(struct broker *b, struct gauges *g)
     static const char manager[] = "kafka_server_ReplicaManager_Value", log[] = "kafka_log_LogManager_Value",
                       controller[] = "kafka_controller_KafkaController_Value",
                       rates[] = "kafka_server_BrokerTopicMetrics_Count";
-    int64_t all = 0, leaderless = 0, offline_dirs = 0, under_replicated = 0, fenced = 0;
-    int n;
-    struct image_topic **topics = image_sorted(&b->image, &n);
-    for (int i = 0; i < n; i++) {
-        all += topics[i]->parts_n;
-        for (int32_t k = 0; k < topics[i]->parts_n; k++) {
-            const struct image_part *p = &topics[i]->parts[k];
-            leaderless += p->leader < 0;
-            under_replicated += p->leader == b->node->id && p->isr_n < p->replicas_n - p->adding_n;
-        }
-    }
-    for (int i = 0; i < b->image.brokers_n; i++) fenced += b->image.brokers[i].fenced;
-    for (int i = 0; i < b->node->dirs_n; i++) offline_dirs += !b->node->dirs[i].online;
-    head(t, manager, "untyped", "kafka.server:name=None,type=ReplicaManager,attribute=Value");
+    const struct cluster_counts *c = &g->cluster;
+    gauges_head(t, manager, "untyped", "kafka.server:name=None,type=ReplicaManager,attribute=Value");
     put(t, manager, "PartitionCount", g->partitions);
     put(t, manager, "LeaderCount", g->leaders);
-    put(t, manager, "OfflineReplicaCount", g->offline + leaderless);
-    put(t, manager, "UnderReplicatedPartitions", under_replicated);
-    head(t, log, "untyped", "kafka.log:name=None,type=LogManager,attribute=Value");
-    put(t, log, "OfflineLogDirectoryCount", offline_dirs);
-    head(t, controller, "untyped", "kafka.controller:name=None,type=KafkaController,attribute=Value");
+    put(t, manager, "OfflineReplicaCount", g->offline + c->leaderless);
+    put(t, manager, "UnderReplicatedPartitions", c->under_replicated);
+    gauges_head(t, log, "untyped", "kafka.log:name=None,type=LogManager,attribute=Value");
+    put(t, log, "OfflineLogDirectoryCount", g->offline_dirs);
+    gauges_head(t, controller, "untyped", "kafka.controller:name=None,type=KafkaController,attribute=Value");
     put(t, controller, "ActiveControllerCount", controller_decides(b));
-    put(t, controller, "ActiveBrokerCount", b->image.brokers_n - fenced);
-    put(t, controller, "FencedBrokerCount", fenced);
-    put(t, controller, "GlobalTopicCount", n);
-    put(t, controller, "GlobalPartitionCount", all);
-    put(t, controller, "OfflinePartitionsCount", g->offline + leaderless);
-    head(t, rates, "untyped", "kafka.server:name=None,type=BrokerTopicMetrics,attribute=Count");
+    put(t, controller, "ActiveBrokerCount", c->active_brokers);
+    put(t, controller, "FencedBrokerCount", c->fenced_brokers);
+    put(t, controller, "GlobalTopicCount", c->topics);
+    put(t, controller, "GlobalPartitionCount", c->partitions);
+    put(t, controller, "OfflinePartitionsCount", g->offline + c->leaderless);
+    gauges_head(t, rates, "untyped", "kafka.server:name=None,type=BrokerTopicMetrics,attribute=Count");
     put(t, rates, "MessagesInPerSec", g->messages_in);
     put(t, rates, "BytesInPerSec", g->bytes_in);
     put(t, rates, "BytesOutPerSec", g->bytes_out);
-    head(t, "moldau_share_partitions", "gauge",
-         "Partitions that share groups are consuming from this broker, once for each group.");
+    gauges_head(t, "moldau_share_partitions", "gauge",
+                "Partitions that share groups are consuming from this broker, once for each group.");
     strbuf_printf(t, "moldau_share_partitions %lld\n", (long long)g->queues);
-    head(t, "moldau_partition_fenced", "gauge",
-         "Partitions that return KAFKA_STORAGE_ERROR for some or all requests, by reason; see the log for "
-         "details.");
+    gauges_head(
+        t, "moldau_partition_fenced", "gauge",
+        "Partitions that return KAFKA_STORAGE_ERROR for some or all requests, by reason; see the log for "
+        "details.");
     if (g->fenced.n) strbuf_add(t, g->fenced.s, g->fenced.n);
     for (int i = 0; i < GRP_NOTES_N; i++) {
-        head(t, tally_name((enum grp_note_kind)i), "counter", tally_help((enum grp_note_kind)i));
+        gauges_head(t, tally_name((enum grp_note_kind)i), "counter", tally_help((enum grp_note_kind)i));
         strbuf_add_slice(t, strbuf_slice(&g->groups[i]));
     }
     for (int i = 0; i < QUOTA_GAUGES_N; i++) {
-        head(t, quota_gauges[i].name, "untyped", quota_gauges[i].help);
+        gauges_head(t, quota_gauges[i].name, "untyped", quota_gauges[i].help);
         strbuf_add_slice(t, strbuf_slice(&g->quotas[i]));
     }
     write_times(t, g);
-    head(t, "kafka_server_socket_server_metrics_connection_count", "untyped", "Number of open connections.");
+    gauges_head(t, "kafka_server_socket_server_metrics_connection_count", "untyped",
+                "Number of open connections.");
     strbuf_printf(t, "kafka_server_socket_server_metrics_connection_count{listener=\"all\",} %lld.0\n",
                   (long long)g->connections);
-    head(t, "kafka_log_LogCleanerManager_Value", "untyped",
-         "kafka.log:name=None,type=LogCleanerManager,attribute=Value");
+    gauges_head(t, "kafka_log_LogCleanerManager_Value", "untyped",
+                "kafka.log:name=None,type=LogCleanerManager,attribute=Value");
     strbuf_printf(t, "kafka_log_LogCleanerManager_Value{name=\"max-dirty-percent\",} %.1f\n", g->dirty);
-    head(t, "process_open_fds", "gauge", "Number of open file descriptors.");
+    gauges_head(t, "process_open_fds", "gauge", "Number of open file descriptors.");
     strbuf_printf(t, "process_open_fds %d.0\n", os_open_files());
-    head(t, "process_resident_memory_bytes", "gauge", "Resident memory size in bytes.");
+    gauges_head(t, "process_resident_memory_bytes", "gauge", "Resident memory size in bytes.");
     strbuf_printf(t, "process_resident_memory_bytes %lld.0\n", (long long)os_resident_bytes());
     telemetry_write(b, t);
+}
+
+static void write_on_pool(struct os_job *j)
+{
+    struct gauges *g = CONTAINER_OF(j, struct gauges, job);
+    boards_finish(g->boards, g->text);
+}
+
+static void written(struct os_job *j, void *owner)
+{
+    struct gauges *g = CONTAINER_OF(j, struct gauges, job);
+    (void)owner;
+    g->done(g);
 }
 
 static void finish(struct os_msg *m, void *owner)
 {
     struct gauges *g = CONTAINER_OF(m, struct gauges, msg);
-    write(((struct shard *)owner)->broker, g);
+    struct broker *b = ((struct shard *)owner)->broker;
+    g->cluster = count_cluster(b);
+    for (int i = 0; i < b->node->dirs_n; i++) g->offline_dirs += !b->node->dirs[i].online;
+    write(b, g);
+    boards_write_node(g->boards, b, g);
+    for (size_t i = 0; i < NELEMS(g->times); i++) free(g->times[i]);
     strbuf_fini(&g->fenced);
     for (int i = 0; i < GRP_NOTES_N; i++) strbuf_fini(&g->groups[i]);
     for (int i = 0; i < QUOTA_GAUGES_N; i++) strbuf_fini(&g->quotas[i]);
-    g->done(g);
+    g->job = (struct os_job){.run = write_on_pool, .done = written};
+    os_submit(b->shard->os, &g->job);
 }
 
 static void visit(struct os_msg *m, void *owner)
@@ -166,6 +194,7 @@ static void visit(struct os_msg *m, void *owner)
     g->messages_in += b->parts.messages_in;
     g->bytes_in += b->parts.bytes_in;
     g->bytes_out += b->bytes_out;
+    boards_visit(g->boards, b);
     int next = s->id + 1 < s->n ? s->id + 1 : 0;
     if (next == 0) m->run = finish;
     shard_send(s, next, m);
@@ -176,6 +205,7 @@ void gauges_ask(struct os *zero, struct gauges *g)
     strbuf_init(&g->fenced);
     for (int i = 0; i < GRP_NOTES_N; i++) strbuf_init(&g->groups[i]);
     for (int i = 0; i < QUOTA_GAUGES_N; i++) strbuf_init(&g->quotas[i]);
+    g->boards = boards_new(g->with_partitions);
     g->msg.run = visit;
     os_post_any(zero, &g->msg);
 }

@@ -22,6 +22,7 @@
 #include "base/hash.h"
 #include "ctl/feature.h"
 #include "ctl/ids.h"
+#include "kp/partition_change_record.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -343,11 +344,22 @@ static void topic_removed(void *arg, struct image_topic *t)
 {
     struct broker *b = arg;
     b->topics_version++;
+    traffic_topic_removed(&b->traffic, t->id);
     if (!b->serving) return;
     for (int32_t i = 0; i < t->parts_n; i++) note_change(b, t, i, true);
     groups_topic_removed(b, t);
     /* A new topic of this name must not meet the old one's offsets at the next start. */
     if (!timer_armed(&b->checkpoint_soon)) timer_set_ms(b->shard, &b->checkpoint_soon, CHECKPOINT_SOON_MS);
+}
+
+static void count_change(void *arg, const struct image_part *p, const struct kp_partition_change_record *r)
+{
+    struct broker *b = arg;
+    if (b->shard->id != 0) return;
+    b->unclean_elections += r->leader >= 0 && r->leader_recovery_state == 1 && controller_changing(b);
+    if (!b->serving || p->leader != b->node->id || r->isr_n < 0) return;
+    b->isr_shrinks += r->isr_n < p->isr_n;
+    b->isr_expands += r->isr_n > p->isr_n;
 }
 
 void broker_init_partitions(struct broker *b)
@@ -358,6 +370,7 @@ void broker_init_partitions(struct broker *b)
     b->reopen.fire = reopen;
     b->image.topic_grew = topic_grew;
     b->image.partition_changed = partition_changed;
+    b->image.partition_changing = count_change;
     b->image.topic_removed = topic_removed;
 }
 

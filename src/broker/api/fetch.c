@@ -114,6 +114,17 @@ static int64_t share_of(const struct fetch_want *w, int64_t *left, bool *first)
     return bytes;
 }
 
+static void fetch_count(const struct fetch *f, const struct fetch_part *x, int64_t bytes)
+{
+    struct broker *b = req_broker(f->r);
+    int64_t *counts = traffic_of(&b->traffic, &b->image, x->topic_id);
+    counts[TRAFFIC_FETCHES]++;
+    counts[TRAFFIC_FAILED_FETCHES] += traffic_is_failure(x->err);
+    if (f->replica < 0) counts[TRAFFIC_BYTES_OUT] += bytes;
+    else b->traffic.replication_bytes_out += bytes;
+    b->bytes_out += bytes;
+}
+
 static void fill(struct fetch *f, struct kp_fetch_response *out)
 {
     struct req *r = f->r;
@@ -125,7 +136,7 @@ static void fill(struct fetch *f, struct kp_fetch_response *out)
     for (int i = 0; i < f->wants_n; i++) {
         struct fetch_want *w = &f->wants[i];
         int64_t bytes = share_of(w, &left, &first);
-        req_broker(r)->bytes_out += bytes;
+        if (w->part) fetch_count(f, w->part, bytes);
         if (!belongs(f, w, bytes)) continue;
         struct kp_fetch_response_fetchable_topic *t =
             out->responses_n ? &out->responses[out->responses_n - 1] : NULL;

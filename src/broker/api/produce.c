@@ -16,6 +16,7 @@ struct piece {
     struct produce *produce;
     struct uuid topic_id;
     int32_t index;
+    uint32_t records_n;
     struct kp_produce_response_partition_produce *out;
 };
 struct produce {
@@ -80,6 +81,16 @@ static bool tells_log_start(int err)
            err != ERR_KAFKA_STORAGE_ERROR;
 }
 
+static void piece_count(const struct piece *x, struct broker *b)
+{
+    int64_t *counts = traffic_of(&b->traffic, &b->image, x->topic_id);
+    counts[TRAFFIC_PRODUCES]++;
+    counts[TRAFFIC_FAILED_PRODUCES] += traffic_is_failure(x->append.err);
+    if (x->append.err) return;
+    counts[TRAFFIC_RECORDS_IN] += x->records_n;
+    counts[TRAFFIC_BYTES_IN] += (int64_t)x->append.records.n;
+}
+
 static void piece_home(struct os_msg *m, void *owner)
 {
     (void)owner;
@@ -87,6 +98,7 @@ static void piece_home(struct os_msg *m, void *owner)
     struct produce *p = x->produce;
     struct part_append *a = &x->append;
     struct kp_produce_response_partition_produce *o = x->out;
+    piece_count(x, req_broker(p->r));
     if (a->err) {
         set_error(p, o, a->err, a->why);
         if (tells_log_start(a->err)) o->log_start_offset = a->log_start_offset;
@@ -156,6 +168,7 @@ static void piece_append(struct os_msg *m, void *owner)
         piece_done(&x->append, s);
         return;
     }
+    if (x->append.records.n >= BATCH_HEAD_BYTES) x->records_n = load_be32(batch + BATCH_AT_COUNT);
     if (x->append.records.n >= BATCH_HEAD_BYTES &&
         load_be16(batch + BATCH_AT_ATTRIBUTES) & BATCH_TRANSACTIONAL) {
         const struct admission_ask q = {

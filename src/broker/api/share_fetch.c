@@ -218,6 +218,7 @@ static int tour_stop(struct share_request *x, struct share_item *it, struct brok
     it->file = (struct req_file){it->got.range.seg->fd, it->got.range.pos};
     x->records += it->got.taking.records;
     x->bytes += it->got.range.bytes;
+    traffic_of(&b->traffic, &b->image, it->m.part.topic)[TRAFFIC_BYTES_OUT] += it->got.range.bytes;
     x->full = it->got.taking.suspect || x->records >= x->in.max_records || x->bytes >= x->bytes_max;
     /* A member that had to wait gets the first records at once: the other partitions just had none. */
     x->full |= x->tours > 1 && x->bytes >= x->in.min_bytes;

@@ -424,6 +424,23 @@ bool controller_decides(const struct broker *zero)
     return !zero->ctl->kraft || zero->ctl->active;
 }
 
+bool controller_changing(const struct broker *zero)
+{
+    return zero->ctl && zero->ctl->busy && controller_decides(zero);
+}
+
+int64_t controller_status(const struct broker *zero, struct raft_status *out)
+{
+    const struct controller *c = zero->ctl;
+    if (c->kraft) kraft_status(zero, out);
+    else
+        *out = (struct raft_status){.role = RAFT_LEADER,
+                                    .epoch = c->epoch,
+                                    .leader_id = zero->node->id,
+                                    .high_watermark = zero->image.offset + 1};
+    return c->log->end_offset;
+}
+
 #define TELL_MS 60000
 bool controller_tells(struct broker *zero, int32_t broker_id)
 {

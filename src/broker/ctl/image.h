@@ -87,6 +87,7 @@ static inline struct slice image_fact_record(const struct image_fact *f)
 }
 
 struct kp_client_quota_record;
+struct kp_partition_change_record;
 struct image {
     struct map by_name, by_id;
     struct map by_metric; /* those with '.' or '_' in their names, which are alike there */
@@ -116,6 +117,9 @@ struct image {
     void (*config_changed)(void *arg, int8_t type, struct slice resource);
     void (*fact_changed)(void *arg, enum image_kind kind, struct slice key); /* or went */
     void (*quota_changed)(void *arg, const struct kp_client_quota_record *r);
+    /* Unlike the others, this is called before the change. */
+    void (*partition_changing)(void *arg, const struct image_part *p,
+                               const struct kp_partition_change_record *r);
     void *arg;
     /* Between image_batch_begin and _end: the resource whose change is told when that of another one comes,
      * or the batch ends. */

@@ -107,6 +107,7 @@ static void apply_partition_change(struct image *im, const struct kp_partition_c
     struct image_topic *t = image_topic_by_id(im, r->topic_id);
     struct image_part *p = &t->parts[r->partition_id];
     int32_t replicas_n = r->replicas_n >= 0 ? r->replicas_n : p->replicas_n;
+    if (im->partition_changing) im->partition_changing(im->arg, p, r);
     if (r->leader != -2) {
         p->leader = r->leader;
         p->leader_epoch = (int32_t)((uint32_t)p->leader_epoch + 1);

@@ -135,6 +135,7 @@ struct parts {
     void *paid_arg;
     int64_t messages_in, bytes_in; /* appended since the start */
     int64_t uncut_bytes;           /* of them, since a turn was cut for their sake */
+    int64_t copied_bytes;          /* the part of bytes_in that came from leaders */
     struct kp_unpack *unpack;      /* these look into compressed batches; made when first needed */
     struct record_scan *scan;
     size_t check_at; /* where parts_check goes on in map */

@@ -179,6 +179,7 @@ static int copy_batch(struct part *p, struct slice *records, int64_t now_ms, str
         log_note_abort(p->log, &aborted);
     *records = slice_of(records->p + h.bytes, records->n - (size_t)h.bytes);
     p->home->bytes_in += h.bytes;
+    p->home->copied_bytes += h.bytes;
     return 0;
 }
 

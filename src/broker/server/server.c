@@ -93,6 +93,7 @@ static void make_page(void *arg, struct web_request *q)
     q->content_type = "text/plain; version=0.0.4; charset=utf-8";
     p->request = q;
     p->gauges.text = &q->text;
+    p->gauges.with_partitions = !slice_eq_cstr(slice_cstr(web_query(q, "partitions")), "false");
     p->gauges.done = page_made;
     gauges_ask(arg, &p->gauges);
 }

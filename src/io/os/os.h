@@ -208,6 +208,10 @@ int os_cpu_count(void);
 int os_log_files_max(void);
 int64_t os_resident_bytes(void);
 int os_open_files(void);
+struct os_usage {
+    int64_t cpu_us, disk_read_bytes, disk_written_bytes;
+};
+struct os_usage os_process_usage(void);
 /* SIGTERM and SIGINT become a message. Block them before the first thread starts, then say where they go. */
 void os_block_stop_signals(void);
 void os_on_stop_signal(struct os *to, struct os_msg *m);

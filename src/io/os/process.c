@@ -5,6 +5,7 @@
 #include <malloc.h>
 #include <sched.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +24,17 @@ int64_t os_resident_bytes(void)
     if (fscanf(f, "%*s %ld", &pages) != 1) pages = 0;
     fclose(f);
     return pages * sysconf(_SC_PAGESIZE);
+}
+
+struct os_usage os_process_usage(void)
+{
+    const int64_t block_bytes = 512;
+    struct rusage u = {0};
+    getrusage(RUSAGE_SELF, &u);
+    return (struct os_usage){.cpu_us = (int64_t)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) * 1000000 +
+                                       u.ru_utime.tv_usec + u.ru_stime.tv_usec,
+                             .disk_read_bytes = u.ru_inblock * block_bytes,
+                             .disk_written_bytes = u.ru_oublock * block_bytes};
 }
 
 int os_open_files(void)

@@ -1,0 +1,57 @@
+/* A parsed Avro schema: a graph of types, each with the JSON that defined it. */
+#ifndef MOLDAU_SCHEMA_AVRO_H
+#define MOLDAU_SCHEMA_AVRO_H
+
+#include "schema/schema_int.h"
+
+enum avro_kind {
+    AVRO_NULL,
+    AVRO_BOOLEAN,
+    AVRO_INT,
+    AVRO_LONG,
+    AVRO_FLOAT,
+    AVRO_DOUBLE,
+    AVRO_BYTES,
+    AVRO_STRING,
+    AVRO_ARRAY,
+    AVRO_MAP,
+    AVRO_UNION,
+    AVRO_RECORD,
+    AVRO_ENUM,
+    AVRO_FIXED
+};
+
+/* A record's field, an enum's symbol or a union's branch. */
+struct avro_member {
+    const char *name;
+    const struct avro_type *type;
+    json_t *json;
+};
+
+struct avro_type {
+    enum avro_kind kind;
+    const char *name;           /* the full name, or that of the kind */
+    const char *simple, *space; /* the parts of a full name */
+    json_t *json;
+    const struct avro_type *item; /* of an array or map */
+    struct avro_member *members;
+    size_t members_n, fixed_bytes;
+    bool imported; /* a referenced schema defines it */
+    bool exported; /* it is a referenced schema */
+};
+
+static inline bool avro_is_named(const struct avro_type *type)
+{
+    return type->kind >= AVRO_RECORD;
+}
+static inline const struct avro_member *avro_member(const struct schema *s, const struct avro_type *type,
+                                                    struct slice name)
+{
+    return lookup_get(&s->names, type, name);
+}
+/* The full name that a name has within a namespace. */
+const char *avro_qualify(struct arena *a, const char *space, const char *name);
+/* Whether the JSON value is of the right sort, without a look at its contents. */
+bool avro_kind_fits(enum avro_kind kind, const json_t *v);
+
+#endif

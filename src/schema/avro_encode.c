@@ -1,0 +1,152 @@
+/* From Avro's JSON encoding to its binary encoding. A union's value may also come without its wrapper, and a
+ * field with a default may be left out. */
+#include "schema/avro.h"
+
+static bool value_encode(struct encoding *e, const struct avro_type *type, json_t *v);
+
+static bool part_encode(struct encoding *e, const char *name, const struct avro_type *type, json_t *v)
+{
+    return trail_enter(e->trail, name) && trail_leave(e->trail, value_encode(e, type, v));
+}
+
+static bool string_encode(struct encoding *e, struct slice s)
+{
+    octets_add_zigzag(e->out, (int64_t)s.n);
+    strbuf_add_slice(e->out, s);
+    return trail_spend_bytes(e->trail, s.n);
+}
+
+static bool bytes_encode(struct encoding *e, const struct avro_type *type, struct slice text)
+{
+    size_t n = 0;
+    if (!trail_spend_bytes(e->trail, text.n)) return false;
+    for (size_t i = 0; i < text.n; i += text.p[i] < 0x80 ? 1 : 2, n++)
+        if (text.p[i] > 0xc3)
+            return trail_fail(e->trail, "bytes are written as characters from \\u0000 to \\u00ff");
+    if (type->kind == AVRO_FIXED && n != type->fixed_bytes)
+        return trail_fail(e->trail, "%s has %zu bytes, not %zu", type->name, type->fixed_bytes, n);
+    /* Confluent's serializers write a value of the schema "bytes" without its length. */
+    if (type->kind == AVRO_BYTES && type != e->schema->avro) octets_add_zigzag(e->out, (int64_t)n);
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = text.p[i];
+        strbuf_add_char(e->out, (char)(c < 0x80 ? c : c << 6 | (text.p[++i] & 0x3f)));
+    }
+    return true;
+}
+
+static bool block_encode(struct encoding *e, const struct avro_type *item, json_t *v)
+{
+    size_t n = json_array_size(v) + json_object_size(v);
+    if (n) octets_add_zigzag(e->out, (int64_t)n);
+    for (size_t i = 0; i < json_array_size(v); i++)
+        if (!trail_enter_index(e->trail, i) ||
+            !trail_leave(e->trail, value_encode(e, item, json_array_get(v, i))))
+            return false;
+    for (void *it = json_object_iter(v); it; it = json_object_iter_next(v, it)) {
+        const char *key = json_object_iter_key(it);
+        if (!string_encode(e, slice_cstr(key)) || !part_encode(e, key, item, json_object_iter_value(it)))
+            return false;
+    }
+    strbuf_add_char(e->out, 0);
+    return true;
+}
+
+static bool record_encode(struct encoding *e, const struct avro_type *type, json_t *v)
+{
+    for (void *it = json_object_iter(v); it; it = json_object_iter_next(v, it)) {
+        const char *key = json_object_iter_key(it);
+        if (!trail_spend_bytes(e->trail, strlen(key)) || !avro_member(e->schema, type, slice_cstr(key)))
+            return trail_fail(e->trail, "%s has no field \"%s\"", type->name, key);
+    }
+    for (size_t i = 0; i < type->members_n; i++) {
+        const struct avro_member *field = &type->members[i];
+        json_t *given = json_object_get(v, field->name);
+        if (!given) given = json_object_get(field->json, "default");
+        if (!given)
+            return trail_fail(e->trail, "the field \"%s\" is missing and has no default", field->name);
+        if (!part_encode(e, field->name, field->type, given)) return false;
+    }
+    return true;
+}
+
+static bool branch_encode(struct encoding *e, const struct avro_type *type, const struct avro_member *branch,
+                          json_t *v)
+{
+    octets_add_zigzag(e->out, branch - type->members);
+    return part_encode(e, "", branch->type, v);
+}
+
+static bool branch_try(struct encoding *e, const struct avro_type *type, const struct avro_member *branch,
+                       json_t *v)
+{
+    size_t start = e->out->n;
+    e->trail->trials++;
+    bool ok = branch_encode(e, type, branch, v);
+    e->trail->trials--;
+    if (!ok) octets_truncate(e->out, start);
+    return ok;
+}
+
+static bool union_encode(struct encoding *e, const struct avro_type *type, json_t *v)
+{
+    void *only = json_object_size(v) == 1 ? json_object_iter(v) : NULL;
+    const struct avro_member *m = type->members;
+    const struct avro_member *named =
+        only ? avro_member(e->schema, type, slice_cstr(json_object_iter_key(only))) : NULL;
+    if (named) return branch_encode(e, type, named, json_object_iter_value(only));
+    /* An optional value has one candidate, whose own error says most. */
+    for (size_t i = 0; type->members_n == 2 && !json_is_null(v) && i < 2; i++)
+        if (m[i].type->kind == AVRO_NULL) return branch_encode(e, type, &m[1 - i], v);
+    for (size_t i = 0; i < type->members_n && !e->trail->exhausted; i++)
+        if (branch_try(e, type, &m[i], v)) return true;
+    return trail_fail(e->trail, "the value fits no branch of the union");
+}
+
+static bool symbol_encode(struct encoding *e, const struct avro_type *type, const json_t *v)
+{
+    const struct avro_member *symbol = avro_member(e->schema, type, jsondoc_slice(v));
+    if (!trail_spend_bytes(e->trail, json_string_length(v)) || !symbol)
+        return trail_fail(e->trail, "%s has no symbol \"%s\"", type->name, json_string_value(v));
+    octets_add_zigzag(e->out, symbol - type->members);
+    return true;
+}
+
+static bool value_encode(struct encoding *e, const struct avro_type *type, json_t *v)
+{
+    double real;
+    if (!avro_kind_fits(type->kind, v))
+        return trail_fail(e->trail, "expected a value of type %s", type->name);
+    switch (type->kind) {
+    case AVRO_NULL:
+        return true;
+    case AVRO_BOOLEAN:
+        strbuf_add_char(e->out, json_is_true(v));
+        return true;
+    case AVRO_INT:
+    case AVRO_LONG:
+        octets_add_zigzag(e->out, json_integer_value(v));
+        return true;
+    case AVRO_FLOAT:
+    case AVRO_DOUBLE:
+        return (jsondoc_real(v, &real) && octets_add_real(e->out, real, type->kind == AVRO_FLOAT)) ||
+               trail_fail(e->trail, "the number is too large for a float");
+    case AVRO_STRING:
+        return string_encode(e, jsondoc_slice(v));
+    case AVRO_ARRAY:
+    case AVRO_MAP:
+        return block_encode(e, type->item, v);
+    case AVRO_UNION:
+        return union_encode(e, type, v);
+    case AVRO_RECORD:
+        return record_encode(e, type, v);
+    case AVRO_ENUM:
+        return symbol_encode(e, type, v);
+    default:
+        return bytes_encode(e, type, jsondoc_slice(v));
+    }
+}
+
+bool avro_encode(struct encoding *e, json_t *value)
+{
+    return value_encode(e, e->schema->avro, value);
+}

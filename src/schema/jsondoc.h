@@ -1,0 +1,56 @@
+/* JSON documents, read by Jansson and printed as Jackson prints them. Jansson alone would refuse integers
+ * beyond 64 bits and round decimals, so the spelling of those numbers is kept beside the tree. */
+#ifndef MOLDAU_SCHEMA_JSONDOC_H
+#define MOLDAU_SCHEMA_JSONDOC_H
+
+#include "schema/lookup.h"
+#include "schema/trail.h"
+
+#include <jansson.h>
+
+#define JSONDOC_BYTES_MAX ((size_t)16 << 20)
+
+/* Owns any number of trees. A zeroed one is empty. */
+struct jsondoc {
+    json_t *roots;
+    struct lookup spellings;
+};
+
+void jsondoc_fini(struct jsondoc *d);
+/* Returns NULL after reporting a failure. */
+json_t *jsondoc_read(struct jsondoc *d, struct slice text, bool comments, struct trail *t);
+/* A number as it was written. NULL for other values, and for integers that fit 64 signed bits. */
+const char *jsondoc_spelling(const struct jsondoc *d, const json_t *v);
+
+enum {
+    JSONDOC_SORTED = 1,   /* keys in order */
+    JSONDOC_DOUBLES = 2,  /* fractions as Java's Double prints them */
+    JSONDOC_DECIMALS = 4, /* fractions as Java's BigDecimal prints them */
+    JSONDOC_VALUES = 8,   /* equal numbers print alike; d may be NULL */
+};
+void jsondoc_print(const struct jsondoc *d, json_t *v, int flags, struct strbuf *out);
+void jsondoc_add_string(struct strbuf *out, struct slice text);
+/* NaN and the infinities are written as strings, which jsondoc_real reads. */
+void jsondoc_add_real(struct strbuf *out, uint64_t bits, bool single);
+bool jsondoc_real(const json_t *v, double *out);
+/* An object's keys, ended by NULL. The caller frees the array. */
+const char **jsondoc_keys(json_t *object, bool sorted);
+
+/* Null unless v is a string. */
+static inline struct slice jsondoc_slice(const json_t *v)
+{
+    return slice_of(json_string_value(v), json_string_length(v));
+}
+/* NULL unless the member is a string. */
+static inline const char *jsondoc_text(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+/* Adds a comma unless an object or array has just begun. */
+static inline void jsondoc_separate(struct strbuf *out)
+{
+    if (out->s[out->n - 1] != '{' && out->s[out->n - 1] != '[') strbuf_add_char(out, ',');
+}
+void jsondoc_add_key(struct strbuf *out, const char *key);
+
+#endif

@@ -1,0 +1,277 @@
+/* From Protobuf's JSON mapping to its wire format, with the fields in the order of their numbers. */
+#include "schema/proto.h"
+#include "base/base64.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <math.h>
+#include <stdlib.h>
+
+#define EXACT_DOUBLE_MAX 0x1p53
+
+static bool message_encode(struct encoding *e, const struct proto_node *message, json_t *v);
+
+/* Numbers may also be written as strings. */
+static bool real_of(const json_t *v, double *out)
+{
+    const char *text = json_string_value(v);
+    char *end;
+    if (jsondoc_real(v, out)) return true;
+    if (!text || !*text || strspn(text, "0123456789+-.eE") != json_string_length(v)) return false;
+    *out = strtod(text, &end);
+    return !*end && isfinite(*out);
+}
+
+static bool integer_of(const struct encoding *e, const struct proto_type_info *type, const json_t *v,
+                       uint64_t *out)
+{
+    const char *text = json_is_string(v) ? json_string_value(v) : jsondoc_spelling(e->doc, v);
+    uint64_t magnitude;
+    double real;
+    if (!real_of(v, &real)) return false;
+    bool negative = real < 0;
+    errno = 0;
+    if (!text) magnitude = negative ? -(uint64_t)json_integer_value(v) : (uint64_t)json_integer_value(v);
+    else if (!text[strspn(text, "-0123456789")]) magnitude = strtoull(text + negative, NULL, 10);
+    else if (fabs(real) < EXACT_DOUBLE_MAX && real == trunc(real)) magnitude = (uint64_t)fabs(real);
+    else return false;
+    *out = negative ? -magnitude : magnitude;
+    return !errno && (type->is_signed || !negative) &&
+           magnitude - negative <= UINT64_MAX >> (64 - type->bits + type->is_signed);
+}
+
+/* Writes the value without a tag or length. */
+static bool scalar_write(struct encoding *e, const struct proto_node *field, const json_t *v)
+{
+    const struct proto_type_info *type = &proto_types[field->type];
+    struct slice text = jsondoc_slice(v);
+    const struct proto_node *constant = field->target ? proto_by_name(e->schema, field->target, text) : NULL;
+    uint64_t n = 0;
+    double real;
+    if (field->type == PT_BYTES) return text.p && base64_read(text, e->out);
+    if (field->type == PT_STRING) {
+        strbuf_add_slice(e->out, text);
+        return text.p != NULL;
+    }
+    if (field->type == PT_BOOL) {
+        n = json_is_true(v) || slice_eq_cstr(text, "true");
+        if (!n && !json_is_false(v) && !slice_eq_cstr(text, "false")) return false;
+    } else if (!type->bits)
+        return real_of(v, &real) && octets_add_real(e->out, real, field->type == PT_FLOAT);
+    else if (constant) n = (uint64_t)constant->number;
+    else if (!(json_is_null(v) && field->target && field->target->known) && !integer_of(e, type, v, &n))
+        return false;
+    if (type->family == PT_SINT64) octets_add_zigzag(e->out, (int64_t)n);
+    else if (type->wire == PW_VARINT) octets_add_varint(e->out, n);
+    else octets_add_fixed(e->out, (size_t)type->bits / 8, n);
+    return true;
+}
+
+static bool scalar_encode(struct encoding *e, const struct proto_node *field, const json_t *v)
+{
+    return scalar_write(e, field, v) ||
+           trail_fail(e->trail, "expected a value of type %s%s", field->type_name,
+                      field->type == PT_BYTES ? ", in base64" : "");
+}
+
+static bool item_encode(struct encoding *e, const struct proto_node *field, json_t *v, bool keep_zero)
+{
+    enum proto_wire wire = proto_types[field->type].wire;
+    size_t before = e->out->n;
+    proto_add_tag(e->out, field->number, wire);
+    size_t start = e->out->n;
+    if (!(proto_is_message(field) ? message_encode(e, field->target, v) : scalar_encode(e, field, v)))
+        return false;
+    if (wire == PW_BYTES) proto_close(e->out, start);
+    if (wire == PW_GROUP) proto_add_tag(e->out, field->number, PW_GROUP_END);
+    while (start < e->out->n && !e->out->s[start]) start++;
+    if (start == e->out->n && !keep_zero) octets_truncate(e->out, before);
+    return true;
+}
+
+static bool map_encode(struct encoding *e, const struct proto_node *field, json_t *v)
+{
+    bool ok = json_is_object(v) || trail_fail(e->trail, "expected an object");
+    for (void *it = json_object_iter(v); ok && it; it = json_object_iter_next(v, it)) {
+        if (!trail_enter(e->trail, json_object_iter_key(it))) return false;
+        json_t *key = json_string(json_object_iter_key(it));
+        size_t start = proto_open(e->out, field->number);
+        ok = trail_leave(e->trail,
+                         item_encode(e, field->target->fields[0], key, true) &&
+                             item_encode(e, field->target->fields[1], json_object_iter_value(it), true));
+        proto_close(e->out, start);
+        json_decref(key);
+    }
+    return ok;
+}
+
+static bool repeated_encode(struct encoding *e, const struct proto_node *field, const json_t *v)
+{
+    if (!json_array_size(v)) return json_is_array(v) || trail_fail(e->trail, "expected an array");
+    size_t start = field->packed ? proto_open(e->out, field->number) : 0;
+    for (size_t i = 0; i < json_array_size(v); i++) {
+        json_t *item = json_array_get(v, i);
+        if (!trail_enter_index(e->trail, i) ||
+            !trail_leave(e->trail,
+                         field->packed ? scalar_encode(e, field, item) : item_encode(e, field, item, true)))
+            return false;
+    }
+    if (field->packed) proto_close(e->out, start);
+    return true;
+}
+
+static bool field_encode(struct encoding *e, const struct proto_node *field, json_t *v)
+{
+    if (!trail_enter(e->trail, field->name)) return false;
+    if (proto_is_map(field)) return trail_leave(e->trail, map_encode(e, field, v));
+    if (field->label == PL_REPEATED) return trail_leave(e->trail, repeated_encode(e, field, v));
+    return trail_leave(e->trail, item_encode(e, field, v, proto_has_presence(field)));
+}
+
+/* NULL if the field is not set. null means that too, except for the types that can hold it. */
+static json_t *field_value(const struct encoding *e, const struct proto_node *message,
+                           const struct proto_node *field, const json_t *object)
+{
+    json_t *v = json_object_get(object, field->json_name);
+    if (!v && proto_by_name(e->schema, message, slice_cstr(field->name)) == field)
+        v = json_object_get(object, field->name);
+    bool holds_null = field->target && field->label != PL_REPEATED &&
+                      (field->target->known == PK_VALUE || field->target->known == PK_NULL);
+    return json_is_null(v) && !holds_null ? NULL : v;
+}
+
+static bool keys_check(struct encoding *e, const struct proto_node *message, json_t *v)
+{
+    if (!json_is_object(v)) return trail_fail(e->trail, "expected an object for %s", message->full);
+    for (void *it = json_object_iter(v); it; it = json_object_iter_next(v, it)) {
+        const char *key = json_object_iter_key(it);
+        const struct proto_node *field = proto_by_name(e->schema, message, slice_cstr(key));
+        if (!field) return trail_fail(e->trail, "%s has no field \"%s\"", message->full, key);
+        if (strcmp(key, field->json_name) != 0 && json_object_get(v, field->json_name))
+            return trail_fail(e->trail, "the field \"%s\" is given twice", key);
+    }
+    return trail_spend(e->trail, message->fields_n + message->oneofs_n);
+}
+
+static bool fields_encode(struct encoding *e, const struct proto_node *message, json_t *object)
+{
+    int *chosen = xcalloc(message->oneofs_n + 1, sizeof *chosen);
+    bool ok = keys_check(e, message, object);
+    for (size_t i = 0; ok && i < message->fields_n; i++) {
+        const struct proto_node *field = message->fields[i];
+        json_t *v = field_value(e, message, field, object);
+        if (!v)
+            ok = field->label != PL_REQUIRED ||
+                 trail_fail(e->trail, "the required field \"%s\" is missing", field->name);
+        else if (field->parent->kind == PROTO_ONEOF && chosen[field->parent->number]++)
+            ok = trail_fail(e->trail, "only one field of the oneof \"%s\" may be set", field->parent->name);
+        else ok = field_encode(e, field, v);
+    }
+    free(chosen);
+    return ok;
+}
+
+static bool time_encode(struct encoding *e, enum proto_known kind, const char *text)
+{
+    int64_t seconds;
+    int32_t nanos;
+    if (!text || !proto_time_parse(kind, text, &seconds, &nanos))
+        return trail_fail(e->trail, "expected a time such as \"%s\"",
+                          kind == PK_TIMESTAMP ? "2030-01-31T12:00:00Z" : "1.5s");
+    if (seconds) proto_add_int(e->out, 1, seconds);
+    if (nanos) proto_add_int(e->out, 2, nanos);
+    return true;
+}
+
+static bool mask_encode(struct encoding *e, const char *p)
+{
+    if (!p) return trail_fail(e->trail, "expected a string of paths");
+    for (; *p; p += *p == ',') {
+        size_t start = proto_open(e->out, 1);
+        for (; *p && *p != ','; p++) {
+            if (isupper((uint8_t)*p)) strbuf_add_char(e->out, '_');
+            strbuf_add_char(e->out, (char)tolower((uint8_t)*p));
+        }
+        proto_close(e->out, start);
+    }
+    return true;
+}
+
+static bool any_encode(struct encoding *e, const struct proto_node *any, json_t *v)
+{
+    struct slice url = jsondoc_slice(json_object_get(v, "@type"));
+    const struct proto_node *type = proto_message(e->schema, url);
+    json_t *value = json_object_size(v) == 2 ? json_object_get(v, "value") : NULL;
+    if (!url.p)
+        return (json_is_object(v) && !json_object_size(v)) ||
+               trail_fail(e->trail, "expected an object with \"@type\"");
+    proto_add_bytes(e->out, 1, url);
+    if (!type)
+        return value ? field_encode(e, any->fields[1], value)
+                     : trail_fail(e->trail, "the schema has no type %s", (const char *)url.p);
+    if (type->known && !value) return trail_fail(e->trail, "expected only \"@type\" and \"value\"");
+    json_t *fields = json_copy(v);
+    json_object_del(fields, "@type");
+    size_t before = e->out->n, start = proto_open(e->out, 2);
+    bool ok = message_encode(e, type, type->known ? value : fields);
+    if (e->out->n == start) octets_truncate(e->out, before);
+    else proto_close(e->out, start);
+    json_decref(fields);
+    return ok;
+}
+
+static bool message_encode(struct encoding *e, const struct proto_node *message, json_t *v)
+{
+    static const int32_t value_fields[] = {
+        [JSON_NULL] = 1, [JSON_INTEGER] = 2, [JSON_REAL] = 2,   [JSON_STRING] = 3,
+        [JSON_TRUE] = 4, [JSON_FALSE] = 4,   [JSON_OBJECT] = 5, [JSON_ARRAY] = 6};
+    switch (message->known) {
+    case PK_WRAPPER:
+        return field_encode(e, message->fields[0], v);
+    case PK_VALUE:
+        return field_encode(e, proto_by_number(message, value_fields[json_typeof(v)]), v);
+    case PK_MASK:
+        return mask_encode(e, json_string_value(v));
+    case PK_ANY:
+        return any_encode(e, message, v);
+    case PK_TIMESTAMP:
+    case PK_DURATION:
+        return json_is_object(v) ? fields_encode(e, message, v)
+                                 : time_encode(e, message->known, json_string_value(v));
+    default:
+        return fields_encode(e, message, v);
+    }
+}
+
+/* Returns false for a message that is declared by a map or within a group, which has no index. */
+static bool indexes_encode(struct strbuf *out, const struct proto_node *n, int64_t below)
+{
+    int64_t index = 0;
+    if (n->kind != PROTO_MESSAGE) {
+        octets_add_zigzag(out, below);
+        return n->kind == PROTO_FILE;
+    }
+    for (const struct proto_node *other = n->parent->child; other != n; other = other->next)
+        index += other->kind == PROTO_MESSAGE;
+    bool first = !below && !index && n->parent->kind == PROTO_FILE;
+    if (!first && !indexes_encode(out, n->parent, below + 1)) return false;
+    octets_add_zigzag(out, index);
+    return true;
+}
+
+bool proto_encode(struct encoding *e, json_t *value)
+{
+    const struct proto_node *file = proto_main_file(e->schema);
+    const char *name = e->message ? e->message : e->schema->name;
+    if (!name) return trail_fail(e->trail, "the schema has no message");
+    const struct proto_node *message = proto_message(e->schema, slice_cstr(name + (*name == '.')));
+    if (!message) {
+        struct strbuf full = {0};
+        strbuf_printf(&full, "%s.%s", file->name, name);
+        message = proto_message(e->schema, strbuf_slice(&full));
+        strbuf_fini(&full);
+    }
+    if (!message || message->file != file || !indexes_encode(e->out, message, 0))
+        return trail_fail(e->trail, "the schema has no message %s", name);
+    return message_encode(e, message, value);
+}

@@ -1,0 +1,161 @@
+#include "schema/schema_int.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+
+static const struct {
+    const char *name;
+    schema_parse_cb *parse;
+    schema_print_cb *print;
+    schema_compare_cb *compare;
+    schema_decode_cb *decode;
+    schema_encode_cb *encode;
+} formats[] = {
+    [SCHEMA_AVRO] = {"AVRO", avro_parse, avro_print, avro_compare, avro_decode, avro_encode},
+    [SCHEMA_PROTOBUF] = {"PROTOBUF", proto_load, proto_print, proto_compare, proto_decode, proto_encode},
+    [SCHEMA_JSON] = {"JSON", jsonschema_parse, jsonschema_print, jsonschema_compare, jsonschema_decode,
+                     jsonschema_encode},
+};
+
+const char *schema_type_name(enum schema_type type)
+{
+    return formats[type].name;
+}
+
+bool schema_type_parse(const char *name, enum schema_type *out)
+{
+    for (size_t i = 0; i < NELEMS(formats); i++) {
+        if (strcasecmp(name, formats[i].name) != 0) continue;
+        *out = (enum schema_type)i;
+        return true;
+    }
+    return false;
+}
+
+bool schema_listed(const char *list, const char *word)
+{
+    for (size_t n; *list; list += n + (list[n] == ' ')) {
+        n = strcspn(list, " ");
+        if (strncmp(list, word, n) == 0 && !word[n]) return true;
+    }
+    return false;
+}
+
+bool schema_is_identifier(struct slice text, bool dots)
+{
+    bool first = true;
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = text.p[i];
+        if (!isalpha(c) && c != '_' && (first || !(isdigit(c) || (dots && c == '.')))) return false;
+        first = c == '.';
+    }
+    return !first;
+}
+
+static int schema_read(struct schema blank, struct slice text, const struct schema_source *refs,
+                       size_t refs_n, struct schema **out, struct strbuf *why)
+{
+    struct schema *s = xmalloc(sizeof *s);
+    struct trail t;
+    size_t bytes = text.n;
+    *s = blank;
+    trail_init(&t, why);
+    for (size_t i = 0; i < refs_n; i++) bytes += refs[i].text.n;
+    if (!text.n) trail_fail(&t, "the schema is empty");
+    else if (bytes > SCHEMA_TEXT_BYTES_MAX) trail_fail(&t, "the schema and its references exceed 8 MiB");
+    else if (formats[s->type].parse(s, text, refs, refs_n, &t) && !t.failed) {
+        *out = s;
+        return 0;
+    }
+    schema_free(s);
+    return ERR_FORMAT;
+}
+
+int schema_new(enum schema_type type, struct slice text, const struct schema_source *refs, size_t refs_n,
+               struct schema **out, struct strbuf *why)
+{
+    return schema_read((struct schema){.type = type}, text, refs, refs_n, out, why);
+}
+
+int schema_new_stored(enum schema_type type, struct slice text, const struct schema_source *refs,
+                      size_t refs_n, struct schema **out, struct strbuf *why)
+{
+    return schema_read((struct schema){.type = type, .stored = true}, text, refs, refs_n, out, why);
+}
+
+void schema_keep_field_names(struct schema *s)
+{
+    s->keep_field_names = true;
+}
+
+void schema_free(struct schema *s)
+{
+    if (!s) return;
+    if (s->type == SCHEMA_JSON && s->json) jsonschema_fini(s->json);
+    jsondoc_fini(&s->doc);
+    lookup_fini(&s->names);
+    free(s);
+}
+
+enum schema_type schema_type_of(const struct schema *s)
+{
+    return s->type;
+}
+
+const char *schema_name(const struct schema *s)
+{
+    return s->name;
+}
+
+void schema_print(const struct schema *s, enum schema_form form, struct strbuf *out)
+{
+    formats[s->type].print(s, form, out);
+}
+
+bool schema_can_read(const struct schema *reader, const struct schema *writer, struct strbuf *reasons)
+{
+    struct strbuf limit = {0};
+    struct compat c = {.reader = reader, .writer = writer, .reasons = reasons, .trail.why = &limit};
+    if (reader->type == writer->type) formats[reader->type].compare(&c);
+    else
+        compat_fault(&c, "", "SCHEMA_TYPE_CHANGED", "%s cannot read %s", formats[reader->type].name,
+                     formats[writer->type].name);
+    if (c.trail.failed)
+        strbuf_printf(reasons, "{errorType:'LIMIT_EXCEEDED', description:'%s'}\n", strbuf_cstr(&limit));
+    strbuf_fini(&limit);
+    lookup_fini(&c.memo);
+    return !c.faults && !c.trail.failed;
+}
+
+static int schema_finish(struct trail *t, bool ok, struct strbuf *out, size_t start)
+{
+    if (ok && !t->failed && trail_spend(t, 0)) return 0;
+    octets_truncate(out, start);
+    return ERR_FORMAT;
+}
+
+int schema_decode(const struct schema *s, struct slice payload, struct strbuf *json, struct strbuf *why)
+{
+    struct trail t;
+    struct decoding d = {s, payload, &t, json};
+    size_t start = json->n;
+    trail_init(&t, why);
+    trail_limit_output(&t, json, payload.n);
+    return schema_finish(&t, formats[s->type].decode(&d), json, start);
+}
+
+int schema_encode(const struct schema *s, const char *message, struct slice json, struct strbuf *payload,
+                  struct strbuf *why)
+{
+    struct trail t;
+    struct jsondoc doc = {0};
+    struct encoding e = {s, &doc, message, &t, payload};
+    size_t start = payload->n;
+    trail_init(&t, why);
+    trail_limit_output(&t, payload, json.n);
+    json_t *value = jsondoc_read(&doc, json, false, &t);
+    bool ok = value && formats[s->type].encode(&e, value);
+    jsondoc_fini(&doc);
+    return schema_finish(&t, ok, payload, start);
+}

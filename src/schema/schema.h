@@ -1,0 +1,60 @@
+/* Avro, Protobuf and JSON schemas, treated as Confluent's registry and serializers treat them
+ * (docs/SCHEMAS.md). A parsed schema is immutable, and several threads may read it. Results and reasons are
+ * appended to their buffers; a call that fails leaves its result buffer as it was. */
+#ifndef MOLDAU_SCHEMA_H
+#define MOLDAU_SCHEMA_H
+
+#include "base/err.h"
+#include "base/strbuf.h"
+
+#define SCHEMA_TEXT_BYTES_MAX ((size_t)8 << 20) /* a schema and its references together */
+#define SCHEMA_DEPTH_MAX 256                    /* nesting, in schemas and in records */
+
+enum schema_type { SCHEMA_AVRO, SCHEMA_PROTOBUF, SCHEMA_JSON };
+/* "AVRO", "PROTOBUF" or "JSON". */
+const char *schema_type_name(enum schema_type type);
+/* The reverse, in either case. */
+bool schema_type_parse(const char *name, enum schema_type *out) MUST_USE;
+
+/* A referenced schema. The name is an Avro type's, the path of an import, or the URL of a $ref. */
+struct schema_source {
+    const char *name;
+    struct slice text;
+};
+
+struct schema;
+/* refs has all referenced schemas, transitively, dependencies first. Protobuf text may also be a
+ * FileDescriptorProto in base64. Returns ERR_FORMAT for an invalid schema. */
+int schema_new(enum schema_type type, struct slice text, const struct schema_source *refs, size_t refs_n,
+               struct schema **out, struct strbuf *why) MUST_USE;
+/* The same for a schema that a registry already holds. It tolerates the flaws that other registries let in,
+ * such as an Avro default of the wrong type. */
+int schema_new_stored(enum schema_type type, struct slice text, const struct schema_source *refs,
+                      size_t refs_n, struct schema **out, struct strbuf *why) MUST_USE;
+/* Makes schema_decode print Protobuf's field names as declared, not in camel case. Call it before sharing. */
+void schema_keep_field_names(struct schema *s);
+/* NULL is allowed. */
+void schema_free(struct schema *s);
+enum schema_type schema_type_of(const struct schema *s);
+/* The name that RecordNameStrategy uses: the record's, the first message's, or the title. May be NULL. */
+const char *schema_name(const struct schema *s);
+
+enum schema_form {
+    SCHEMA_CANONICAL,  /* as Confluent's registry stores it */
+    SCHEMA_NORMALIZED, /* ?normalize=true */
+    SCHEMA_SERIALIZED, /* ?format=serialized: a descriptor in base64 for Protobuf, otherwise canonical */
+};
+void schema_print(const struct schema *s, enum schema_form form, struct strbuf *out);
+
+/* Whether reader is backward compatible with writer. Each reason is one line, ended by a newline. */
+bool schema_can_read(const struct schema *reader, const struct schema *writer, struct strbuf *reasons);
+
+/* payload is what follows the magic byte and the schema ID; for Protobuf it begins with the message indexes.
+ * The JSON is UTF-8 on one line. Both return ERR_FORMAT for data that does not fit the schema. */
+int schema_decode(const struct schema *s, struct slice payload, struct strbuf *json,
+                  struct strbuf *why) MUST_USE;
+/* message names a Protobuf message; NULL means the first. */
+int schema_encode(const struct schema *s, const char *message, struct slice json, struct strbuf *payload,
+                  struct strbuf *why) MUST_USE;
+
+#endif

@@ -1,0 +1,61 @@
+/* What a format implements. Functions that return false have reported the reason to the trail. */
+#ifndef MOLDAU_SCHEMA_INT_H
+#define MOLDAU_SCHEMA_INT_H
+
+#include "schema/compat.h"
+#include "schema/jsondoc.h"
+#include "schema/octets.h"
+
+#define SCHEMA_NAME_BYTES_MAX 1024
+
+struct schema {
+    enum schema_type type;
+    bool stored; /* flaws are tolerated */
+    bool keep_field_names;
+    const char *name;
+    struct lookup names; /* its arena holds the whole schema */
+    struct jsondoc doc;
+    union {
+        const struct avro_type *avro;
+        struct proto_node *proto;
+        struct jsonschema *json;
+    };
+};
+
+/* A record that is being encoded. */
+struct encoding {
+    const struct schema *schema;
+    const struct jsondoc *doc;
+    const char *message;
+    struct trail *trail;
+    struct strbuf *out;
+};
+
+/* A record that is being decoded. */
+struct decoding {
+    const struct schema *schema;
+    struct slice in;
+    struct trail *trail;
+    struct strbuf *out;
+};
+
+typedef bool schema_parse_cb(struct schema *s, struct slice text, const struct schema_source *refs,
+                             size_t refs_n, struct trail *t);
+typedef void schema_print_cb(const struct schema *s, enum schema_form form, struct strbuf *out);
+typedef void schema_compare_cb(struct compat *c);
+typedef bool schema_decode_cb(struct decoding *d);
+typedef bool schema_encode_cb(struct encoding *e, json_t *value);
+
+schema_parse_cb avro_parse, proto_load, jsonschema_parse;
+schema_print_cb avro_print, proto_print, jsonschema_print;
+schema_compare_cb avro_compare, proto_compare, jsonschema_compare;
+schema_decode_cb avro_decode, proto_decode, jsonschema_decode;
+schema_encode_cb avro_encode, proto_encode, jsonschema_encode;
+void jsonschema_fini(struct jsonschema *j);
+
+/* Whether a list of words, separated by spaces, has this one. */
+bool schema_listed(const char *list, const char *word);
+/* Whether the text is an identifier, or with dots, several that are separated by dots. */
+bool schema_is_identifier(struct slice text, bool dots);
+
+#endif

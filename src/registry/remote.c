@@ -1,0 +1,294 @@
+/* A record names its schema in front of its payload or in a header:
+ *
+ *   0x00  ID (4 bytes, big-endian)  [Protobuf's message indexes]
+ *   0x01  GUID (16 bytes)           [Protobuf's message indexes]      only in a header
+ *
+ * Schemas are cached by the path of their request. A full cache is emptied. */
+#include "registry/remote.h"
+#include "base/grow.h"
+#include "os/blocking.h"
+#include "registry/remote_http.h"
+#include "schema/jsondoc.h"
+#include "schema/octets.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#define ID_PREFIX_BYTES 5
+#define GUID_PREFIX_BYTES 17
+#define CACHE_ENTRIES_MAX 2000
+#define CACHE_TEXT_BYTES_MAX ((size_t)16 << 20)
+#define REFERENCES_MAX 1000
+#define LATEST_MS 1000 /* for how long a subject's latest version is trusted */
+
+struct cached {
+    struct schema *schema;
+    int32_t id;
+    int rc;
+    struct strbuf why;
+    size_t text_bytes;
+    int64_t expires_ms;
+    struct cached *next;
+};
+
+struct remote {
+    struct remote_http *http;
+    bool keep_field_names;
+    struct lookup cache;
+    struct cached *entries;
+    size_t text_bytes;
+    struct strbuf path;
+};
+
+/* The references of a schema that is being loaded. */
+struct sources {
+    json_t *responses; /* by name; they own the texts */
+    struct schema_source *v;
+    size_t n, cap, bytes;
+};
+
+int remote_new(struct os *os, const char *url, client_setting_cb *get, const void *arg, struct remote **out,
+               struct strbuf *why)
+{
+    struct remote_http *http;
+    int rc = remote_http_new(os, url, get, arg, &http, why);
+    if (rc) return rc;
+    *out = xmalloc(sizeof **out);
+    **out = (struct remote){
+        .http = http,
+        .keep_field_names = get && slice_eq_cstr(slice_cstr(get(arg, "preserve.json.field.name")), "true")};
+    return 0;
+}
+
+static void cached_clear(struct remote *r, struct cached *e)
+{
+    r->text_bytes -= e->text_bytes;
+    schema_free(e->schema);
+    strbuf_fini(&e->why);
+    *e = (struct cached){.next = e->next};
+}
+
+static void cache_clear(struct remote *r)
+{
+    for (; r->entries; r->entries = r->entries->next) cached_clear(r, r->entries);
+    lookup_fini(&r->cache);
+    r->cache = (struct lookup){0};
+}
+
+void remote_free(struct remote *r)
+{
+    if (!r) return;
+    cache_clear(r);
+    remote_http_free(r->http);
+    strbuf_fini(&r->path);
+    free(r);
+}
+
+int remote_get(struct remote *r, const char *path, struct strbuf *body, struct strbuf *why)
+{
+    return remote_http_call(r->http, path, NULL, body, why);
+}
+
+static void path_of_subject(struct remote *r, const char *subject)
+{
+    strbuf_reset(&r->path);
+    strbuf_add_cstr(&r->path, "/subjects/");
+    for (const uint8_t *c = (const uint8_t *)subject; c && *c; c++)
+        strbuf_printf(&r->path, isalnum(*c) || strchr("-_.", *c) ? "%c" : "%%%02X", *c);
+}
+
+static void path_of_id(struct remote *r, int32_t id)
+{
+    strbuf_reset(&r->path);
+    strbuf_printf(&r->path, "/schemas/ids/%d", id);
+}
+
+static void path_of_guid(struct remote *r, const uint8_t *guid)
+{
+    strbuf_reset(&r->path);
+    strbuf_add_cstr(&r->path, "/schemas/guids/");
+    for (int i = 0; i < 16; i++)
+        strbuf_printf(&r->path, i >= 4 && i <= 10 && i % 2 == 0 ? "-%02x" : "%02x", guid[i]);
+}
+
+static int32_t id_of(const json_t *response)
+{
+    const json_t *id = json_object_get(response, "id");
+    return json_is_integer(id) && (uint64_t)json_integer_value(id) <= INT32_MAX
+               ? (int32_t)json_integer_value(id)
+               : -1;
+}
+
+static int response_refuse(struct strbuf *why)
+{
+    strbuf_add_cstr(why, "the response is not that of a schema registry");
+    return ERR_IO;
+}
+
+/* Asks r->path. The answer to a GET must have a schema, and that to a POST an ID. The caller releases *out.
+ */
+static int json_call(struct remote *r, const char *request, json_t **out, struct strbuf *why)
+{
+    struct strbuf body = {0};
+    int rc = remote_http_call(r->http, r->path.s, request, &body, why);
+    *out = rc ? NULL : json_loadb(strbuf_cstr(&body), body.n, JSON_ALLOW_NUL, NULL);
+    strbuf_fini(&body);
+    return rc || (request ? id_of(*out) >= 0 : jsondoc_text(*out, "schema") != NULL) ? rc
+                                                                                     : response_refuse(why);
+}
+
+static int references_load(struct remote *r, const json_t *response, struct sources *s, struct strbuf *why)
+{
+    const json_t *references = json_object_get(response, "references");
+    s->bytes += json_string_length(json_object_get(response, "schema"));
+    if (s->bytes > SCHEMA_TEXT_BYTES_MAX || json_object_size(s->responses) > REFERENCES_MAX) {
+        strbuf_add_cstr(why, "the schema exceeds 1,000 references or 8 MiB");
+        return ERR_FORMAT;
+    }
+    for (size_t i = 0; i < json_array_size(references); i++) {
+        const json_t *reference = json_array_get(references, i);
+        const char *name = jsondoc_text(reference, "name");
+        json_t *referenced;
+        if (!name) return response_refuse(why);
+        if (json_object_get(s->responses, name)) continue;
+        path_of_subject(r, jsondoc_text(reference, "subject"));
+        strbuf_printf(&r->path, "/versions/%lld?deleted=true",
+                      json_integer_value(json_object_get(reference, "version")));
+        int rc = json_call(r, NULL, &referenced, why);
+        json_object_set_new(s->responses, name, referenced);
+        if (rc == 0) rc = references_load(r, referenced, s, why);
+        if (rc) return rc;
+        s->v = grown_z(s->v, s->n, &s->cap, sizeof *s->v);
+        s->v[s->n++] = (struct schema_source){name, jsondoc_slice(json_object_get(referenced, "schema"))};
+    }
+    return 0;
+}
+
+static int cached_load(struct remote *r, struct cached *e)
+{
+    struct sources s = {.responses = json_object()};
+    enum schema_type type = SCHEMA_AVRO;
+    json_t *response;
+    int rc = json_call(r, NULL, &response, &e->why);
+    const char *type_name = jsondoc_text(response, "schemaType");
+    if (rc == 0 && type_name && !schema_type_parse(type_name, &type)) {
+        strbuf_add_cstr(&e->why, "the schema is not Avro, Protobuf or JSON Schema");
+        rc = ERR_FORMAT;
+    }
+    if (rc == 0) rc = references_load(r, response, &s, &e->why);
+    if (rc == 0)
+        rc = schema_new_stored(type, jsondoc_slice(json_object_get(response, "schema")), s.v, s.n, &e->schema,
+                               &e->why);
+    if (rc == 0 && r->keep_field_names) schema_keep_field_names(e->schema);
+    if (rc == 0) r->text_bytes += e->text_bytes = s.bytes;
+    e->id = id_of(response);
+    json_decref(response);
+    json_decref(s.responses);
+    free(s.v);
+    return rc;
+}
+
+/* The entry for r->path, valid until the next call. */
+static const struct cached *cache_get(struct remote *r, bool latest, struct strbuf *why)
+{
+    struct cached *e = lookup_get(&r->cache, NULL, strbuf_slice(&r->path));
+    if (!e) {
+        if (r->cache.map.n >= CACHE_ENTRIES_MAX || r->text_bytes > CACHE_TEXT_BYTES_MAX) cache_clear(r);
+        e = arena_zalloc(&r->cache.arena, 1, sizeof *e);
+        e->next = r->entries;
+        r->entries = e;
+        lookup_put(&r->cache, NULL, strbuf_slice(&r->path), e);
+    }
+    if (e->expires_ms != INT64_MAX && os_now_mono_ms() >= e->expires_ms) {
+        cached_clear(r, e);
+        e->rc = cached_load(r, e);
+        if (e->rc == 0 && latest && e->id < 0) e->rc = response_refuse(&e->why);
+        e->expires_ms =
+            latest || e->rc ? os_now_mono_ms() + (latest ? LATEST_MS : REMOTE_RETRY_MS) : INT64_MAX;
+    }
+    strbuf_add_slice(why, strbuf_slice(&e->why));
+    return e;
+}
+
+bool remote_is_framed(struct slice framed, struct slice id_header)
+{
+    struct slice s = id_header.p ? id_header : framed;
+    return framed.p && s.n >= ID_PREFIX_BYTES &&
+           (*s.p == 0 || (*s.p == 1 && id_header.n >= GUID_PREFIX_BYTES));
+}
+
+int remote_decode(struct remote *r, struct slice framed, struct slice id_header, enum schema_type *type,
+                  int32_t *id, struct strbuf *json, struct strbuf *why)
+{
+    struct slice rest = id_header.p ? id_header : framed, prefix;
+    if (!remote_is_framed(framed, id_header) ||
+        !octets_take(&rest, *rest.p ? GUID_PREFIX_BYTES : ID_PREFIX_BYTES, &prefix)) {
+        strbuf_add_cstr(why, "Unknown magic byte: the data was not written with a schema registry");
+        return ERR_FORMAT;
+    }
+    int32_t number = (int32_t)load_be32(prefix.p + 1);
+    if (*prefix.p) path_of_guid(r, prefix.p + 1);
+    else path_of_id(r, number);
+    const struct cached *e = cache_get(r, false, why);
+    if (e->rc) return e->rc;
+    struct strbuf joined = {0};
+    if (id_header.p) {
+        strbuf_add_slice(&joined, rest);
+        strbuf_add_slice(&joined, framed);
+        rest = strbuf_slice(&joined);
+    }
+    int rc = schema_decode(e->schema, rest, json, why);
+    strbuf_fini(&joined);
+    if (rc == 0 && type) *type = schema_type_of(e->schema);
+    if (rc == 0 && id) *id = *prefix.p ? e->id : number;
+    return rc;
+}
+
+static const struct cached *writer_get(struct remote *r, const char *subject, int32_t *id, struct strbuf *why)
+{
+    if (*id >= 0) path_of_id(r, *id);
+    else {
+        path_of_subject(r, subject);
+        strbuf_add_cstr(&r->path, "/versions/latest");
+    }
+    const struct cached *e = cache_get(r, *id < 0, why);
+    if (e->rc == 0 && *id < 0) *id = e->id;
+    return e;
+}
+
+int remote_resolve(struct remote *r, const char *subject, int32_t *id, struct strbuf *why)
+{
+    return writer_get(r, subject, id, why)->rc;
+}
+
+int remote_encode_message(struct remote *r, const char *subject, int32_t id, const char *message,
+                          struct slice json, struct strbuf *framed, struct strbuf *why)
+{
+    const struct cached *e = writer_get(r, subject, &id, why);
+    uint8_t prefix[ID_PREFIX_BYTES] = {0};
+    size_t start = framed->n;
+    if (e->rc) return e->rc;
+    store_be32(prefix + 1, (uint32_t)id);
+    strbuf_add(framed, prefix, sizeof prefix);
+    int rc = schema_encode(e->schema, message, json, framed, why);
+    if (rc) octets_truncate(framed, start);
+    return rc;
+}
+
+int remote_encode(struct remote *r, const char *subject, int32_t id, struct slice json, struct strbuf *framed,
+                  struct strbuf *why)
+{
+    return remote_encode_message(r, subject, id, NULL, json, framed, why);
+}
+
+int remote_register(struct remote *r, const char *subject, const char *request, bool create, bool normalize,
+                    int32_t *id, struct strbuf *why)
+{
+    json_t *response;
+    path_of_subject(r, subject);
+    strbuf_printf(&r->path, "%s%s", create ? "/versions" : "", normalize ? "?normalize=true" : "");
+    int rc = json_call(r, request, &response, why);
+    if (rc == 0) *id = id_of(response);
+    json_decref(response);
+    return rc;
+}

@@ -1,0 +1,43 @@
+/* A blocking client of any registry with Confluent's API, for one thread at a time. It caches schemas, and
+ * remembers failures for a few seconds, so that a topic of undecodable records does not flood the registry.
+ *
+ * Errors: ERR_IO if the registry is unreachable, fails or refuses the login; ERR_NOENT if it has no such
+ * schema or subject; ERR_FORMAT if the record or the schema is invalid. Results and reasons are appended. */
+#ifndef MOLDAU_REGISTRY_REMOTE_H
+#define MOLDAU_REGISTRY_REMOTE_H
+
+#include "client/security.h"
+#include "os/os.h"
+#include "schema/schema.h"
+
+#define REMOTE_KEY_HEADER "__key_schema_id"
+#define REMOTE_VALUE_HEADER "__value_schema_id"
+
+struct remote;
+/* url may list several, separated by commas. get, which may be NULL, supplies the settings that
+ * docs/SCHEMAS.md lists, during this call only. Sends no request. */
+int remote_new(struct os *os, const char *url, client_setting_cb *get, const void *arg, struct remote **out,
+               struct strbuf *why) MUST_USE;
+/* NULL is allowed. */
+void remote_free(struct remote *r);
+
+/* Whether a key or value claims to have a schema. id_header is the value of its header, or null. */
+bool remote_is_framed(struct slice framed, struct slice id_header);
+/* type and id may be NULL. The ID is -1 if the record has a GUID and the registry does not tell the ID. */
+int remote_decode(struct remote *r, struct slice framed, struct slice id_header, enum schema_type *type,
+                  int32_t *id, struct strbuf *json, struct strbuf *why) MUST_USE;
+/* Uses the subject's latest version if id is negative. */
+int remote_encode(struct remote *r, const char *subject, int32_t id, struct slice json, struct strbuf *framed,
+                  struct strbuf *why) MUST_USE;
+/* The same with the name of a Protobuf message; NULL means the first. */
+int remote_encode_message(struct remote *r, const char *subject, int32_t id, const char *message,
+                          struct slice json, struct strbuf *framed, struct strbuf *why) MUST_USE;
+/* Loads the schema that remote_encode would use, and sets *id to its ID. */
+int remote_resolve(struct remote *r, const char *subject, int32_t *id, struct strbuf *why) MUST_USE;
+/* Registers a schema, or only looks it up unless create is set. request is the JSON that the API takes. */
+int remote_register(struct remote *r, const char *subject, const char *request, bool create, bool normalize,
+                    int32_t *id, struct strbuf *why) MUST_USE;
+/* path is percent-encoded and begins with a slash. The response is not cached. */
+int remote_get(struct remote *r, const char *path, struct strbuf *body, struct strbuf *why) MUST_USE;
+
+#endif

@@ -29,13 +29,14 @@ import image
 from broker import free_port, sh
 from packages import built
 from messages import Asker
+from registry import Registry, record
 from share import configure, coordinator
 from wire import Wire, batch, text
 
 import clusters
 import listeners
 from warm import warm_up
-CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "share", "offsets"]
+CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "registry", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "share", "offsets"]
 CASE_NAMES += listeners.CASE_NAMES + clusters.CASE_NAMES
 USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
 for a in sys.argv[1:]:
@@ -596,6 +597,37 @@ def lag():
             p.terminate()
             p.wait()
         s.stop()
+
+
+def registry():
+    """moldau registry on one broker that syncs each write. The times include Python's HTTP client and a new connection."""
+    def ms(r, line, body=None):
+        began = time.perf_counter()
+        r.ok(line, body)
+        return 1000 * (time.perf_counter() - began)
+
+    def register(r, i):
+        return ms(r, "POST /subjects/s%d/versions" % i, record("R%d" % i, *("field%d:string" % k for k in range(10))))
+
+    def started(topic):
+        return Registry("127.0.0.1:%d" % s.port, "--topic", topic, binary=ROOT + "/build/moldau")
+    s, n, first, rows = System("moldau"), scaled(10000, 100), ([], []), {}
+    for topic in range(11):
+        for i, samples in enumerate(first):
+            with started("first-%d" % topic) as r:
+                samples.append(register(r, i))
+    rows["first schema, creating the topic (ms)"], rows["first schema after a start (ms)"] = map(statistics.median, first)
+    with started("_schemas") as r:
+        rows["memory, empty (MB)"] = resident_mb(r.process.pid)
+        rows["register a schema (ms)"] = statistics.median(register(r, i) for i in range(n))
+        rows["fetch a schema by ID (ms)"] = statistics.median(ms(r, "GET /schemas/ids/%d" % (i + 1)) for i in range(n))
+        rows["memory, %d schemas (MB)" % n] = resident_mb(r.process.pid)
+    began = time.perf_counter()
+    with started("_schemas") as r:
+        r.ok("GET /schemas/ids/%d" % n)
+        rows["start with %d schemas (ms)" % n] = 1000 * (time.perf_counter() - began)
+    s.stop()
+    table("schema registry", "medians; wanted: the first schema in 5 ms", [(k, {"moldau": v}) for k, v in rows.items()], ["moldau"])
 
 
 def transactions():

@@ -17,6 +17,7 @@
     X("listen", listen_main, "run a program for each record of a group's topics")                            \
     X("app", app_main, "run a sample producer or consumer")                                                  \
     X("consumer-groups", consumer_groups_main, "list, describe, reset and delete groups")                    \
+    X("registry", registry_main, "serve a schema registry")                                                  \
     X("lag", lag_main, "monitor consumer lag")                                                               \
     X("scale", scale_main, "start and stop consumers as lag changes")                                        \
     X("advise", advise_main, "estimate how many partitions and consumers a topic needs")                     \

@@ -1,0 +1,93 @@
+/* moldau registry: the schema registry's command line. */
+#include "base/logline.h"
+#include "base/topic_name.h"
+#include "cli/commands.h"
+#include "cli/tools.h"
+#include "cli/usage.h"
+#include "conf/conf.h"
+#include "registry/registry.h"
+#include "registry/rest.h"
+#include "shard/alone.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static void stop_cb(struct os_msg *m, void *shard)
+{
+    (void)m;
+    ((struct shard *)shard)->stopping = true;
+}
+
+/* Returns the host of HOST:PORT or [ADDRESS]:PORT, on the heap. */
+static char *split_address(const char *address, uint16_t *port_out)
+{
+    struct slice host;
+    int32_t port;
+    if (conf_host_port_parse(slice_cstr(address), &host, &port) || port < 0 || port > UINT16_MAX)
+        usage_error("--listen takes HOST:PORT, such as localhost:8081, not '%s'.", address);
+    *port_out = (uint16_t)port;
+    return host.n ? xstrndup(host.p, host.n) : xstrdup("");
+}
+
+static int serve(const struct registry_conf *conf)
+{
+    struct os_msg stop = {.run = stop_cb};
+    struct strbuf why = {0};
+    struct registry *registry;
+    struct alone loop;
+    uint16_t port;
+    logline_setup(LOG_INFO, os_write_stderr, os_boot_wall_ms);
+    os_block_stop_signals();
+    os_tune_heap();
+    alone_init(&loop);
+    int rc = registry_new(&loop.shard, conf, &port, &registry, &why);
+    if (rc == 0) {
+        bool v6 = strchr(conf->host, ':');
+        printf("The schema registry is listening on http://%s%s%s:%u\n", v6 ? "[" : "",
+               *conf->host ? conf->host : "localhost", v6 ? "]" : "", port);
+        fflush(stdout);
+        os_on_stop_signal(loop.shard.os, &stop);
+        shard_run(&loop.shard);
+        registry_free(registry);
+    } else fprintf(stderr, "moldau registry: %s\n", strbuf_cstr(&why));
+    alone_fini(&loop);
+    strbuf_fini(&why);
+    return rc != 0;
+}
+
+int registry_main(int argc, char **argv)
+{
+    struct cli_option o[] = {
+        USAGE_VALUE("bootstrap-server", "the cluster that stores the schemas (required)"),
+        USAGE_VALUE("command-config", "a file of client properties for TLS and logins"),
+        USAGE_VALUE("listen", "the address to serve; port 0 picks a free one (default: localhost:8081)"),
+        USAGE_VALUE("allowed-hosts", "comma-separated public host names of this server, or *"),
+        USAGE_VALUE("topic", "the topic that stores the schemas (default: _schemas)"),
+        USAGE_VALUE("compatibility", "the compatibility level if none is configured (default: BACKWARD)"),
+        USAGE_VALUE("timeout-ms", "how long a request waits for the cluster (default: 10000)"),
+        {0},
+    };
+    usage_parse(argc, argv,
+                "usage: moldau registry --bootstrap-server HOST:PORT [OPTION]...\n"
+                "Serves a schema registry with Confluent's REST API.",
+                o, NULL, NULL);
+    struct registry_conf conf = {.bootstrap = usage_required(o, "bootstrap-server"),
+                                 .topic = usage_value(o, "topic", "_schemas"),
+                                 .default_level = rest_level(usage_value(o, "compatibility", "BACKWARD")),
+                                 .allowed_hosts = cli_value(o, "allowed-hosts"),
+                                 .timeout_ms = usage_number(o, "timeout-ms", 10000, 1, INT32_MAX)};
+    if (!conf.default_level)
+        usage_error(
+            "--compatibility takes NONE, BACKWARD, FORWARD or FULL; the last three may end in _TRANSITIVE.");
+    struct strbuf why = {0};
+    if (topic_name_check(slice_cstr(conf.topic), &why)) usage_error("%s", strbuf_cstr(&why));
+    char *host = split_address(usage_value(o, "listen", "localhost:8081"), &conf.port);
+    struct client_security *security = tool_security(o);
+    conf.host = host;
+    conf.security = security;
+    int code = serve(&conf);
+    client_security_free(security);
+    free(host);
+    cli_options_free(o);
+    return code;
+}

@@ -1,0 +1,289 @@
+/* Carries requests from the HTTP thread to the shard, and decides when each is answered.
+ *
+ *   job_arrive -> arrived --a read begins--> covered --it ends: job_decide--> job_reply
+ *                                                          | the request changes something
+ *                       job_reply <--it is read back-- writers <--another registry was first: decide again
+ *
+ * Invariants:
+ * 1. A response reflects all changes that any registry had acknowledged when the request arrived, unless the
+ *    cluster is unavailable. Requests that change nothing and find what they ask for are then answered
+ *    from memory.
+ * 2. A change is acknowledged only after it has been read back from the topic.
+ * 3. One change is in flight at a time. */
+#include "registry/registry.h"
+#include "base/logline.h"
+#include "registry/backing.h"
+#include "registry/rest.h"
+#include "web/web.h"
+
+#include <stdlib.h>
+
+#define BODY_BYTES_MAX (4 << 20)
+#define CONNECTIONS_MAX 256
+#define IDLE_READ_MS 5000
+#define RETRY_MS 100
+#define PATIENCE_MS 1000 /* after this time, a silent cluster counts as unavailable */
+
+struct job {
+    struct os_msg msg;
+    struct registry *registry;
+    struct web_request *request;
+    struct rest_response response;
+    struct list link;
+    struct timer deadline;
+    bool needs_cluster; /* memory alone could not answer it */
+    bool sent;          /* its records may reach the topic, whatever the response says */
+};
+struct registry {
+    struct registry_conf conf;
+    struct shard *shard;
+    struct client *client;
+    struct backing *backing;
+    struct web *web;
+    struct catalog catalog;
+    struct list arrived, covered, writers;
+    struct job *writing; /* the owner of the last append, or NULL */
+    int64_t tried_offset;
+    int tries;          /* appends at that offset since the last pause */
+    struct timer timer; /* while busy, the end of patience; otherwise the next read */
+    bool busy;
+    bool silent;           /* the cluster has exhausted our patience, and has not responded since */
+    bool failed;           /* the last operation */
+    struct strbuf trouble; /* the last failure, until a read succeeds and no change waits */
+};
+
+/* ---- one request ---- */
+
+static void job_reply(struct job *j)
+{
+    struct registry *r = j->registry;
+    if (r->writing == j) r->writing = NULL;
+    list_remove(&j->link);
+    timer_cancel(r->shard, &j->deadline);
+    j->request->status = j->response.status;
+    j->request->content_type = "application/vnd.schemaregistry.v1+json";
+    j->request->text = j->response.text;
+    strbuf_init(&j->response.text);
+    web_reply(j->request);
+    rest_response_fini(&j->response);
+    free(j);
+}
+
+static void job_refuse(struct job *j, enum rest_error code, const char *why)
+{
+    struct strbuf message = {0};
+    strbuf_printf(&message, "The registry %s%s", why,
+                  code == REST_TIMED_OUT && j->sent ? " (the change may still take effect)" : "");
+    rest_refuse(&j->response, code, message.s);
+    strbuf_fini(&message);
+    job_reply(j);
+}
+
+static void jobs_refuse(struct list *jobs, enum rest_error code, const char *why)
+{
+    LIST_FOREACH(it, jobs) job_refuse(LIST_ENTRY(it, struct job, link), code, why);
+}
+
+static void job_expire(struct timer *t, struct shard *s)
+{
+    struct job *j = CONTAINER_OF(t, struct job, deadline);
+    const struct strbuf *trouble = &j->registry->trouble;
+    (void)s;
+    job_refuse(j, REST_TIMED_OUT, trouble->n ? trouble->s : "timed out waiting for the cluster");
+}
+
+static void job_evaluate(struct job *j)
+{
+    const struct registry *r = j->registry;
+    const struct rest_request request = {j->request->method, j->request->target, j->request->body,
+                                         r->conf.default_level, backing_cluster_id(r->backing)};
+    rest_answer(&r->catalog, &request, &j->response);
+}
+
+/* Another registry may have added what is missing here, and consumers give up on a record whose schema is not
+ * found. Errors that depend on the catalog therefore wait for the cluster, as changes do. */
+static void job_try_memory(struct job *j)
+{
+    if (j->needs_cluster) return;
+    job_evaluate(j);
+    j->needs_cluster = j->response.changes.n || j->response.error >= REST_NO_SUBJECT;
+    if (!j->needs_cluster) job_reply(j);
+}
+
+/* Returns true if the request has records to write. Otherwise it has been answered. */
+static bool job_decide(struct job *j)
+{
+    job_evaluate(j);
+    if (j->response.changes.n) return true;
+    job_reply(j);
+    return false;
+}
+
+/* ---- the topic ---- */
+
+static void operation_begin(struct registry *r)
+{
+    r->busy = true;
+    list_splice(&r->covered, &r->arrived);
+    timer_set_ms(r->shard, &r->timer, PATIENCE_MS);
+}
+
+static void registry_read(struct registry *r)
+{
+    operation_begin(r);
+    backing_read(r->backing);
+}
+
+/* Appends twice at most without progress, as when a new topic is not visible yet. The caller then pauses. */
+static void registry_write(struct registry *r)
+{
+    if (r->tried_offset != backing_offset(r->backing)) r->tries = 0;
+    r->tried_offset = backing_offset(r->backing);
+    LIST_FOREACH(it, &r->writers)
+    {
+        struct job *j = LIST_ENTRY(it, struct job, link);
+        if (r->tries == 2) return;
+        if (!job_decide(j)) continue;
+        r->tries++;
+        r->writing = j;
+        j->sent = true;
+        operation_begin(r);
+        backing_append_take(r->backing, &j->response.changes, os_wall_ms(r->shard->os));
+        return;
+    }
+}
+
+static void registry_use_memory(struct registry *r)
+{
+    if (!backing_loaded(r->backing)) return;
+    LIST_FOREACH(it, &r->covered) job_try_memory(LIST_ENTRY(it, struct job, link));
+    LIST_FOREACH(it, &r->arrived) job_try_memory(LIST_ENTRY(it, struct job, link));
+}
+
+static void registry_tick(struct timer *t, struct shard *s)
+{
+    struct registry *r = CONTAINER_OF(t, struct registry, timer);
+    (void)s;
+    r->tries = 0;
+    r->silent |= r->busy;
+    if (r->busy) registry_use_memory(r);
+    else registry_read(r);
+}
+
+static void operation_succeeded(struct registry *r)
+{
+    r->silent = r->failed = false;
+    LIST_FOREACH(it, &r->covered) job_decide(LIST_ENTRY(it, struct job, link));
+    list_splice(&r->writers, &r->covered);
+    registry_write(r);
+    if (r->trouble.n && list_empty(&r->writers)) {
+        logline(LOG_INFO, "registry", "topic %s is readable", r->conf.topic);
+        strbuf_reset(&r->trouble);
+    }
+    if (!r->busy && !list_empty(&r->arrived)) registry_read(r);
+}
+
+static void operation_failed(struct registry *r, enum backing_result result, const char *why)
+{
+    if (!r->trouble.n) logline(LOG_WARN, "registry", "%s", why);
+    strbuf_reset(&r->trouble);
+    strbuf_add_cstr(&r->trouble, why);
+    /* A single failure usually means that the leader has moved, which the retry finds out. */
+    if (r->failed || result == BACKING_REFUSED) registry_use_memory(r);
+    r->failed = true;
+    if (result != BACKING_REFUSED) return;
+    jobs_refuse(&r->covered, REST_STORE_FAILED, why);
+    jobs_refuse(&r->writers, REST_STORE_FAILED, why);
+}
+
+static void operation_done_cb(void *arg, enum backing_result result, const char *why)
+{
+    struct registry *r = arg;
+    r->busy = false;
+    if (r->writing && backing_appended(r->backing)) job_reply(r->writing);
+    else if (r->writing && result == BACKING_TOO_LARGE) job_refuse(r->writing, REST_TOO_LARGE, why);
+    if (result == BACKING_CURRENT) operation_succeeded(r);
+    else if (result == BACKING_TOO_LARGE) registry_read(r);
+    else operation_failed(r, result, why);
+    bool waited_for = !list_empty(&r->arrived) || !list_empty(&r->covered) || !list_empty(&r->writers);
+    if (!r->busy) timer_set_ms(r->shard, &r->timer, waited_for ? RETRY_MS : IDLE_READ_MS);
+}
+
+/* ---- HTTP ---- */
+
+static void job_arrive(struct os_msg *m, void *owner)
+{
+    struct job *j = CONTAINER_OF(m, struct job, msg);
+    struct registry *r = j->registry;
+    (void)owner;
+    list_push_back(&r->arrived, &j->link);
+    timer_set_ms(r->shard, &j->deadline, r->conf.timeout_ms);
+    if (!r->busy) registry_read(r);
+    if (r->silent) registry_use_memory(r);
+}
+
+static void request_cb(void *arg, struct web_request *q)
+{
+    struct job *j = xmalloc(sizeof *j);
+    *j = (struct job){.msg.run = job_arrive, .deadline.fire = job_expire, .registry = arg, .request = q};
+    os_post_any(j->registry->shard->os, &j->msg);
+}
+
+static int registry_listen(struct registry *r, uint16_t *port_out, struct strbuf *why)
+{
+    static const char *const headers[] = {"X-Content-Type-Options", "nosniff"};
+    const struct web_route route = {.body_bytes_max = BODY_BYTES_MAX, .answer = request_cb, .arg = r};
+    const struct web_config config = {.setting = "--listen",
+                                      .host = r->conf.host,
+                                      .port = r->conf.port,
+                                      .routes = &route,
+                                      .routes_n = 1,
+                                      .names = r->conf.allowed_hosts,
+                                      .connections_max = CONNECTIONS_MAX,
+                                      .headers = headers,
+                                      .headers_n = NELEMS(headers)};
+    return web_start(&config, port_out, &r->web, why);
+}
+
+int registry_new(struct shard *shard, const struct registry_conf *conf, uint16_t *port_out,
+                 struct registry **out, struct strbuf *why)
+{
+    const struct client_conf client_conf = {.bootstrap = conf->bootstrap,
+                                            .client_id = "moldau-registry",
+                                            .impatient = true,
+                                            .security = conf->security};
+    struct client *client;
+    int rc = client_new(shard, &client_conf, &client, why);
+    if (rc) return rc;
+    struct registry *r = xmalloc(sizeof *r);
+    *r = (struct registry){.conf = *conf, .shard = shard, .client = client, .timer.fire = registry_tick};
+    list_init(&r->arrived);
+    list_init(&r->covered);
+    list_init(&r->writers);
+    catalog_init(&r->catalog);
+    r->backing = backing_new(client, conf->topic, &r->catalog, operation_done_cb, r);
+    timer_set_ms(shard, &r->timer, 0);
+    rc = registry_listen(r, port_out, why);
+    if (rc) registry_free(r);
+    else *out = r;
+    return rc;
+}
+
+void registry_free(struct registry *r)
+{
+    web_stop(r->web);
+    while (r->web && web_busy(r->web)) {
+        shard_turn(r->shard, os_mono_ns(r->shard->os) + 1000000);
+        if (!r->silent && !r->trouble.n) continue;
+        list_splice(&r->writers, &r->covered);
+        list_splice(&r->writers, &r->arrived);
+        jobs_refuse(&r->writers, REST_TIMED_OUT, "is shutting down");
+    }
+    web_free(r->web);
+    timer_cancel(r->shard, &r->timer);
+    backing_free(r->backing);
+    client_free(r->client);
+    catalog_fini(&r->catalog);
+    strbuf_fini(&r->trouble);
+    free(r);
+}

@@ -1,0 +1,53 @@
+"""Confluent's unmodified serializers, behind one program for each language in tests/registry.
+
+A program takes the registry's URL and the path of schemas.json. For each input line "ACTION FORMAT TOPIC ARGUMENT" it makes a new client and
+prints one line. The actions register, lookup and latest find the schema in these ways and turn JSON into hex; read does the reverse."""
+import json
+import shutil
+import sys
+
+import install
+from broker import ROOT, equal, sh
+
+HERE = ROOT + "/tests/registry"
+FORMATS = "avro", "protobuf", "json"
+
+
+def python():
+    packages = ["confluent-kafka[avro,json,protobuf]==2.16.1"]
+
+    def fetch(d):
+        sh(sys.executable, "-m", "venv", d)
+        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", "--no-compile", *packages, timeout=900)
+    return [install.once("serializers-python", repr(packages) + sys.version, fetch) + "/bin/python3", HERE + "/serdes.py"]
+
+
+def javascript():
+    def fetch(d):
+        shutil.copy(package.name, d)
+        sh("npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", d, timeout=900)
+    with open(HERE + "/js/package.json") as package:
+        return ["env", f"NODE_PATH={install.once('serializers-js', package.read(), fetch)}/node_modules", "node", HERE + "/js/serdes.js"]
+
+
+def go():
+    return [install.go_program("serializers-go", HERE + "/go") + "/scenario"]
+
+
+def exchange(registry, programs):
+    """Each program of {language: command} writes in all formats and ways, and reads what all have written."""
+    def run(command, lines):
+        return sh(*command, registry.url, HERE + "/schemas.json", stdin="\n".join(lines) + "\n", timeout=600).splitlines()
+    reads, values = [], []
+    for language, command in programs.items():
+        value = '{"item":"%s","price":{"cents":250}}' % language
+        written = run(command, [f"{action} {f} {language}-{f} {value}" for action in ("register", "lookup", "latest") for f in FORMATS])
+        equal(written, written[:3] * 3, language)
+        for f, data in zip(FORMATS, written):
+            latest = registry.ok(f"GET /subjects/{language}-{f}-value/versions/latest")
+            equal((latest["version"], latest["id"], latest["schemaType"]), (1, int(data[:10], 16), f.upper()), language)
+            reads.append(f"read {f} {language}-{f} {data}")
+            values.append(json.loads(value))
+    for language, command in programs.items():
+        equal([json.loads(line) for line in run(command, reads)], values, language)
+    assert registry.ok("GET /subjects/shop%2Fmoney.proto/versions/1/referencedby")

@@ -308,6 +308,8 @@ static void member_go(void *arg, uint64_t tag)
     else if (m->held_n && !*the.quiet && world_below(the.recklessness) == 0) member_fail(m);
     else if (m->held_n) member_fetch(m, -1);
     else if (!m->assigned_n) member_soon(m, SIM_S);
+    else if (m == &members[MEMBERS - 1] && world_below(4) == 0)
+        member_soon(m, 20 * SIM_S); /* it misses changes of leader */
     else {
         int32_t p = m->assigned[world_below((uint64_t)m->assigned_n)];
         m->from = caller_leader(&m->caller, p, member_go);

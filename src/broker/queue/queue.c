@@ -7,7 +7,10 @@
  * 2. No record is delivered before the start offset is stored: another leader would choose a later one.
  * 3. Stored progress never speaks of records that a power failure can take from a sole replica: their offsets
  *    would be used again, and the new records skipped.
- * 4. Events only change the queue and poke it. queue_settle, from the loop, starts all work and frees it. */
+ * 4. Events only change the queue and poke it. queue_settle, from the loop, starts all work and frees it.
+ * 5. A leader that was replaced without knowing it never delivers what its successor has confirmed. A
+ * replicated queue delivers only within LEASE_MS of sending a write that succeeded. The successor's read
+ * makes all further writes fail, and it confirms nothing until that lease is over. */
 #include "queue/queue.h"
 #include "broker/hosted.h"
 #include "coord/groups.h"
@@ -16,6 +19,8 @@
 #include <stdlib.h>
 
 #define SYNC_LOOK_MS 2
+#define LEASE_MS 1000
+#define LEASE_DRIFT_MS 50
 
 /* A session that has fetched from the queue. */
 struct holder {
@@ -58,6 +63,11 @@ struct part *queue_part(const struct queue *q)
 {
     struct part *p;
     return hosted_part(q->b, q->key.topic, q->key.partition, q->leader_epoch, true, &p) ? NULL : p;
+}
+
+static bool queue_leased(const struct queue *q, const struct part *p)
+{
+    return !p->isr || os_mono_ms(q->b->shard->os) < q->lease_ms;
 }
 
 /* ---- holders ---- */
@@ -104,14 +114,16 @@ static void holders_wake_all(struct queue *q)
 }
 
 /* One at a time, so that a single record does not wake a whole group. */
-static void holders_wake_next(struct queue *q, int64_t limit)
+static void holders_wake_next(struct queue *q, struct part *p)
 {
+    int64_t limit = queue_limit(q, p);
     if (q->waking || window_next(&q->window, 0) >= limit) return;
     LIST_FOREACH(l, &q->waiting)
     {
         struct holder *h = LIST_ENTRY(l, struct holder, waiting);
         if (h->seen >= limit) continue;
-        holder_wake(q, h, true);
+        if (queue_leased(q, p)) holder_wake(q, h, true);
+        else if (q->window.saved == q->window.changes) q->window.changes++; /* an empty write renews it */
         return;
     }
 }
@@ -165,6 +177,7 @@ static void queue_reset(struct queue *q, int err)
 {
     q->state = QUEUE_IDLE;
     q->doubted = false;
+    q->lease_ms = 0;
     q->generation++;
     if (q->asking == QUEUE_ASK_HELD) q->asking = QUEUE_ASK_NONE;
     window_clear(&q->window);
@@ -190,6 +203,8 @@ static void progress_failed(struct queue *q, const struct share_op *op)
 
 static void progress_read(struct queue *q, const struct share_progress *stored)
 {
+    bool successor = q->leader_epoch > 0 && stored->start_offset >= 0;
+    q->confirms_ms = successor ? os_mono_ms(q->b->shard->os) + LEASE_MS + LEASE_DRIFT_MS : 0;
     q->state_epoch = stored->state_epoch;
     if (stored->start_offset < 0) {
         q->state = QUEUE_PLACING;
@@ -202,7 +217,7 @@ static void progress_saved(struct queue *q)
 {
     q->state = QUEUE_ACTIVE;
     q->window.saved = q->ask_changes;
-    acks_end(q, q->window.saved, 0);
+    q->lease_ms = q->ask_ms + LEASE_MS;
 }
 
 static void progress_answered(struct share_ask *x)
@@ -246,6 +261,7 @@ static void progress_ask(struct queue *q, struct part *p)
     if (q->asking != QUEUE_ASK_HELD) return;
     if (!p->isr && p->home->sync != PART_SYNC_NEVER && !part_durable_to(p, q->ask_end)) return; /* 3 */
     q->asking = QUEUE_ASK_SENT;
+    q->ask_ms = os_mono_ms(q->b->shard->os);
     share_ask(q->b, &q->ask);
 }
 
@@ -277,7 +293,9 @@ static int64_t queue_work(struct queue *q, struct part *p)
         window_start_at(&q->window, p->log->start_offset);
         window_release(&q->window, 0, now_ms);
         next_ms = window_deadline(&q->window);
-        if (!q->doubted) holders_wake_next(q, queue_limit(q, p));
+        if (!q->doubted) holders_wake_next(q, p);
+        if (!p->isr || now_ms >= q->confirms_ms) acks_end(q, q->window.saved, 0);
+        else next_ms = min_i64(next_ms, q->confirms_ms);
     }
     if (!q->letters && window_dead(&q->window, 0)) {
         if (now_ms >= q->letters_ms) dead_letters_send(q);
@@ -385,7 +403,7 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     p->log->nowait = !f->may_block;
     if (q->state == QUEUE_IDLE) q->state = QUEUE_LOADING;
     else if (q->state == QUEUE_PLACING) rc = queue_place(q, p);
-    else if (q->state == QUEUE_ACTIVE && !q->doubted) rc = queue_read(q, p, f);
+    else if (q->state == QUEUE_ACTIVE && !q->doubted && queue_leased(q, p)) rc = queue_read(q, p, f);
     p->log->nowait = false;
     h->seen = rc == ERR_EOF ? queue_limit(q, p) : -1;
     if (rc == ERR_EOF) rc = 0;

@@ -28,7 +28,9 @@ struct queue {
     struct share_ask ask;
     struct arena ask_arena;
     uint64_t ask_generation, ask_changes;
-    int64_t ask_end; /* the records that a write speaks of are below it */
+    int64_t ask_end;               /* the records that a write speaks of are below it */
+    int64_t ask_ms;                /* when it was sent */
+    int64_t lease_ms, confirms_ms; /* it delivers until, and confirms from (invariant 5) */
 
     struct dead_letters *letters; /* under way */
     int64_t letters_ms;           /* after a failure: not again before */

@@ -32,3 +32,13 @@ void url_add_shown(struct strbuf *out, const char *url)
     if (*url && (!n || (host[n] && strcmp(host + n, "/") != 0)))
         strbuf_add_cstr(out, n ? "/" URL_HIDDEN : URL_HIDDEN);
 }
+
+void percent_add(struct strbuf *out, struct slice s)
+{
+    for (size_t i = 0; i < s.n; i++) {
+        uint8_t c = s.p[i];
+        bool plain = (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || strchr("-._~", c);
+        if (plain && c) strbuf_add_char(out, (char)c);
+        else strbuf_printf(out, "%%%02X", c);
+    }
+}

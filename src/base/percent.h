@@ -11,6 +11,8 @@ static inline int hex_digit(uint8_t c)
     c |= 0x20;
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
+/* Encodes every byte but letters, digits and -._~ */
+void percent_add(struct strbuf *out, struct slice s);
 /* On the heap. What follows a % that is no code stays as it is, and no zero comes of it. slash: what a coded
  * slash becomes, for who splits paths only after this; '/' otherwise. */
 char *percent_decoded(const char *p, size_t n, char slash);

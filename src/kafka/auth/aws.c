@@ -160,15 +160,6 @@ bool aws_read_url(struct slice in, struct aws_request *q)
 }
 
 /* ---- the signature ---- */
-void aws_url_encode(struct strbuf *b, struct slice s)
-{
-    for (size_t i = 0; i < s.n; i++) {
-        uint8_t c = s.p[i];
-        bool plain = (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || strchr("-._~", c);
-        if (plain && c) strbuf_add_char(b, (char)c);
-        else strbuf_printf(b, "%%%02X", c);
-    }
-}
 static void hex_of(const uint8_t digest[32], char out[65])
 {
     for (int i = 0; i < 32; i++) {
@@ -244,7 +235,7 @@ bool aws_sign(const struct openssl *o, const struct aws_request *q, const char *
     for (int i = 0; i <= AWS_SIGNED_HEADERS; i++) {
         if (!q->has[i]) continue;
         strbuf_printf(&b, "%s%s=", i ? "&" : "", names[i]);
-        aws_url_encode(&b, strbuf_slice(&q->field[i]));
+        percent_add(&b, strbuf_slice(&q->field[i]));
     }
     aws_digest(o, slice_cstr(""), of_nothing);
     strbuf_printf(&b, "\nhost:%s\n\nhost\n%s", strbuf_cstr(&q->field[AWS_HOST]), of_nothing);
@@ -259,7 +250,7 @@ void aws_write_url(const struct aws_request *q, struct strbuf *out)
     for (int i = 0; i <= AWS_SIGNATURE; i++) {
         if (!q->has[i]) continue;
         strbuf_printf(out, "%s%s=", i ? "&" : "", names[i]);
-        aws_url_encode(out, strbuf_slice(&q->field[i]));
+        percent_add(out, strbuf_slice(&q->field[i]));
     }
     strbuf_add_cstr(out, "&User-Agent=moldau");
 }

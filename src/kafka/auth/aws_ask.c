@@ -1,4 +1,5 @@
 #include "auth/aws_ask.h"
+#include "base/percent.h"
 #include "auth/aws_int.h"
 #include "auth/jansson.h"
 #include "os/curl.h"
@@ -127,7 +128,7 @@ static void add(struct strbuf *url, const char *name, const char *value)
 {
     if (!value) return;
     strbuf_printf(url, "&%s=", name);
-    aws_url_encode(url, slice_cstr(value));
+    percent_add(url, slice_cstr(value));
 }
 int aws_assume_role(const struct aws_role *r, const struct aws_key *by, struct aws_key *out,
                     struct strbuf *why)

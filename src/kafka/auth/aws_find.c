@@ -1,5 +1,6 @@
 /* Credentials and region as AWS's SDKs find them on the machine where a program runs. */
 #include "auth/aws_ask.h"
+#include "base/percent.h"
 #include "auth/aws_int.h"
 #include "auth/aws_profile.h"
 #include "auth/jaas.h"
@@ -205,7 +206,7 @@ static int of_sso(struct search *s, const char *profile, struct aws_key *out)
         if (at) strbuf_add_cstr(&url, at);
         else strbuf_printf(&url, "https://portal.sso.%s.amazonaws.com", region);
         strbuf_add_cstr(&url, "/federation/credentials?role_name=");
-        aws_url_encode(&url, slice_cstr(role));
+        percent_add(&url, slice_cstr(role));
         strbuf_printf(&url, "&account_id=%s", account);
         const struct aws_ask q = {.method = "GET", .url = url.s, .header = {header.s}};
         rc = aws_ask(&q, &body, s->why);

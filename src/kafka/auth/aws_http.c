@@ -1,6 +1,7 @@
 /* AWS's canonical request, made again from what was sent. The path is encoded twice: it comes encoded, and is
  * encoded as it came. */
 #include "auth/aws_http.h"
+#include "base/percent.h"
 #include "auth/aws_int.h"
 
 #include <stdlib.h>
@@ -33,7 +34,7 @@ static void add_path(struct strbuf *b, struct slice path)
 {
     while (path.n) {
         struct slice part = sasl_until(&path, '/');
-        aws_url_encode(b, part);
+        percent_add(b, part);
         if (part.p[part.n] == '/') strbuf_add_char(b, '/');
     }
 }
@@ -53,9 +54,9 @@ static bool add_query(struct strbuf *b, struct slice query)
         struct strbuf plain[2] = {0}, one = {0};
         well = n < PARAMETERS_MAX && aws_url_decode(name, &plain[0]) && aws_url_decode(value, &plain[1]);
         if (well) {
-            aws_url_encode(&one, strbuf_slice(&plain[0]));
+            percent_add(&one, strbuf_slice(&plain[0]));
             strbuf_add_char(&one, ' ');
-            aws_url_encode(&one, strbuf_slice(&plain[1]));
+            percent_add(&one, strbuf_slice(&plain[1]));
             all[n++] = one.s;
         }
         strbuf_fini(&plain[0]);

@@ -7,8 +7,7 @@
 
 #define AWS_SKEW_MS 300000 /* of the clocks of both sides */
 
-/* %XX for all but letters, digits and -._~; and back. False: it is none. */
-void aws_url_encode(struct strbuf *b, struct slice s);
+/* Undoes percent_add. False: an escape is malformed. */
 bool aws_url_decode(struct slice in, struct strbuf *out);
 /* SHA-256 in hexadecimal. */
 void aws_digest(const struct openssl *o, struct slice s, char out[65]);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <spawn.h>
@@ -9,12 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-static int spawn(int *pid, int in, int out, char *const argv[], char *const env[])
+static int spawn(int *pid, int in, int out, int err, char *const argv[], char *const env[])
 {
     posix_spawnattr_t attr;
     posix_spawn_file_actions_t files;
@@ -30,6 +32,7 @@ static int spawn(int *pid, int in, int out, char *const argv[], char *const env[
     posix_spawnattr_setsigdefault(&attr, &all);
     posix_spawn_file_actions_adddup2(&files, in, 0);
     if (out >= 0) posix_spawn_file_actions_adddup2(&files, out, 1);
+    if (err >= 0) posix_spawn_file_actions_adddup2(&files, err, 2);
     int rc = posix_spawnp(pid, argv[0], &files, &attr, argv, env);
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&attr);
@@ -108,7 +111,7 @@ int os_child_start(struct os_child *c, char *const argv[], char *const env[], bo
 {
     int in[2], out[2] = {-1, -1}, e;
     if (pipe2(in, O_CLOEXEC) < 0) return ERR_IO;
-    int rc = answers && pipe2(out, O_CLOEXEC) < 0 ? ERR_IO : spawn(&c->pid, in[0], out[1], argv, env);
+    int rc = answers && pipe2(out, O_CLOEXEC) < 0 ? ERR_IO : spawn(&c->pid, in[0], out[1], -1, argv, env);
     if (rc == 0) rc = watch(c);
     e = errno;
     if (rc) {
@@ -200,4 +203,39 @@ int os_child_ended(struct os_child *c)
     close(c->pid_fd);
     c->pid_fd = -1;
     return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+static int output_take(int fd, size_t max, struct strbuf *out)
+{
+    char piece[16384];
+    ssize_t n;
+    for (off_t at = 0; (n = pread(fd, piece, sizeof piece, at)) > 0; at += n) {
+        if ((size_t)(at + n) > max) return ERR_MESSAGE_TOO_LARGE;
+        strbuf_add(out, piece, (size_t)n);
+    }
+    return n ? ERR_IO : 0;
+}
+
+/* Its streams are files in memory, so neither side ever waits for the other. */
+int os_child_run(struct os_child_run *r)
+{
+    struct os_child c = {.in_fd = -1, .out_fd = -1};
+    int streams[3], rc = 0;
+    for (int i = 0; i < 3; i++)
+        if ((streams[i] = memfd_create("moldau", MFD_CLOEXEC)) < 0) rc = ERR_IO;
+    if (rc == 0 && r->input.n && pwrite(streams[0], r->input.p, r->input.n, 0) != (ssize_t)r->input.n)
+        rc = ERR_IO;
+    if (rc == 0) rc = spawn(&c.pid, streams[0], streams[1], streams[2], r->argv, environ);
+    if (rc == 0) rc = watch(&c);
+    if (rc == 0) {
+        while (rc == 0 && poll(&(struct pollfd){c.pid_fd, POLLIN, 0}, 1, 100) < 1)
+            if (r->give_up(r->arg)) rc = ERR_REQUEST_TIMED_OUT;
+        if (rc) os_child_signal(&c, SIGKILL);
+        r->code = os_child_ended(&c);
+    }
+    if (rc == 0) rc = output_take(streams[1], r->bytes_max, &r->out);
+    if (rc == 0) rc = output_take(streams[2], r->bytes_max, &r->err);
+    for (int i = 0; i < 3; i++)
+        if (streams[i] >= 0) close(streams[i]);
+    return rc;
 }

@@ -3,6 +3,7 @@
 #define MOLDAU_CHILD_H
 
 #include "base/err.h"
+#include "base/strbuf.h"
 
 #include <stddef.h>
 #include <sys/types.h>
@@ -30,5 +31,18 @@ void os_child_close_input(struct os_child *c);
 void os_child_signal(const struct os_child *c, int signal);
 /* After pid_fd became readable: how it ended, as a shell tells it: its exit code, or 128 and the signal. */
 int os_child_ended(struct os_child *c);
+
+struct os_child_run {
+    char *const *argv;
+    struct slice input;
+    size_t bytes_max;           /* of each output */
+    bool (*give_up)(void *arg); /* asked ten times a second */
+    void *arg;
+    int code; /* as os_child_ended */
+    struct strbuf out, err;
+};
+/* Runs a program to its end. ERR_REQUEST_TIMED_OUT: it was given up and killed. ERR_MESSAGE_TOO_LARGE;
+ * ERR_IO. */
+int os_child_run(struct os_child_run *r) MUST_USE;
 
 #endif

@@ -203,6 +203,7 @@ ssize_t os_pread(struct os *os, int fd, void *p, size_t n, int64_t off)
     size_t got = 0;
     while (got < n) {
         ssize_t r = pread(fd, (char *)p + got, n - got, off + (int64_t)got);
+        if (r < 0 && errno == ESPIPE) r = read(fd, (char *)p + got, n - got);
         if (r < 0 && errno == EINTR) continue;
         if (r < 0) return err_of(errno);
         if (r == 0) break;
@@ -961,6 +962,12 @@ bool os_linux_busy(struct os *os)
     os_flush_posts(os);
     return os->jobs_n || mail_waits(os);
 }
+void os_linux_hand_over(struct os *os)
+{
+    if (os->held) pthread_mutex_unlock(&os->turn);
+    os->held = false;
+}
+
 void os_linux_free(struct os *os)
 {
     close(os->epoll_fd);

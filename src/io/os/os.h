@@ -46,7 +46,7 @@ typedef int os_dir_cb(void *arg, const char *name, bool is_dir);
 
 int os_open(struct os *os, const char *path, int flags) MUST_USE; /* a file handle >= 0 */
 void os_close(struct os *os, int fd);
-/* Reads up to n bytes; fewer only at the end of the file. */
+/* Reads up to n bytes; fewer only at the end of the file. A pipe ignores the offset. */
 ssize_t os_pread(struct os *os, int fd, void *p, size_t n, int64_t off) MUST_USE;
 /* Like os_pread, but gives ERR_BUSY instead of waiting for a disk. */
 ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off) MUST_USE;
@@ -188,6 +188,8 @@ struct os_pool *os_linux_pool_new(int threads);
 void os_linux_pool_free(struct os_pool *p);
 struct os *os_linux_new(struct os_pool *pool);
 void os_linux_free(struct os *os);
+/* The loop's next turn may be taken by another thread. */
+void os_linux_hand_over(struct os *os);
 /* Whether a job or a message is still on its way to this loop. */
 bool os_linux_busy(struct os *os);
 /* Moves this loop's clocks away from the system's. mono_ms must not be negative. */
@@ -226,6 +228,10 @@ int64_t os_boot_wall_ms(void);
 /* Large blocks go back to the system when they are freed, small ones only when there are megabytes of them.
  */
 void os_tune_heap(void);
+/* For threads that allocate and free buffers of a few megabytes all the time: they share one heap and reuse
+ * those buffers, until os_trim_heap returns what is free to the system. */
+void os_share_heap(void);
+void os_trim_heap(void);
 /* Files and folders that are made from now on are this user's alone, unless the umask is another than shells
  * and systemd have by themselves (022, 002): then somebody has chosen it. Programs that are started inherit
  * it. Before the first thread. */

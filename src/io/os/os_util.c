@@ -8,6 +8,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* A pipe has no size. */
+static int read_to_end(struct os *os, int fd, size_t max, struct strbuf *out)
+{
+    char piece[4096];
+    for (size_t got = 0;; got += sizeof piece) {
+        ssize_t n = os_pread(os, fd, piece, sizeof piece, (int64_t)got);
+        if (n < 0) return (int)n;
+        if (got + (size_t)n > max) return ERR_FORMAT;
+        strbuf_add(out, piece, (size_t)n);
+        if ((size_t)n < sizeof piece) return 0;
+    }
+}
+
 int os_read_file(struct os *os, const char *path, size_t max, struct strbuf *out)
 {
     int fd = os_open(os, path, OS_READ);
@@ -15,7 +28,8 @@ int os_read_file(struct os *os, const char *path, size_t max, struct strbuf *out
     struct os_stat st;
     int rc = os_fstat(os, fd, &st);
     if (rc == 0 && (uint64_t)st.size > max) rc = ERR_FORMAT;
-    if (rc == 0) {
+    if (rc == 0 && !st.size) rc = read_to_end(os, fd, max, out);
+    else if (rc == 0) {
         char *p = xmalloc((size_t)st.size + 1);
         ssize_t n = os_pread(os, fd, p, (size_t)st.size, 0);
         if (n < 0) rc = (int)n;
@@ -98,8 +112,8 @@ int os_mkdir_p(struct os *os, const char *path)
     return rc;
 }
 
-/* A sync fails when the disk is in trouble, and then there may be no room for a new file: the mark is there from
- * the beginning, under its other name. */
+/* A sync fails when the disk is in trouble, and then there may be no room for a new file: the mark is there
+ * from the beginning, under its other name. */
 #define UNSETTLED ".moldau-sync-failed"
 #define SETTLED ".moldau-sync-well"
 

@@ -65,6 +65,18 @@ void os_make_private(const char *path)
     if (fd >= 0) os_close(NULL, fd);
 }
 
+void os_share_heap(void)
+{
+    mallopt(M_ARENA_MAX, 1);
+    mallopt(M_MMAP_THRESHOLD, 4 << 20);
+    mallopt(M_TRIM_THRESHOLD, 16 << 20);
+}
+
+void os_trim_heap(void)
+{
+    malloc_trim(0);
+}
+
 void os_tune_heap(void)
 {
     mallopt(M_MMAP_THRESHOLD, 128 << 10);

@@ -8,25 +8,25 @@
 struct kept {
     struct kept *next;
     struct client_call call;
+    bool sent;
+    int rc;
 };
 struct caller_loop {
     struct alone alone;
     struct kept *kept;
-    int rc;
-    bool done;
+    int waiting;
 };
 
 static void answered(struct client_call *call, int rc)
 {
     struct caller_loop *l = call->arg;
-    l->rc = rc;
-    l->done = true;
+    CONTAINER_OF(call, struct kept, call)->rc = rc;
+    l->waiting--;
 }
 
-/* A call to be filled in, which waits for its answer in call_wait. */
-static struct client_call *call_new(struct caller *c, int32_t node, int16_t key, const void *req, void *resp)
+struct client_call *caller_prepare(struct caller *c, int32_t node, int16_t key, const void *req, void *resp)
 {
-    struct kept *k = xmalloc(sizeof *k);
+    struct kept *k = xcalloc(1, sizeof *k);
     client_call_init(&k->call);
     k->next = c->loop->kept;
     c->loop->kept = k;
@@ -40,17 +40,31 @@ static struct client_call *call_new(struct caller *c, int32_t node, int16_t key,
     k->call.arg = c->loop;
     return &k->call;
 }
-static int call_wait(struct caller *c, struct client_call *call, struct strbuf *why)
+
+void caller_wait(struct caller *c)
 {
     struct caller_loop *l = c->loop;
-    l->done = false;
     /* A connection that ended meanwhile is noticed before it is used; and the clock is set. */
     shard_turn(&l->alone.shard, 0);
-    client_send(c->client, call);
-    while (!l->done) shard_turn(&l->alone.shard, INT64_MAX);
+    for (struct kept *k = l->kept; k && !k->sent; k = k->next) {
+        k->sent = true;
+        l->waiting++;
+        client_send(c->client, &k->call);
+    }
+    while (l->waiting) shard_turn(&l->alone.shard, INT64_MAX);
+}
+
+int caller_result(const struct client_call *call)
+{
+    return CONTAINER_OF(call, struct kept, call)->rc;
+}
+
+static int call_wait(struct caller *c, struct client_call *call, struct strbuf *why)
+{
+    caller_wait(c);
     c->version = call->version;
-    if (l->rc) strbuf_add_slice(why, strbuf_slice(&call->why));
-    return l->rc;
+    if (caller_result(call)) strbuf_add_slice(why, strbuf_slice(&call->why));
+    return caller_result(call);
 }
 
 int caller_open(struct caller *c, const struct client_conf *conf, struct strbuf *why)
@@ -67,7 +81,7 @@ int caller_open(struct caller *c, const struct client_conf *conf, struct strbuf 
     kp_api_versions_request_init(&req);
     req.client_software_name = slice_cstr("moldau");
     req.client_software_version = slice_cstr(MOLDAU_VERSION);
-    return call_wait(c, call_new(c, CALLER_ANY_NODE, KP_API_API_VERSIONS, &req, &resp), why);
+    return call_wait(c, caller_prepare(c, CALLER_ANY_NODE, KP_API_API_VERSIONS, &req, &resp), why);
 }
 
 void caller_forget(struct caller *c)
@@ -78,6 +92,13 @@ void caller_forget(struct caller *c)
         free(k);
     }
     c->loop->kept = NULL;
+}
+
+void caller_hand_over(struct caller *c)
+{
+    caller_forget(c);
+    arena_fini(&c->arena);
+    os_linux_hand_over(c->loop->alone.shard.os);
 }
 
 void caller_close(struct caller *c)
@@ -94,7 +115,7 @@ void caller_close(struct caller *c)
 int caller_call(struct caller *c, int32_t node, int16_t key, int16_t version_max, const void *req, void *resp,
                 struct strbuf *why)
 {
-    struct client_call *call = call_new(c, node, key, req, resp);
+    struct client_call *call = caller_prepare(c, node, key, req, resp);
     call->version_max = version_max;
     return call_wait(c, call, why);
 }
@@ -113,6 +134,20 @@ int caller_metadata(struct caller *c, const struct slice *topics, int32_t topics
     return rc;
 }
 
+int caller_topic_in(const struct kp_metadata_response *m, struct slice name,
+                    const struct kp_metadata_response_topic **out, struct strbuf *why)
+{
+    int32_t i = 0;
+    while (i < m->topics_n && !slice_eq(m->topics[i].name, name)) i++;
+    int rc = i < m->topics_n ? err_of_kafka(m->topics[i].error_code) : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (rc == 0 && m->topics[i].partitions_n < 1) rc = ERR_LEADER_NOT_AVAILABLE;
+    if (rc == 0) *out = &m->topics[i];
+    else if (rc == ERR_UNKNOWN_TOPIC_OR_PARTITION)
+        strbuf_printf(why, "topic %.*s does not exist", (int)name.n, (const char *)name.p);
+    else strbuf_printf(why, "topic %.*s: %s", (int)name.n, (const char *)name.p, err_text(rc));
+    return rc;
+}
+
 static int16_t coordinator_code(const struct client_call *call)
 {
     return ((const struct kp_find_coordinator_response *)call->resp)->error_code;
@@ -124,7 +159,7 @@ static int coordinator(struct caller *c, int8_t type, struct slice name, int32_t
     kp_find_coordinator_request_init(&req);
     req.key = name;
     req.key_type = type;
-    struct client_call *call = call_new(c, CALLER_ANY_NODE, KP_API_FIND_COORDINATOR, &req, &resp);
+    struct client_call *call = caller_prepare(c, CALLER_ANY_NODE, KP_API_FIND_COORDINATOR, &req, &resp);
     call->version_max = 3; /* one key a request */
     call->code = coordinator_code;
     int rc = call_wait(c, call, why);

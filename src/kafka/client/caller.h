@@ -22,6 +22,12 @@ int caller_open(struct caller *c, const struct client_conf *conf, struct strbuf 
 void caller_close(struct caller *c);
 /* Frees all responses so far, but not the arena. */
 void caller_forget(struct caller *c);
+/* Frees the responses and the arena. The next call may come from another thread. */
+void caller_hand_over(struct caller *c);
+/* Several calls at once: prepare each, adjust it if necessary, wait for all, and look at their results. */
+struct client_call *caller_prepare(struct caller *c, int32_t node, int16_t key, const void *req, void *resp);
+void caller_wait(struct caller *c);
+int caller_result(const struct client_call *call);
 /* Sends a request to a node (CALLER_ANY_NODE: any) and reads its response into resp, a struct of this key.
  * version_max bounds the version, -1 does not. ERR_UNSUPPORTED_VERSION if the node does not offer the API.
  * Error codes inside the response are the caller's to look at. */
@@ -30,6 +36,9 @@ int caller_call(struct caller *c, int32_t node, int16_t key, int16_t version_max
 /* Learns the nodes' addresses; topics_n < 0 asks for all topics, 0 for none. Does not create topics. */
 int caller_metadata(struct caller *c, const struct slice *topics, int32_t topics_n,
                     struct kp_metadata_response *out, struct strbuf *why) MUST_USE;
+/* Finds a topic that has partitions and no error. */
+int caller_topic_in(const struct kp_metadata_response *m, struct slice name,
+                    const struct kp_metadata_response_topic **out, struct strbuf *why) MUST_USE;
 /* The node that coordinates a group; retried while the coordinator is not available and time is left. */
 int caller_group_coordinator(struct caller *c, struct slice group, int32_t *node,
                              struct strbuf *why) MUST_USE;

@@ -37,6 +37,13 @@ struct web_page {
     const char *content_type;
     struct slice bytes;
 };
+/* Puts a file into the program, and gives its bytes. The path starts where make runs. */
+#define WEB_EMBED(name, path)                                                                                \
+    __asm__(".pushsection .rodata\n" #name ": .incbin \"" path "\"\n" #name "_end: .byte 0\n"                \
+            ".global " #name ", " #name "_end\n.popsection\n");                                              \
+    extern const uint8_t(name)[], name##_end[];
+#define WEB_EMBEDDED(name) slice_of(name, (size_t)(name##_end - (name)))
+
 struct web_route {
     /* Exact; a route for GET answers HEAD too. Both NULL: whatever no other route takes. */
     const char *method, *path;

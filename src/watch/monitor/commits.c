@@ -415,8 +415,8 @@ void watch_commits_go(struct commits *c)
     struct watch *w = c->w;
     const struct watched_topic *t = watch_topic(w, c->topic);
     if (w->conf.by_api) return;
-    if (!t) { /* it is made for the first group */
-        watch_look(w);
+    if (!t) {
+        watch_await_offsets_topic(w);
         return;
     }
     commits_grow(c, t);

@@ -267,6 +267,18 @@ static void groups_ask(struct groups *g, enum kind kind, int32_t node,
     client_send(g->w->client, &a->call);
 }
 
+static void groups_told(struct groups *g, int32_t node, const struct kp_list_groups_response *m)
+{
+    struct watch *w = g->w;
+    if (w->events.groups_listed) w->events.groups_listed(w->events.arg, m);
+    if (m->groups_n > 0 && !w->hidden && watch_lacks_offsets_topic(w)) {
+        w->hidden = 1;
+        watch_look(w);
+    }
+    for (enum kind kind = OFFSETS; kind <= NEW_MEMBERS; kind++)
+        for (int32_t at = 0; at < m->groups_n;) groups_ask(g, kind, node, m, &at);
+}
+
 static void ask_done(struct client_call *call, int rc)
 {
     struct ask *a = call->arg;
@@ -275,10 +287,7 @@ static void ask_done(struct client_call *call, int rc)
     /* A broker that knows no share groups has none. */
     if (rc && rc != ERR_UNSUPPORTED_VERSION) watch_tell(w, strbuf_cstr(&call->why));
     g->incomplete |= rc || (a->kind == LIST && a->resp.list.error_code);
-    if (rc == 0 && a->kind == LIST)
-        for (enum kind kind = OFFSETS; kind <= NEW_MEMBERS; kind++)
-            for (int32_t at = 0; at < a->resp.list.groups_n;)
-                groups_ask(g, kind, call->node, &a->resp.list, &at);
+    if (rc == 0 && a->kind == LIST) groups_told(g, call->node, &a->resp.list);
     else if (rc == 0 && a->kind == OFFSETS) offsets_told(w, &a->resp.offsets);
     else if (rc == 0 && a->kind == SHARE_OFFSETS) share_told(g, &a->resp.share);
     else if (rc == 0 && a->kind == SHARE_MEMBERS) share_members_told(w, &a->resp.share_members);
@@ -289,6 +298,7 @@ static void ask_done(struct client_call *call, int rc)
     if (!list_empty(&g->asks)) return;
     g->looked = true;
     if (!g->incomplete) lag_store_share_sweep(w->store, w->cluster, g->look);
+    if (w->events.groups_looked) w->events.groups_looked(w->events.arg, !g->incomplete);
 }
 
 void watch_groups_go(struct groups *g, bool all)
@@ -300,7 +310,8 @@ void watch_groups_go(struct groups *g, bool all)
     for (int32_t i = 0; i < g->w->nodes_n; i++) {
         struct ask *a = ask_new(g, LIST, g->w->nodes[i]);
         kp_list_groups_request_init(&a->req.list);
-        if (!all) { /* brokers that cannot choose tell of all */
+        if (!all && !g->w->events.groups_listed &&
+            !watch_lacks_offsets_topic(g->w)) { /* brokers that cannot choose tell of all */
             a->req.list.types_filter = arena_zalloc(&a->arena, 2, sizeof(struct slice));
             a->req.list.types_filter[0] = slice_cstr("share");
             a->req.list.types_filter[1] = slice_cstr("streams");

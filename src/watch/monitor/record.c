@@ -201,17 +201,20 @@ static void add_point(struct history_batch *b, const struct lag_store *s, int cl
                                                  .consumed = m->consumed,
                                                  .partitions = strbuf_slice(lags)});
 }
+void record_points(struct history_batch *b, const struct lag_store *s, int cluster)
+{
+    struct strbuf lags = {0};
+    MAP_FOREACH(it, const struct lag_group, g, &s->clusters[cluster].groups)
+    for (int k = 0; k < g->topics_n; k++) add_point(b, s, cluster, g, &g->topics[k], &lags);
+    strbuf_fini(&lags);
+}
 void record_minute(struct record *r, struct monitor *m, int64_t now_ms)
 {
     struct history_batch *b = history_batch_new(now_ms);
-    struct strbuf lags = {0};
     r->monitor = m;
     if (r->loading < 0) load(r);
-    for (int i = 0; i < m->store.clusters_n; i++)
-        MAP_FOREACH(it, const struct lag_group, g, &m->store.clusters[i].groups)
-    for (int k = 0; k < g->topics_n; k++) add_point(b, &m->store, i, g, &g->topics[k], &lags);
+    for (int i = 0; i < m->store.clusters_n; i++) record_points(b, &m->store, i);
     history_write(r->history, b);
-    strbuf_fini(&lags);
     if (++r->minutes >= SAVE_MINUTES) save_begin(r);
 }
 

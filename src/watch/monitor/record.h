@@ -6,6 +6,9 @@
 #include "history/history.h"
 #include "monitor/monitor.h"
 
+/* Adds the last minute of a cluster's groups. */
+void record_points(struct history_batch *b, const struct lag_store *s, int cluster);
+
 struct record;
 /* NULL: the configuration wants none. */
 struct record *record_new(struct shard *s, const struct lag_config *config);

@@ -14,6 +14,7 @@
 #define STARTS_NS (60 * (int64_t)1000000000)
 #define TELL_NS (60 * (int64_t)1000000000)
 #define SILENCE_MS 2000 /* calls are patient; people want to know sooner that nobody is there */
+#define HIDDEN_SIGNS 10
 #define SEED 0x77617463u
 
 typedef struct kp_metadata_response_topic topic_told;
@@ -104,25 +105,25 @@ static void topic_learn(struct watch *w, const topic_told *m)
         t->partitions_n = m->partitions_n;
         w->starts_due_ns = 0;
     }
+    t->under_replicated = 0;
     for (int32_t i = 0; i < m->partitions_n; i++) {
         int32_t at = m->partitions[i].partition_index;
+        if (at == 0) t->replicas_n = m->partitions[i].replica_nodes_n;
+        t->under_replicated += m->partitions[i].isr_nodes_n < m->partitions[i].replica_nodes_n;
         if (at >= 0 && at < t->partitions_n) t->partitions[at].leader = m->partitions[i].leader_id;
     }
 }
 static void topics_sweep(struct watch *w)
 {
-    for (;;) {
-        struct watched_topic *gone = NULL;
-        MAP_FOREACH(it, struct watched_topic, t, &w->topics)
-        {
-            if (t->seen) continue;
-            gone = t;
-            break;
-        }
-        if (!gone) break;
-        topic_gone(w, gone);
+    struct watched_topic **gone = xmalloc(w->topics.n * sizeof *gone + 1);
+    size_t n = 0;
+    MAP_FOREACH(it, struct watched_topic, t, &w->topics)
+    {
+        if (!t->seen) gone[n++] = t;
+        t->seen = false;
     }
-    MAP_FOREACH(at, struct watched_topic, x, &w->topics) x->seen = false;
+    for (size_t i = 0; i < n; i++) topic_gone(w, gone[i]);
+    free(gone);
 }
 
 const struct watched_topic *watch_topic(const struct watch *w, struct slice name)
@@ -291,6 +292,21 @@ static int compare_nodes(const void *a, const void *b)
     int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
     return (x > y) - (x < y);
 }
+bool watch_lacks_offsets_topic(const struct watch *w)
+{
+    return !w->conf.by_api && !watch_topic(w, slice_cstr(w->conf.offsets_topic));
+}
+/* Metadata leaves out the topics that a client may not describe. One response may also just be behind. */
+static void hidden_check(struct watch *w)
+{
+    if (!watch_lacks_offsets_topic(w)) w->hidden = 0;
+    else if (w->hidden && ++w->hidden < HIDDEN_SIGNS) watch_look(w);
+    else if (w->hidden) {
+        logline(LOG_WARN, w->conf.name, "%s is not visible; fetching each group's offsets instead",
+                w->conf.offsets_topic);
+        w->conf.by_api = w->hurried = true;
+    }
+}
 static void metadata_done(struct client_call *call, int rc)
 {
     struct watch *w = call->arg;
@@ -311,10 +327,14 @@ static void metadata_done(struct client_call *call, int rc)
     w->topics_new = false;
     for (int32_t i = 0; i < m->topics_n; i++) topic_learn(w, &m->topics[i]);
     topics_sweep(w);
+    if (w->events.listed) w->events.listed(w->events.arg, m);
     client_call_forget(call); /* of many partitions it is large */
     watch_commits_listed(w->commits, w->topics_new);
-    if (first) timer_set(w->shard, &w->ends_timer, 0);
+    hidden_check(w);
+    if (w->hurried) w->starts_due_ns = 0;
+    if (first || w->hurried) timer_set(w->shard, &w->ends_timer, 0);
     else if (w->ends_known) watch_commits_go(w->commits);
+    w->hurried = false;
 }
 static void silence_lasts(struct timer *t, struct shard *s)
 {
@@ -340,6 +360,15 @@ static void look_within(struct watch *w, int64_t ms)
 void watch_look(struct watch *w)
 {
     look_within(w, 100); /* a cluster in the middle of an election is not asked by every answer */
+}
+void watch_await_offsets_topic(struct watch *w)
+{
+    if (!w->conf.idle) look_within(w, max_i64(100, (int64_t)w->topics.n)); /* each look lists all topics */
+}
+void watch_refresh(struct watch *w)
+{
+    w->hurried = true;
+    look_within(w, 0);
 }
 void watch_look_soon(struct watch *w)
 {

@@ -23,6 +23,7 @@ struct watch_conf {
     const char *offsets_topic;  /* NULL: __consumer_offsets */
     bool latest;                /* commits from now on only */
     bool by_api;                /* never read the offsets topic */
+    bool idle;                  /* do not poll for the first group; the next refresh finds it */
     bool no_looks;              /* never look at records: lag is a difference of offsets, as Burrow has it */
     struct steady *clock;       /* what time it is; NULL: as the machine's clock says */
     lag_wants_cb *wants;        /* which groups of this cluster are told; NULL: all */
@@ -34,6 +35,8 @@ struct watched_topic {
     struct uuid id;
     bool seen; /* in the metadata that is being read */
     int32_t partitions_n;
+    int32_t replicas_n;       /* of its first partition */
+    int32_t under_replicated; /* partitions with a replica that is out of sync */
     struct watched_partition {
         int32_t leader;
         int64_t start, end; /* log start and log end offset; -1: not known */
@@ -42,6 +45,7 @@ struct watched_topic {
 };
 
 struct watch;
+struct kp_list_groups_response;
 struct watch_events {
     /* New log ends are in the store. */
     void (*refreshed)(void *arg, struct watch *w, int64_t now_ms);
@@ -51,6 +55,12 @@ struct watch_events {
     void (*committed)(void *arg, struct watch *w, const struct lag_commit_event *e);
     /* Something new is wrong: watch_trouble. */
     void (*troubled)(void *arg, struct watch *w);
+    /* New metadata has been taken. */
+    void (*listed)(void *arg, const struct kp_metadata_response *m);
+    /* A broker has named all the groups that it coordinates. */
+    void (*groups_listed)(void *arg, const struct kp_list_groups_response *m);
+    /* Ends each refresh. complete: every broker has named its groups. */
+    void (*groups_looked)(void *arg, bool complete);
     void *arg;
 };
 
@@ -71,6 +81,8 @@ const struct watched_topic *watch_topic(const struct watch *w, struct slice name
 const struct watched_topic *watch_topic_by_id(const struct watch *w, struct uuid id);
 /* Asks for metadata at once: a leader was not where it should be, or somebody waits for a topic. */
 void watch_look(struct watch *w);
+/* Asks for metadata now, and then for log starts, log ends and groups. */
+void watch_refresh(struct watch *w);
 /* it starts at 0; NULL at the end. */
 const struct watched_topic *watch_next_topic(const struct watch *w, size_t *it);
 #endif

@@ -17,6 +17,8 @@ struct watch {
     struct client *client;
     struct map topics, ids; /* struct watched_topic by name, by id */
     bool topics_new;        /* in the metadata that is being read */
+    bool hurried;           /* by watch_refresh */
+    int hidden;             /* signs in a row that groups exist but the offsets topic is not listed */
     int32_t *nodes, nodes_n;
     struct client_call metadata;
     struct kp_metadata_request metadata_req;
@@ -41,6 +43,9 @@ static inline bool watch_wants(const struct watch *w, struct slice group)
 }
 /* Says in the log what is wrong, once a minute; why "" is that all is well again. */
 void watch_tell(struct watch *w, const char *why);
+/* The offsets topic is created for the first group. */
+void watch_await_offsets_topic(struct watch *w);
+bool watch_lacks_offsets_topic(const struct watch *w);
 /* Within a second: there is a topic that is not known. */
 void watch_look_soon(struct watch *w);
 

@@ -48,6 +48,7 @@ struct client_peer {
     struct kp_api_versions_response versions;
     struct tls *tls; /* NULL: the socket's bytes are plain */
     struct login_run *login;
+    int64_t renew_ms; /* when to log in again; 0: never */
     struct client_call login_call;
     union {
         struct kp_sasl_handshake_response handshake;
@@ -94,8 +95,8 @@ struct client {
     struct client_call metadata;
     struct kp_metadata_request metadata_req; /* its topics are owned */
     struct kp_metadata_response metadata_resp;
-    int64_t metadata_n; /* answers so far */
-    int32_t controller; /* -1: not known */
+    int64_t metadata_n;      /* answers so far */
+    int32_t controller;      /* -1: not known */
     struct timer succession; /* armed for a while after it changed */
     struct map topics, coordinators;
 };

@@ -265,6 +265,18 @@ static void login_begin(struct client_peer *p)
     if (s->login.mechanism == SASL_AWS_MSK_IAM) aws_login_begin(p);
     else login_by(p, &s->login);
 }
+/* KIP-368: a broker closes a connection that sends a request after its session has expired. */
+static void login_renew_if_due(struct client_peer *p)
+{
+    struct shard *s = p->client->shard;
+    if (!p->renew_ms || os_mono_ms(s->os) < p->renew_ms || p->flights_n) return;
+    login_run_free(p->login);
+    p->login = NULL;
+    aws_login_end(p);
+    p->state = PEER_GREETING;
+    timer_set_ms(s, &p->timer, CONNECT_MS);
+    login_begin(p);
+}
 static void login_answered(struct client_peer *p)
 {
     struct strbuf why;
@@ -283,7 +295,11 @@ static void login_answered(struct client_peer *p)
         if (r->error_code) {
             if (r->error_message.n) strbuf_add_slice(&why, r->error_message);
             else strbuf_add_cstr(&why, kafka_error_text(r->error_code));
-        } else login_step(p, r->auth_bytes);
+        } else {
+            int64_t life_ms = min_i64(r->session_lifetime_ms, INT32_MAX);
+            p->renew_ms = life_ms > 0 ? os_mono_ms(p->client->shard->os) + life_ms * 3 / 4 : 0;
+            login_step(p, r->auth_bytes);
+        }
     }
     if (why.n) peer_break(p, ERR_SASL_AUTHENTICATION_FAILED, strbuf_cstr(&why));
     strbuf_fini(&why);
@@ -514,6 +530,7 @@ void peer_take(struct client_peer *p, struct client_call *call)
     list_remove(&call->link);
     list_push_back(&p->queue, &call->link);
     if (p->state == PEER_CLOSED) connect_peer(p);
+    else if (p->state == PEER_READY) login_renew_if_due(p);
     if (p->state != PEER_READY) return;
     send_call(p, call);
     if (p->state == PEER_READY && p->out_at == 0) flush(p);

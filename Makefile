@@ -23,7 +23,7 @@ CFLAGS_debug := -O0 -g1 -DMOLDAU_VERIFY
 CFLAGS_tsan := -O1 -g -fsanitize=thread
 CFLAGS_fuzz := -O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
 # An include names a room ("os/os.h"), not the place that the room is in.
-PLACES := -Isrc $(addprefix -Isrc/,io kafka broker watch cli)
+PLACES := -Isrc $(addprefix -Isrc/,io kafka broker watch console cli)
 CFLAGS += -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE -DMOLDAU_VERSION='"$(VERSION)"' $(PLACES) -Iinclude -I$(B)/gen -pthread
 # The programs and the libraries are made of the same objects.
 CFLAGS += -fPIC -fvisibility=hidden -ffunction-sections -fdata-sections -DMOLDAU_BUILD
@@ -40,7 +40,7 @@ ifeq ($(V),fuzz)
 override CC := clang
 # No fuzz target links these rooms: clang only checks them for warnings.
 UNFUZZED := $(patsubst %,src/%/%,$(addprefix broker/,api controller coord net queue quota raft) $(addprefix watch/,history monitor scale) \
-	$(addprefix cli/,admin experiment help listeners perf up watchers) listen)
+	$(addprefix cli/,admin browse experiment help listeners perf up watchers) listen)
 # Optimizing the instrumented codecs takes longer than fuzzing them.
 $(B)/gen/%.o: CFLAGS += -O0
 endif
@@ -53,7 +53,7 @@ ALL_C := $(shell find src -name '*.c' | sort)
 TEST_C := $(filter %_test.c,$(ALL_C))
 FUZZ_C := $(filter %_fuzz.c,$(ALL_C))
 LIB_C := $(filter-out src/main%.c $(UNFUZZED) $(TEST_C) $(FUZZ_C),$(ALL_C))
-TOOL_C := $(filter src/cli/% src/schema/% src/registry/% src/watch/% src/listen/% src/kafka/rk/% src/io/os/child.c src/io/os/local.c,$(LIB_C))
+TOOL_C := $(filter src/cli/% src/console/% src/schema/% src/registry/% src/watch/% src/listen/% src/kafka/rk/% src/io/os/child.c src/io/os/local.c,$(LIB_C))
 SERVER_O := $(patsubst %.c,$(B)/o/%.o,$(filter-out $(TOOL_C),$(LIB_C)))
 TOOL_O := $(TOOL_C:%.c=$(B)/o/%.o)
 UNIT := $(TEST_C:src/%.c=$(B)/unit/%)
@@ -158,8 +158,12 @@ $(B)/o/%.checked: %.c | $(GEN_STAMP)
 	@$(CC) $(CFLAGS) -fsyntax-only -MMD -MP -MT $@ -MF $@.d $<
 	@touch $@
 # The pages are bytes of the program (.incbin), which the compiler's list of headers does not tell.
+$(B)/o/src/console/routes.o: $(wildcard src/console/page/*)
 $(B)/o/src/cli/app/pages.o: $(wildcard src/cli/app/page/*)
 $(B)/o/src/cli/experiment/scenarios.o: $(wildcard src/cli/experiment/scenarios/* src/cli/experiment/page/*)
+# Nor does ccache see them, so their checksum becomes part of the command.
+$(patsubst %,$(B)/o/src/%.o,console/routes cli/app/pages cli/experiment/scenarios): \
+	private CFLAGS += -DPAGES_SUM=$(firstword $(shell cat $(filter-out %.h,$^) | cksum))
 $(B)/gen/%.o: $(B)/gen/%.c
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
 DEPENDS := $(shell find $(B)/o $(B)/gen -name '*.d' 2>/dev/null)

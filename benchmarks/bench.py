@@ -33,10 +33,11 @@ from registry import Registry, record
 from share import configure, coordinator
 from wire import Wire, batch, text
 
+import browsing
 import clusters
 import listeners
 from warm import warm_up
-CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "registry", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "share", "offsets"]
+CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "registry", "console", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "share", "offsets"]
 CASE_NAMES += listeners.CASE_NAMES + clusters.CASE_NAMES
 USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
 for a in sys.argv[1:]:
@@ -259,8 +260,8 @@ def produce():
         topic = "t%d-%d-%d-%d" % (turn, acks, *size)
         s = kafka if name == "kafka" else System(name)
         s.topic(topic)
-        if name == "kafka" and not resident.get(name):
-            s.warm("produce", topic=topic, batch=1024, conns=4)
+        if name == "kafka" and size == sizes[0] and not turn:  # each kind of acks runs other code
+            s.warm("produce", topic=topic, acks=acks, batch=1024, conns=4)
         os.sync()
         # not so much that the kernel makes writers wait for the disk, which is another benchmark
         r = s.load("produce", topic=topic, acks=acks, batch=size[0], conns=size[1], seconds=1 if QUICK else 3, limit=2000) or {}
@@ -320,7 +321,8 @@ def fetch():
         s.load("produce", topic="t", batch=16384, seconds=2, conns=8)
         if name == "kafka":
             s.warm("fetch", topic="t", batch=16384)
-        got[name] = s.load("fetch", topic="t", batch=16384, seconds=SECONDS)
+        os.sync()
+        got[name] = max((s.load("fetch", topic="t", batch=16384, seconds=2) for _ in range(5)), key=lambda r: r["mb_s"])
         s.stop()
     table("fetch of cached data, 1 MB", "", [
         (k, {n: (got.get(n) or {}).get(k) for n in systems()}) for k in ("cpu_s_gb", "mb_s")], systems())
@@ -778,6 +780,14 @@ def tls():
             s.stop()
     table("TLS 1.3: CPU", "seconds of the broker a GB", [(k, {n: g[k] for n, g in got.items()}) for k in ("produce", "fetch")], systems())
     table("TLS 1.3: whole handshakes, ECDSA P-256", "a CPU second", [("", shaken)], systems())
+
+
+def console():
+    s, topics, records = System("moldau"), scaled(100) * 100, scaled(100) * 10000
+    rows = browsing.measure(s, ROOT + "/build/moldau", topics, records)
+    s.stop()
+    table("the console: %d topics, %d groups, %d records of 1 KB" % (topics, topics // 5, records), "wanted: pages 200 ms, keys 50 ms, records 2 s, 30 MB",
+          [(label, {"moldau": value}) for label, value in rows], ["moldau"])
 
 
 def acls():

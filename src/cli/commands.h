@@ -10,6 +10,8 @@
 #define TOOL_COMMANDS(X)                                                                                     \
     X("storage", storage_main, "format and inspect log directories")                                         \
     X("up", up_main, "start a local cluster, optionally emulating Amazon MSK")                               \
+    X("console", console_main, "serve a web console for any Kafka cluster")                                  \
+    X("records", records_main, "search, download and upload records, and send dead letters back")            \
     X("topics", topics_main, "create, delete, describe, or change topics")                                   \
     X("console-consumer", console_consumer_main, "print the records of topics")                              \
     X("console-producer", console_producer_main, "write the lines of standard input to a topic")             \

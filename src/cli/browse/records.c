@@ -1,0 +1,213 @@
+/* moldau records: what the console does with records, on the command line. */
+#include "base/text.h"
+#include "cli/commands.h"
+#include "cli/tools.h"
+#include "cli/usage.h"
+#include "records/record_line.h"
+#include "records/send_back.h"
+#include "registry/remote.h"
+
+#include <stdio.h>
+
+#define FILE_BYTES_MAX (1 << 30)
+
+struct tool {
+    const struct cli_option *o;
+    struct arena arena;
+    struct admin admin;
+    struct scan scan;
+    struct sieve *sieve;
+    struct lens lens;
+    struct send_back back;
+    struct strbuf line;
+    int64_t found, found_max;
+    bool incomplete;
+};
+
+static const struct cli_option *option_of(const struct cli_option *o, const char *name)
+{
+    while (strcmp(o->name, name) != 0) o++;
+    return o;
+}
+
+static void modes_check(const struct cli_option *o)
+{
+    static const char *const needs[][2] = {{"values", "upload"},          {"keep-partitions", "upload"},
+                                           {"keep-timestamps", "upload"}, {"record", "send-back"},
+                                           {"to", "send-back"},           {"execute", "send-back"}};
+    usage_required(o, "bootstrap-server");
+    usage_required(o, "topic");
+    for (size_t i = 0; i < NELEMS(needs); i++)
+        if (cli_given(o, needs[i][0]) && !cli_given(o, needs[i][1]))
+            usage_error("--%s needs --%s", needs[i][0], needs[i][1]);
+    USAGE_AT_MOST_ONE(o, "upload", "send-back", "max-records");
+    USAGE_AT_MOST_ONE(o, "upload", "offset", "time");
+    USAGE_AT_MOST_ONE(o, "upload", "search");
+    USAGE_AT_MOST_ONE(o, "upload", "partition");
+    if (USAGE_AT_MOST_ONE(o, "upload", "send-back") && option_of(o, "topic")->n > 1)
+        usage_error("--upload and --send-back take one --topic");
+}
+
+static void options_read(struct tool *t)
+{
+    static const char *const formats[LENS_PARTS] = {"key-format", "value-format", "header-format"};
+    const struct cli_option *o = t->o, *topics = option_of(o, "topic"), *chosen = option_of(o, "record");
+    struct scan *s = &t->scan;
+    s->topics = arena_zalloc(&t->arena, (size_t)topics->n, sizeof *s->topics);
+    for (int i = 0; i < topics->n; i++) s->topics[s->topics_n++].name = topics->values[i];
+    s->partition = (int32_t)usage_number(o, "partition", -1, 0, INT32_MAX);
+    s->from = cli_given(o, "time") ? SCAN_TIME : SCAN_OFFSET;
+    s->position = usage_number(o, "offset", 0, 0, INT64_MAX);
+    s->uncommitted = cli_given(o, "uncommitted");
+    t->found_max = usage_number(o, "max-records", INT64_MAX, 1, INT64_MAX);
+    if (s->from == SCAN_TIME && !sieve_time(cli_value(o, "time"), &s->position))
+        usage_error("--time takes a time such as 2026-05-01T12:00Z");
+    for (int i = 0; i < LENS_PARTS; i++)
+        if (!lens_format_parse(usage_value(o, formats[i], "auto"), &t->lens.parts[i].wanted))
+            usage_error("--%s takes one of " LENS_FORMAT_NAMES, formats[i]);
+    t->sieve = sieve_new(usage_value(o, "search", ""), &t->line);
+    if (!t->sieve) usage_error("--search: %s", strbuf_cstr(&t->line));
+    t->back = (struct send_back){.scan = s,
+                                 .sieve = t->sieve,
+                                 .lens = &t->lens,
+                                 .to = cli_value(o, "to"),
+                                 .execute = cli_given(o, "execute")};
+    if (chosen->n) t->back.chosen = arena_zalloc(&t->arena, (size_t)chosen->n, sizeof *t->back.chosen);
+    for (int i = 0; i < chosen->n; i++)
+        if (!send_back_choice_parse(chosen->values[i], &t->back.chosen[t->back.chosen_n++]))
+            usage_error("--record takes PARTITION:OFFSET");
+}
+
+static int upload(struct tool *t, const char *path, struct strbuf *why)
+{
+    const struct record_line_rules rules = {t->lens.registry, cli_given(t->o, "values"),
+                                            cli_given(t->o, "keep-partitions"),
+                                            cli_given(t->o, "keep-timestamps")};
+    struct strbuf file = {0};
+    struct outbox to = {0};
+    int64_t count;
+    int rc = os_read_file(NULL, strcmp(path, "-") == 0 ? "/dev/stdin" : path, FILE_BYTES_MAX, &file);
+    if (rc)
+        strbuf_printf(why, "%s cannot be read: %s", path,
+                      rc == ERR_FORMAT ? "it is larger than 1 GB; split it" : os_why());
+    else text_decode(strbuf_slice(&file), &t->line);
+    strbuf_fini(&file);
+    if (rc == 0) rc = outbox_open(&to, &t->admin.c, cli_value(t->o, "topic"), why);
+    if (rc == 0) rc = record_lines_upload(&rules, strbuf_slice(&t->line), 1, false, &to, &count, why);
+    printf("Records written: %lld\n", (long long)to.written);
+    outbox_close(&to);
+    return rc;
+}
+
+static int letters_send(struct tool *t, struct strbuf *why)
+{
+    int rc = 1;
+    send_back_begin(&t->back);
+    while (rc > 0) rc = send_back_round(&t->back, why);
+    for (const struct send_back_target *x = t->back.targets; x && rc == 0; x = x->next) {
+        if (x->problem) printf("%lld skipped: %s\n", (long long)x->count, x->problem);
+        else printf("%lld to %s\n", (long long)x->count, x->topic);
+        t->incomplete |= x->problem != NULL;
+    }
+    if (t->back.execute) printf("Records written: %lld\n", (long long)t->back.written);
+    else printf("Nothing was written; add --execute to send them.\n");
+    send_back_fini(&t->back);
+    return rc;
+}
+
+static void print_visit(void *arg, struct scan_lane *lane, const struct record *r)
+{
+    struct tool *t = arg;
+    lens_set(&t->lens, lane->topic->name, lane->partition, r, NULL);
+    if (t->found == t->found_max) scan_leave(&t->scan, lane, r->offset);
+    else if (sieve_passes(t->sieve, &t->lens)) {
+        strbuf_reset(&t->line);
+        lens_print(&t->lens, SIZE_MAX, &t->line);
+        puts(t->line.s);
+        t->found++;
+    }
+}
+
+static int records_print(struct tool *t, struct strbuf *why)
+{
+    int64_t total = scan_remaining(&t->scan);
+    while (t->found < t->found_max && !ferror(stdout) && scan_round(&t->scan, print_visit, t)) continue;
+    if (fflush(stdout) || ferror(stdout)) {
+        strbuf_add_cstr(why, "the output cannot be written");
+        return ERR_IO;
+    }
+    fprintf(stderr, "Looked at %lld of %lld records and found %lld.\n",
+            (long long)(total - scan_remaining(&t->scan)), (long long)total, (long long)t->found);
+    return 0;
+}
+
+static int scan_run(struct tool *t, struct strbuf *why)
+{
+    struct scan *s = &t->scan;
+    s->caller = &t->admin.c;
+    int rc = scan_open(s, why);
+    if (rc == 0) rc = cli_given(t->o, "send-back") ? letters_send(t, why) : records_print(t, why);
+    for (size_t i = 0; i < s->lanes_n; i++) {
+        const struct scan_lane *l = &s->lanes[i];
+        if (l->problem)
+            fprintf(stderr, "%s-%d could not be read: %s\n", l->topic->name, l->partition, l->problem);
+        t->incomplete |= l->problem != NULL;
+    }
+    if (s->withheld)
+        fprintf(stderr, "Records behind an open transaction (see --uncommitted): %lld\n",
+                (long long)s->withheld);
+    if (sieve_undecided(t->sieve))
+        fprintf(stderr, "Records that could not be fully searched: %lld\n",
+                (long long)sieve_undecided(t->sieve));
+    scan_close(s);
+    return rc;
+}
+
+int records_main(int argc, char **argv)
+{
+    struct cli_option o[] = {
+        USAGE_VALUE("bootstrap-server", "REQUIRED: the cluster: host:port,host:port"),
+        USAGE_VALUE("command-config", "a file of client properties"),
+        USAGE_VALUE("registry", "the URL of a schema registry"),
+        USAGE_VALUE("topic", "REQUIRED: a topic; may be given several times"),
+        USAGE_VALUE("partition", "only this partition"),
+        USAGE_VALUE("offset", "start at this offset instead of the oldest record"),
+        USAGE_VALUE("time", "start at this time, such as 2026-05-01T12:00Z"),
+        USAGE_VALUE("search", "text, or an expression such as 'value.total > 100 and key = ann'"),
+        USAGE_VALUE("max-records", "stop after printing this many"),
+        USAGE_FLAG("uncommitted", "include open and aborted transactions"),
+        USAGE_VALUE("value-format", "one of " LENS_FORMAT_NAMES),
+        USAGE_VALUE("key-format", "the same for keys"),
+        USAGE_VALUE("header-format", "the same for headers"),
+        USAGE_VALUE("upload", "write the records in this file of JSON lines; - is standard input"),
+        USAGE_FLAG("values", "with --upload: each line is a value"),
+        USAGE_FLAG("keep-partitions", "with --upload: use the partitions in the file"),
+        USAGE_FLAG("keep-timestamps", "with --upload: use the timestamps in the file"),
+        USAGE_FLAG("send-back", "count dead letters by the topic that they came from"),
+        USAGE_VALUE("record", "with --send-back: only PARTITION:OFFSET; may be given several times"),
+        USAGE_VALUE("to", "with --send-back: this topic, whatever their headers say"),
+        USAGE_FLAG("execute", "with --send-back: write them"),
+        {0},
+    };
+    struct tool t = {.o = o};
+    struct strbuf *why = &t.admin.why;
+    usage_parse(argc, argv,
+                "usage: moldau records --bootstrap-server HOST:PORT --topic TOPIC [OPTION]...\n"
+                "Searches records and prints them as JSON lines, uploads them, or sends dead letters back.",
+                o, NULL, NULL);
+    modes_check(o);
+    options_read(&t);
+    int rc = admin_open(&t.admin, o, cli_value(o, "bootstrap-server"), NULL);
+    if (rc == 0 && cli_given(o, "registry"))
+        rc = remote_new(NULL, cli_value(o, "registry"), tool_setting, &t.admin.props, &t.lens.registry, why);
+    if (rc == 0) rc = cli_given(o, "upload") ? upload(&t, cli_value(o, "upload"), why) : scan_run(&t, why);
+    if (rc) fprintf(stderr, "moldau records: %s\n", strbuf_cstr(why));
+    remote_free(t.lens.registry);
+    lens_fini(&t.lens);
+    sieve_free(t.sieve);
+    strbuf_fini(&t.line);
+    arena_fini(&t.arena);
+    admin_close(&t.admin);
+    cli_options_free(o);
+    return rc || t.incomplete;
+}

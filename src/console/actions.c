@@ -1,0 +1,334 @@
+/* Descriptions and changes that are moldau commands. The console runs the command that it shows, so the two
+ * cannot differ. A request chooses an action from the table and supplies values, never options. */
+#include "console/command_line.h"
+#include "base/props.h"
+#include "os/blocking.h"
+#include "os/child.h"
+#include "records/json_text.h"
+
+#include <stdlib.h>
+
+#define OUTPUT_BYTES_MAX (32 << 20)
+#define LOOK_MS 15000
+#define CHANGE_MS 90000
+#define ARGUMENTS_MAX 200
+#define PARTITION_ERROR "\terror: " /* delete-records prints it and, like Kafka's, exits with 0 */
+
+enum scope { OF_CLUSTER, OF_TOPIC, OF_GROUP };
+struct action {
+    const char *name;
+    enum role role; /* ROLE_SEE: it changes nothing and prints JSON */
+    enum scope scope;
+    const char *tool; /* NULL: the one for the group's type */
+    const char *words;
+    void (*more)(struct command_line *c, const char *name); /* name: the topic's or group's; may be NULL */
+};
+
+/* ---- arguments ---- */
+static const char *required(struct command_line *c, const char *name)
+{
+    const char *text = ask_text(c->ask, name, "");
+    if (!*text) ask_fail(c->ask, 400, "%s is missing", name);
+    return text;
+}
+
+static long long number(struct command_line *c, const char *name, int64_t min)
+{
+    required(c, name);
+    return ask_number(c->ask, name, 0, min, INT64_MAX);
+}
+
+static void number_add(struct command_line *c, const char *option, int64_t min)
+{
+    command_line_option(c, option, arena_printf(&c->ask->arena, "%lld", number(c, option + 2, min)));
+}
+
+static void number_add_if_given(struct command_line *c, const char *option, int64_t min)
+{
+    if (ask_text(c->ask, option + 2, NULL)) number_add(c, option, min);
+}
+
+static void input_take(struct command_line *c, const char *option, struct strbuf *text)
+{
+    c->input = arena_strndup(&c->ask->arena, text->s, text->n);
+    command_line_option(c, option, "/dev/stdin");
+    strbuf_fini(text);
+}
+
+/* Kafka's JSON files: an entry for each element of "partitions", with its partition and one more member. */
+static void partitions_add(struct command_line *c, const char *option, const char *topic, const char *member)
+{
+    json_t *given = json_object_get(c->ask->body, "partitions"), *entries = json_array();
+    struct strbuf text = {0};
+    if (!json_array_size(given)) ask_fail(c->ask, 400, "no partition is chosen");
+    for (size_t i = 0; i < json_array_size(given); i++) {
+        json_t *x = json_array_get(given, i), *entry = json_pack("{s:s, s:O?}", "topic", topic, "partition",
+                                                                 json_object_get(x, "partition"));
+        if (member) json_object_set(entry, member, json_object_get(x, member));
+        json_array_append_new(entries, entry);
+    }
+    char *list = json_dumps(entries, JSON_COMPACT);
+    strbuf_printf(&text, "{\"version\":1,\"partitions\":%s}", list);
+    input_take(c, option, &text);
+    json_decref(entries);
+    free(list);
+}
+
+/* ---- topics ---- */
+static void with_topic(struct command_line *c, const char *topic)
+{
+    command_line_option(c, "--topic", topic);
+}
+
+/* moldau topics takes a regular expression, in which a.b would also match a-b. */
+static void with_topic_pattern(struct command_line *c, const char *topic)
+{
+    struct strbuf pattern = {0};
+    for (; *topic; topic++) strbuf_printf(&pattern, "%s%c", *topic == '.' ? "\\" : "", *topic);
+    with_topic(c, strbuf_cstr(&pattern));
+    strbuf_fini(&pattern);
+}
+
+static void with_new_topic(struct command_line *c, const char *topic)
+{
+    struct props p;
+    with_topic(c, topic);
+    number_add_if_given(c, "--partitions", 1);
+    number_add_if_given(c, "--replication-factor", 1);
+    props_init(&p, slice_cstr(ask_text(c->ask, "settings", "")));
+    for (int rc; !c->ask->status && (rc = props_next(&p)) != 0;) {
+        if (rc < 0 || c->n > ARGUMENTS_MAX)
+            ask_fail(c->ask, 400, "line %d of the settings cannot be used", p.line);
+        command_line_option(
+            c, "--config",
+            arena_printf(&c->ask->arena, "%s=%s", strbuf_cstr(&p.name), strbuf_cstr(&p.value)));
+    }
+    props_fini(&p);
+}
+
+static void with_partition_count(struct command_line *c, const char *topic)
+{
+    with_topic_pattern(c, topic);
+    number_add(c, "--partitions", 1);
+}
+
+static void with_setting(struct command_line *c, const char *topic)
+{
+    const char *name = required(c, "name"), *value = ask_text(c->ask, "value", NULL);
+    with_topic(c, topic);
+    if (!value) command_line_option(c, "--delete-config", name);
+    else
+        command_line_option(
+            c, "--add-config",
+            arena_printf(&c->ask->arena, strchr(value, ',') ? "%s=[%s]" : "%s=%s", name, value));
+}
+
+static void with_cuts(struct command_line *c, const char *topic)
+{
+    partitions_add(c, "--offset-json-file", topic, "offset");
+}
+
+static void with_election(struct command_line *c, const char *topic)
+{
+    command_line_option(c, "--election-type", required(c, "type"));
+    partitions_add(c, "--path-to-json-file", topic, NULL);
+}
+
+static void with_replicas(struct command_line *c, const char *topic)
+{
+    partitions_add(c, "--reassignment-json-file", topic, "replicas");
+}
+
+/* ---- groups ---- */
+static bool is_type(struct ask *a, const char *type)
+{
+    return strcmp(ask_text(a, "type", ""), type) == 0;
+}
+
+static void with_group(struct command_line *c, const char *group)
+{
+    command_line_option(c, "--group", group);
+}
+
+static void with_offsets(struct command_line *c, const char *group)
+{
+    json_t *given = json_object_get(c->ask->body, "offsets");
+    struct strbuf csv = {0};
+    with_group(c, group);
+    if (!json_array_size(given)) ask_fail(c->ask, 400, "no partition is chosen");
+    for (size_t i = 0; i < json_array_size(given); i++) {
+        const char *topic = NULL;
+        json_int_t partition = 0, offset = 0;
+        if (json_unpack(json_array_get(given, i), "{s:s, s:I, s:I}", "topic", &topic, "partition", &partition,
+                        "offset", &offset))
+            ask_fail(c->ask, 400, "each offset must be a whole number");
+        strbuf_printf(&csv, "%s,%lld,%lld\n", ask_topic(c->ask, topic, ROLE_SEE), partition, offset);
+    }
+    input_take(c, "--from-file", &csv);
+}
+
+static void with_goal(struct command_line *c, const char *group)
+{
+    const char *goal = required(c, "goal"), *topic = ask_text(c->ask, "topic", NULL);
+    bool streams = is_type(c->ask, "streams");
+    with_group(c, group);
+    if (topic)
+        command_line_option(c, streams ? "--input-topic" : "--topic", ask_topic(c->ask, topic, ROLE_SEE));
+    else command_line_words(c, streams ? "--all-input-topics" : "--all-topics");
+    if (strcmp(goal, "earliest") == 0) command_line_words(c, "--to-earliest");
+    else if (strcmp(goal, "latest") == 0) command_line_words(c, "--to-latest");
+    else if (strcmp(goal, "time") == 0) command_line_option(c, "--to-datetime", required(c, "time"));
+    else if (strcmp(goal, "shift") == 0) number_add(c, "--shift-by", -INT64_MAX);
+    else command_line_words(c, "--to-current");
+}
+
+/* ---- the cluster ---- */
+static void with_broker(struct command_line *c, const char *name)
+{
+    (void)name;
+    number_add(c, "--broker", 0);
+}
+
+static void with_broker_id(struct command_line *c, const char *name)
+{
+    (void)name;
+    number_add(c, "--broker-id", 0);
+}
+
+static void with_transaction(struct command_line *c, const char *name)
+{
+    (void)name;
+    command_line_option(c, "--transactional-id", required(c, "id"));
+}
+
+static void with_producer(struct command_line *c, const char *name)
+{
+    (void)name;
+    command_line_option(c, "--transactionalId", required(c, "id"));
+}
+
+static void with_transaction_start(struct command_line *c, const char *topic)
+{
+    with_topic(c, topic);
+    number_add(c, "--partition", 0);
+    number_add(c, "--start-offset", 0);
+}
+
+static const struct action actions[] = {
+    {"doctor", ROLE_SEE, OF_CLUSTER, "doctor", "", NULL},
+    {"quorum", ROLE_SEE, OF_CLUSTER, "metadata-quorum", "describe --status", NULL},
+    {"log-dirs", ROLE_SEE, OF_CLUSTER, "log-dirs", "--describe", NULL},
+    {"broker-settings", ROLE_SEE, OF_CLUSTER, "configs", "--describe --all", with_broker},
+    {"moves", ROLE_SEE, OF_CLUSTER, "reassign-partitions", "--list", NULL},
+    {"acls", ROLE_SEE, OF_CLUSTER, "acls", "--list", NULL},
+    {"users", ROLE_SEE, OF_CLUSTER, "configs", "--describe --entity-type users", NULL},
+    {"clients", ROLE_SEE, OF_CLUSTER, "configs", "--describe --entity-type clients", NULL},
+    {"user-clients", ROLE_SEE, OF_CLUSTER, "configs", "--describe --entity-type users --entity-type clients",
+     NULL},
+    {"ips", ROLE_SEE, OF_CLUSTER, "configs", "--describe --entity-type ips", NULL},
+    {"transactions", ROLE_SEE, OF_CLUSTER, "transactions", "list", NULL},
+    {"transaction", ROLE_SEE, OF_CLUSTER, "transactions", "describe", with_transaction},
+    {"hanging", ROLE_SEE, OF_CLUSTER, "transactions", "find-hanging", with_broker_id},
+    {"partitions", ROLE_SEE, OF_TOPIC, "topics", "--describe", with_topic_pattern},
+    {"topic-settings", ROLE_SEE, OF_TOPIC, "configs", "--describe --all", with_topic},
+    {"members", ROLE_SEE, OF_GROUP, NULL, "--describe", with_group},
+    {"plan-offsets", ROLE_WORK, OF_GROUP, NULL, "--reset-offsets --dry-run --export", with_goal},
+    {"check-offsets", ROLE_WORK, OF_GROUP, NULL, "--reset-offsets --dry-run --export", with_offsets},
+    {"set-offsets", ROLE_WORK, OF_GROUP, NULL, "--reset-offsets --execute", with_offsets},
+    {"delete-group", ROLE_ADMINISTER, OF_GROUP, NULL, "--delete", with_group},
+    {"create-topic", ROLE_ADMINISTER, OF_TOPIC, "topics", "--create", with_new_topic},
+    {"delete-topic", ROLE_ADMINISTER, OF_TOPIC, "topics", "--delete", with_topic_pattern},
+    {"add-partitions", ROLE_ADMINISTER, OF_TOPIC, "topics", "--alter", with_partition_count},
+    {"change-setting", ROLE_ADMINISTER, OF_TOPIC, "configs", "--alter", with_setting},
+    {"delete-records", ROLE_ADMINISTER, OF_TOPIC, "delete-records", "", with_cuts},
+    {"elect", ROLE_ADMINISTER, OF_TOPIC, "leader-election", "", with_election},
+    {"move", ROLE_ADMINISTER, OF_TOPIC, "reassign-partitions", "--execute --additional", with_replicas},
+    {"abort-transaction", ROLE_ADMINISTER, OF_TOPIC, "transactions", "abort", with_transaction_start},
+    {"elect-all", ROLE_ADMINISTER, OF_CLUSTER, "leader-election",
+     "--election-type preferred --all-topic-partitions", NULL},
+    {"end-transaction", ROLE_ADMINISTER, OF_CLUSTER, "transactions", "forceTerminateTransaction",
+     with_producer},
+};
+
+/* ---- running ---- */
+struct patience {
+    const struct ask *ask;
+    int64_t until_ms;
+};
+
+/* A change runs to its end even if the browser has left. */
+static bool patience_over(void *arg)
+{
+    const struct patience *p = arg;
+    return os_now_mono_ms() > p->until_ms || (!p->ask->changes && ask_abandoned(p->ask));
+}
+
+/* The tools word their errors as Java's do. The page shows the sentence, without class names and log
+ * prefixes. */
+static const char *complaint_of(struct ask *a, const struct os_child_run *r)
+{
+    static const char *const preambles[] = {"Exception: ", "command : ", "Error: "};
+    const char *text = strstr(strbuf_cstr(&r->out), "Error");
+    if (!text) text = strbuf_cstr(r->err.n ? &r->err : &r->out);
+    for (size_t i = 0; i < NELEMS(preambles); i++)
+        for (const char *p; (p = strstr(text, preambles[i]));) text = p + strlen(preambles[i]);
+    const char *logger = strstr(text, "\n (");
+    struct slice s = java_trim(slice_of(text, logger ? (size_t)(logger - text) : strnlen(text, 2000)));
+    return s.n ? arena_strndup(&a->arena, s.p, s.n)
+               : arena_printf(&a->arena, "the command ended with code %d", r->code);
+}
+
+static void command_run(struct ask *a, const struct command_line *c, bool json)
+{
+    struct patience patience = {a, os_now_mono_ms() + (a->changes ? CHANGE_MS : LOOK_MS)};
+    struct os_child_run r = {.argv = c->argv,
+                             .input = slice_cstr(c->input),
+                             .bytes_max = OUTPUT_BYTES_MAX,
+                             .give_up = patience_over,
+                             .arg = &patience};
+    struct slice value;
+    int rc = os_child_run(&r);
+    if (rc == ERR_REQUEST_TIMED_OUT)
+        ask_fail(a, 504, "the cluster did not respond in time%s",
+                 a->changes ? "; the change may still happen" : "");
+    else if (rc == ERR_MESSAGE_TOO_LARGE)
+        ask_fail(a, 500, "the result is larger than 32 MB; use the command line");
+    else if (rc) ask_fail(a, 500, "the command cannot be started: %s", os_why());
+    else if (json && json_text_valid(strbuf_slice(&r.out), &value)) strbuf_add_slice(&a->data, value);
+    else if (json || r.code || strstr(strbuf_cstr(&r.out), PARTITION_ERROR))
+        ask_fail(a, 422, "%s", complaint_of(a, &r));
+    else ask_put(a, "{s:o}", "output", json_of_text(strbuf_slice(&r.out)));
+    strbuf_fini(&r.out);
+    strbuf_fini(&r.err);
+}
+
+static void action_run(struct ask *a, const struct action *x)
+{
+    struct command_line c;
+    const char *group_tool = is_type(a, "share")     ? "share-groups"
+                             : is_type(a, "streams") ? "streams-groups"
+                                                     : "consumer-groups";
+    command_line_init(&c, a, x->tool ? x->tool : group_tool);
+    const char *name = x->scope == OF_TOPIC   ? ask_topic(a, required(&c, "topic"), x->role)
+                       : x->scope == OF_GROUP ? required(&c, "group")
+                                              : "";
+    if (!ask_needs(a, x->role, name)) return;
+    command_line_words(&c, x->words);
+    if (x->more) x->more(&c, name);
+    const char *text = command_line_show(&c);
+    if (a->status || ask_flag(a, "preview")) return;
+    if (x->role == ROLE_SEE) command_line_words(&c, "--output json");
+    a->changes = x->role > ROLE_SEE && !strstr(x->words, "--dry-run");
+    if (a->changes && !audit_begin(a, x->name, text)) return;
+    command_run(a, &c, x->role == ROLE_SEE);
+    if (a->changes) audit_end(a, x->name, a->status ? "" : name);
+}
+
+void actions_run(struct ask *a)
+{
+    const char *name = ask_text(a, "action", "");
+    size_t i = 0;
+    while (i < NELEMS(actions) && strcmp(actions[i].name, name) != 0) i++;
+    if (i < NELEMS(actions)) action_run(a, &actions[i]);
+    else ask_fail(a, 400, "there is no such action");
+}

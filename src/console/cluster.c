@@ -1,0 +1,222 @@
+/* One cluster: the lag monitor's watch, which keeps its lists, and the workers' links to it. The lists are
+ * refreshed more often while somebody looks at them. */
+#include "console/console_int.h"
+#include "base/grow.h"
+#include "kp/list_groups.h"
+#include "registry/remote.h"
+
+#include <stdlib.h>
+
+#define FRESH_MS 3000
+#define PATIENCE_MS 2000 /* for the refresh after a change */
+#define SILENCE_MS 4000
+#define TIMEOUT_MS 10000
+#define LINK_IDLE_MS 60000
+#define RESPONSE_BYTES_MAX (256 << 20)
+
+/* ---- groups ---- */
+static int group_cmp(const void *a, const void *b)
+{
+    return strcmp(((const struct listed_group *)a)->name, ((const struct listed_group *)b)->name);
+}
+
+static void groups_add(struct group_list *l, struct slice name, struct slice type, struct slice state)
+{
+    l->v = grown_z(l->v, l->n, &l->cap, sizeof *l->v);
+    l->v[l->n++] = (struct listed_group){arena_strndup(&l->arena, name.p, name.n),
+                                         arena_strndup(&l->arena, type.p, type.n),
+                                         arena_strndup(&l->arena, state.p, state.n)};
+}
+
+/* While its coordinator moves, two brokers may name a group. */
+static void groups_sort(struct group_list *l)
+{
+    size_t n = 0;
+    if (l->n) qsort(l->v, l->n, sizeof *l->v, group_cmp);
+    for (size_t i = 0; i < l->n; i++)
+        if (!n || group_cmp(&l->v[n - 1], &l->v[i]) != 0) l->v[n++] = l->v[i];
+    l->n = n;
+}
+
+static const struct listed_group *groups_find(const struct listed_group *v, size_t n, const char *name)
+{
+    return n ? bsearch(&(struct listed_group){.name = name}, v, n, sizeof *v, group_cmp) : NULL;
+}
+
+static void groups_fini(struct group_list *l)
+{
+    arena_fini(&l->arena);
+    free(l->v);
+}
+
+const struct listed_group *cluster_group(const struct cluster *c, const char *name)
+{
+    return groups_find(c->groups.v, c->groups.n, name);
+}
+
+/* ---- refreshes ---- */
+static void waiting_release(struct timer *t, struct shard *s)
+{
+    struct cluster *c = CONTAINER_OF(t, struct cluster, patience);
+    timer_cancel(s, t);
+    c->changed = false;
+    for (struct list *l; (l = list_pop_front(&c->waiting));) ask_proceed(LIST_ENTRY(l, struct ask, queued));
+}
+
+static void on_listed(void *arg, const struct kp_metadata_response *m)
+{
+    struct cluster *c = arg;
+    json_decref(c->id);
+    c->id = json_of_text(m->cluster_id);
+    json_array_clear(c->brokers);
+    for (int32_t i = 0; i < m->brokers_n; i++) {
+        const struct kp_metadata_response_broker *b = &m->brokers[i];
+        json_array_append_new(c->brokers, json_pack("{s:i, s:o, s:i, s:o}", "id", b->node_id, "host",
+                                                    json_of_text(b->host), "port", b->port, "rack",
+                                                    json_of_text(b->rack)));
+    }
+    c->heard_ms = os_wall_ms(c->console->shard.os);
+    c->wanted_ms = 0;
+}
+
+static void on_groups_listed(void *arg, const struct kp_list_groups_response *m)
+{
+    struct cluster *c = arg;
+    for (int32_t i = 0; i < m->groups_n; i++) {
+        const struct kp_list_groups_response_listed_group *g = &m->groups[i];
+        bool consumes = !g->protocol_type.n || slice_eq_cstr(g->protocol_type, "consumer");
+        groups_add(&c->arriving, g->group_id,
+                   !consumes         ? g->protocol_type
+                   : g->group_type.n ? g->group_type
+                                     : slice_cstr("classic"),
+                   g->group_state);
+    }
+}
+
+static void on_groups_looked(void *arg, bool complete)
+{
+    struct cluster *c = arg;
+    groups_sort(&c->arriving);
+    for (size_t i = 0, n = c->arriving.n; i < c->groups.n && !complete; i++) {
+        const struct listed_group *g = &c->groups.v[i];
+        if (!groups_find(c->arriving.v, n, g->name))
+            groups_add(&c->arriving, slice_cstr(g->name), slice_cstr(g->type), slice_cstr(g->state));
+    }
+    if (!complete) groups_sort(&c->arriving);
+    groups_fini(&c->groups);
+    c->groups = c->arriving;
+    memset(&c->arriving, 0, sizeof c->arriving);
+    if (c->wanted_ms) return;
+    c->refreshing = false;
+    waiting_release(&c->patience, &c->console->shard);
+}
+
+static void cluster_refresh(struct cluster *c)
+{
+    if (c->wanted_ms) return;
+    c->refreshed_ms = c->wanted_ms = os_mono_ms(c->console->shard.os);
+    c->refreshing = true;
+    watch_refresh(c->watch);
+}
+
+void cluster_changed(struct cluster *c)
+{
+    c->changed = true;
+    cluster_refresh(c);
+    if (!timer_armed(&c->patience)) timer_set_ms(&c->console->shard, &c->patience, PATIENCE_MS);
+}
+
+void cluster_consult(struct cluster *c, struct ask *a)
+{
+    if (os_mono_ms(c->console->shard.os) - c->refreshed_ms > FRESH_MS) cluster_refresh(c);
+    if (c->changed) list_push_back(&c->waiting, &a->queued);
+    else ask_proceed(a);
+}
+
+const char *cluster_trouble(const struct cluster *c)
+{
+    if (*watch_trouble(c->watch)) return watch_trouble(c->watch);
+    return c->wanted_ms && os_mono_ms(c->console->shard.os) - c->wanted_ms > SILENCE_MS ? "no broker responds"
+                                                                                        : NULL;
+}
+
+/* ---- links ---- */
+static const char *property_get(const void *properties, const char *name)
+{
+    return properties_get(properties, name);
+}
+
+static int registry_open(struct cluster *c, struct remote **out, struct strbuf *why)
+{
+    return c->setup->registry ? remote_new(NULL, c->setup->registry, property_get, &c->properties, out, why)
+                              : 0;
+}
+
+struct remote *link_registry(struct ask *a)
+{
+    if (!a->link->registry && !a->status) ask_ok(a, registry_open(a->cluster, &a->link->registry, &a->why));
+    return a->link->registry;
+}
+
+struct caller *link_caller(struct ask *a)
+{
+    struct caller *c = &a->link->caller;
+    if (!a->status && !c->loop && !ask_ok(a, caller_open(c, &a->cluster->client, &a->why))) caller_close(c);
+    return a->status ? NULL : c;
+}
+
+static void links_close(struct cluster *c, int64_t used_before_ms)
+{
+    struct link **old = &c->links;
+    while (*old && (*old)->used_ms >= used_before_ms) old = &(*old)->next;
+    while (*old) {
+        struct link *l = *old;
+        *old = l->next;
+        caller_close(&l->caller);
+        remote_free(l->registry);
+        free(l);
+    }
+}
+
+void cluster_upkeep(struct cluster *c)
+{
+    links_close(c, os_mono_ms(c->console->shard.os) - LINK_IDLE_MS);
+}
+
+/* ---- the whole ---- */
+int cluster_init(struct cluster *c, struct strbuf *why)
+{
+    const struct watch_events events = {
+        .listed = on_listed, .groups_listed = on_groups_listed, .groups_looked = on_groups_looked, .arg = c};
+    c->crew.free = CLUSTER_WORKERS;
+    c->brokers = json_array();
+    c->patience.fire = waiting_release;
+    c->links = xcalloc(1, sizeof *c->links);
+    list_init(&c->crew.queue);
+    list_init(&c->waiting);
+    int rc = c->setup->command_config ? properties_file(&c->properties, c->setup->command_config, why) : 0;
+    if (rc == 0) rc = client_security_new(NULL, property_get, &c->properties, &c->security, why);
+    if (rc == 0) rc = registry_open(c, &c->links->registry, why);
+    c->client = (struct client_conf){.bootstrap = c->setup->bootstrap,
+                                     .client_id = "moldau-console",
+                                     .timeout_ms = TIMEOUT_MS,
+                                     .response_bytes_max = RESPONSE_BYTES_MAX,
+                                     .security = c->security};
+    const struct watch_conf conf = {.name = c->setup->name, .client = c->client, .idle = true};
+    if (rc == 0) rc = watch_new(&c->console->shard, &c->console->store, &conf, &events, &c->watch, why);
+    if (rc == 0) cluster_changed(c);
+    return rc;
+}
+
+void cluster_fini(struct cluster *c)
+{
+    timer_cancel(&c->console->shard, &c->patience);
+    links_close(c, INT64_MAX);
+    if (c->watch) watch_free(c->watch);
+    groups_fini(&c->groups);
+    groups_fini(&c->arriving);
+    json_decref(c->id);
+    json_decref(c->brokers);
+    client_security_free(c->security);
+    properties_free(&c->properties);
+}

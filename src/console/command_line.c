@@ -1,0 +1,80 @@
+#include "console/command_line.h"
+#include "base/text.h"
+
+#include <ctype.h>
+
+static void word_add(struct command_line *c, struct slice word)
+{
+    if (c->n + 1 >= c->cap) {
+        c->cap = 2 * c->cap + 16;
+        char **argv = arena_zalloc(&c->ask->arena, c->cap, sizeof *argv);
+        for (size_t i = 0; i < c->n; i++) argv[i] = c->argv[i];
+        c->argv = argv;
+    }
+    c->argv[c->n++] = arena_strndup(&c->ask->arena, word.p, word.n);
+}
+
+void command_line_words(struct command_line *c, const char *words)
+{
+    for (size_t n; (n = strcspn(words, " ")); words += n + (words[n] == ' ')) word_add(c, slice_of(words, n));
+}
+
+void command_line_option(struct command_line *c, const char *option, const char *value)
+{
+    if (!value) return;
+    if (*value == '-')
+        value = arena_printf(&c->ask->arena, "%s=%s", option, value); /* never an option itself */
+    else word_add(c, slice_cstr(option));
+    word_add(c, slice_cstr(value));
+}
+
+void command_line_init(struct command_line *c, struct ask *a, const char *tool)
+{
+    *c = (struct command_line){.ask = a};
+    word_add(c, slice_cstr(a->console->program));
+    word_add(c, slice_cstr(tool));
+    command_line_option(c, "--bootstrap-server", a->cluster->setup->bootstrap);
+    command_line_option(c, "--command-config", a->cluster->setup->command_config);
+}
+
+void command_line_registry(struct command_line *c)
+{
+    const char *url = c->ask->cluster->setup->registry, *at = url ? strrchr(url, '@') : NULL;
+    if (at)
+        url = arena_printf(&c->ask->arena, "http%s://%s", strncmp(url, "https:", 6) == 0 ? "s" : "", at + 1);
+    command_line_option(c, "--registry", url);
+}
+
+static void quoted_add(struct strbuf *out, struct slice word)
+{
+    bool plain = word.n, control = false;
+    for (size_t i = 0; i < word.n; i++) {
+        plain &= isalnum(word.p[i]) || strchr("-_.,:/@+", word.p[i]) || (i && word.p[i] == '=');
+        control |= iscntrl(word.p[i]) != 0; /* pasted as it is, it could end the line */
+    }
+    strbuf_add_cstr(out, plain ? " " : control ? " $'" : " '");
+    for (size_t i = 0; i < word.n; i++) {
+        uint8_t c = word.p[i];
+        if (control && (iscntrl(c) || c == '\'' || c == '\\')) strbuf_printf(out, "\\%03o", c);
+        else if (c == '\'') strbuf_add_cstr(out, "'\\''");
+        else strbuf_add_char(out, (char)c);
+    }
+    if (!plain) strbuf_add_char(out, '\'');
+}
+
+const char *command_line_show(const struct command_line *c)
+{
+    struct strbuf b = {0};
+    size_t n;
+    if (c->input) strbuf_add_cstr(&b, "printf '%s\\n'");
+    for (const char *p = c->input; p && *p; p += n + (p[n] == '\n')) {
+        n = strcspn(p, "\n");
+        quoted_add(&b, slice_of(p, n));
+    }
+    strbuf_add_cstr(&b, c->input ? " | moldau" : "moldau");
+    for (size_t i = 1; i < c->n; i++) quoted_add(&b, slice_cstr(c->argv[i]));
+    const char *text = arena_strndup(&c->ask->arena, b.s, b.n);
+    if (!c->ask->status) ask_put(c->ask, "{s:o}", "command", json_of_text(slice_cstr(text)));
+    strbuf_fini(&b);
+    return text;
+}

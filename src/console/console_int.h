@@ -1,0 +1,209 @@
+/* The console's state, and the path of a request:
+ *
+ *   HTTP thread --> loop: session, cluster, call->begin --> ask_reply
+ *                     '--> worker: call->work --> loop: call->end --> ask_reply
+ *
+ * Invariants:
+ * 1. The loop never waits. It owns the sessions, the lag store and the lists of topics and groups.
+ * 2. A worker touches only its ask, the link that was lent to it, and what never changes.
+ * 3. A change is in the audit log before it is attempted. */
+#ifndef MOLDAU_CONSOLE_INT_H
+#define MOLDAU_CONSOLE_INT_H
+
+#include "client/caller.h"
+#include "client/security.h"
+#include "console/console.h"
+#include "console/person.h"
+#include "monitor/watch.h"
+#include "os/curl.h"
+#include "rk/properties.h"
+#include "web/web.h"
+
+#include <jansson.h>
+#include <stdatomic.h>
+
+#define CLUSTER_WORKERS 6 /* a cluster that hangs cannot take those of another */
+#define LOGIN_WORKERS 2
+#define THROTTLES 1024
+
+/* A worker's connections to a cluster and its registry. */
+struct link {
+    struct link *next;
+    struct caller caller; /* opened on first use */
+    struct remote *registry;
+    int64_t used_ms;
+};
+struct crew {
+    int free; /* workers */
+    struct list queue;
+};
+struct listed_group {
+    const char *name, *type, *state;
+};
+struct group_list {
+    struct arena arena;
+    struct listed_group *v; /* by name */
+    size_t n, cap;
+};
+struct cluster {
+    struct console *console;
+    const struct setup_cluster *setup;
+    struct properties properties;
+    struct client_security *security;
+    struct client_conf client;
+    struct watch *watch;
+    struct crew crew;
+    struct link *links; /* idle ones */
+    json_t *id, *brokers;
+    struct group_list groups, arriving;
+    int64_t heard_ms;     /* wall clock; 0: never */
+    int64_t wanted_ms;    /* since when metadata has been awaited; 0: it is not */
+    int64_t refreshed_ms; /* when the last refresh began */
+    bool refreshing;
+    bool changed;        /* the lists are known to be out of date */
+    struct list waiting; /* asks that wait for the refresh after a change */
+    struct timer patience;
+};
+struct console {
+    const struct setup *setup;
+    struct shard shard;
+    char program[4096];
+    char cookie[40]; /* its name: browsers do not keep ports apart */
+    struct curl curl;
+    struct cluster *clusters;
+    struct lag_store store;
+    struct history *history;
+    struct timer upkeep;
+    int64_t minute;
+    struct crew crew;
+    struct list sessions;
+    struct throttle {
+        int failures;
+        int64_t until_ms;
+    } throttles[THROTTLES];
+    atomic_bool stopping;
+};
+
+struct ask;
+enum {
+    CALL_PUBLIC = 1,  /* needs no session */
+    CALL_CLUSTER = 2, /* names a cluster */
+    CALL_LISTS = 4,   /* reads the cluster's lists */
+    CALL_LINK = 8,    /* its work needs a link */
+    CALL_GET = 16,    /* the browser navigates to it */
+    CALL_LATER = 32,  /* begin replies by itself */
+};
+struct call {
+    const char *path;
+    unsigned flags;
+    void (*begin)(struct ask *a), (*work)(struct ask *a), (*end)(struct ask *a); /* may be NULL */
+};
+struct ask {
+    struct os_job job;
+    struct list queued;
+    struct console *console;
+    const struct call *call;
+    struct web_request *request;
+    json_t *body;
+    struct person person;
+    struct cluster *cluster;
+    struct link *link;
+    struct arena arena;
+    bool changes; /* the cluster may have been changed */
+    /* ---- the response ---- */
+    json_t *result;
+    struct strbuf data; /* JSON that becomes result's member "data" without being parsed */
+    int status;         /* 0 until something fails; the first failure stays */
+    struct strbuf why;
+};
+
+/* ---- ask.c ---- */
+void ask_fail(struct ask *a, int status, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* For an ERR_* whose sentence is in a->why. Returns whether rc is 0. */
+bool ask_ok(struct ask *a, int rc);
+/* A member of the request; `otherwise` if it is missing or empty. A wrong type fails the ask. */
+const char *ask_text(struct ask *a, const char *name, const char *otherwise);
+int64_t ask_number(struct ask *a, const char *name, int64_t otherwise, int64_t min, int64_t max);
+bool ask_flag(const struct ask *a, const char *name);
+/* Fails the ask unless the name is a valid topic's for which the person has the role. */
+const char *ask_topic(struct ask *a, const char *topic, enum role role);
+enum role ask_role(const struct ask *a, const char *name);
+/* False if the ask has failed, now or before. */
+bool ask_needs(struct ask *a, enum role role, const char *name);
+/* Adds members, given as for json_pack, to the response. */
+void ask_put(struct ask *a, const char *format, ...);
+/* Nobody waits for the response any more. */
+bool ask_abandoned(const struct ask *a);
+/* Frees the ask. */
+void ask_reply(struct ask *a);
+/* A string whatever the bytes are, and a number that is null if negative. */
+json_t *json_of_text(struct slice s);
+json_t *json_of_count(int64_t n);
+
+/* ---- routes.c ---- */
+struct web_route *console_routes(struct console *c, struct arena *a, size_t *n);
+/* Runs the ask's call. */
+void ask_proceed(struct ask *a);
+
+/* ---- cluster.c ---- */
+int cluster_init(struct cluster *c, struct strbuf *why) MUST_USE;
+void cluster_fini(struct cluster *c);
+void cluster_upkeep(struct cluster *c);
+/* Starts a refresh if the lists are old, and lets the ask proceed. After a change it waits for that refresh.
+ */
+void cluster_consult(struct cluster *c, struct ask *a);
+void cluster_changed(struct cluster *c);
+/* NULL while the cluster answers. */
+const char *cluster_trouble(const struct cluster *c);
+const struct listed_group *cluster_group(const struct cluster *c, const char *name);
+/* On a worker. They return NULL, and fail the ask, if they cannot connect; a registry may also be unset. */
+struct caller *link_caller(struct ask *a);
+struct remote *link_registry(struct ask *a);
+
+/* ---- audit.c: on a worker ---- */
+int audit_check(const struct setup *s, struct strbuf *why) MUST_USE;
+/* Fails the ask if the entry cannot be stored. */
+bool audit_begin(struct ask *a, const char *action, const char *detail);
+/* Records the outcome. An empty detail stands for the reason of the failure. */
+void audit_end(struct ask *a, const char *action, const char *detail);
+void audit_read(struct ask *a);
+
+/* ---- logins.c and oidc.c ---- */
+bool session_find(struct ask *a);
+void session_begin(struct ask *a);
+void session_describe(struct ask *a);
+void session_end(struct ask *a);
+void sessions_free(struct console *c);
+struct slice cookie_get(struct ask *a, const char *ending);
+void cookie_set(struct ask *a, const char *ending, const char *value, int64_t seconds);
+void signin_admit(struct ask *a);
+void signin_check(struct ask *a);
+void signin_end(struct ask *a);
+void oidc_start(struct ask *a);
+void oidc_finish(struct ask *a);
+
+/* ---- lists.c and lags.c: on the loop ---- */
+/* Adds the age of the lists to the response. */
+void lists_freshness(struct ask *a);
+void lists_summary(struct ask *a);
+void lists_topics(struct ask *a);
+void lists_groups(struct ask *a);
+struct lag_total {
+    int64_t records, behind_ms; /* -1: unknown */
+    const struct lag_group *group;
+};
+/* In all topics, or in one. */
+struct lag_total lags_total(struct cluster *c, const char *group, const char *topic);
+void lags_group(struct ask *a);
+void lags_history(struct ask *a);
+void lags_record(struct console *c);
+
+/* ---- on a worker: actions.c, reading.c, writing.c, subjects.c ---- */
+void actions_run(struct ask *a);
+void reading_page(struct ask *a);
+void reading_download(struct ask *a);
+void writing_upload(struct ask *a);
+void writing_send_back(struct ask *a);
+void subjects_read(struct ask *a);
+
+#endif

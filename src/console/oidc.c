@@ -1,0 +1,238 @@
+/* Signing in through an OpenID Connect provider: the authorization code flow (Core 1.0, 3.1) with PKCE (RFC
+ * 7636). The browser keeps the verifier in a cookie, and state and nonce are derived from it, so a sign-in
+ * that is never completed costs no memory. The provider's keys are fetched each time, so they may rotate
+ * freely. */
+#include "console/console_int.h"
+#include "base/base64.h"
+#include "auth/jwt.h"
+#include "base/percent.h"
+#include "console/password.h"
+#include "os/blocking.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define COOKIE "-oidc"
+#define FLOW_S 600
+#define SKEW_MS 60000
+
+static const char *member(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text ? text : "";
+}
+
+static bool listed(const json_t *array, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (slice_eq_cstr(slice_cstr(json_string_value(json_array_get(array, i))), text)) return true;
+    return false;
+}
+
+static const char *encoded(struct ask *a, const char *text)
+{
+    struct strbuf b = {0};
+    percent_add(&b, slice_cstr(text));
+    text = arena_strndup(&a->arena, b.s, b.n);
+    strbuf_fini(&b);
+    return text;
+}
+
+static const char *joined(struct ask *a, const char *url, const char *path)
+{
+    size_t n = strlen(url);
+    return arena_printf(&a->arena, "%.*s/%s", (int)(n - (n && url[n - 1] == '/')), url, path);
+}
+
+/* ---- the provider ---- */
+static size_t received(char *p, size_t size, size_t n, void *arg)
+{
+    struct strbuf *body = arg;
+    strbuf_add(body, p, size * n);
+    return body->n > JWKS_BYTES_MAX ? 0 : size * n;
+}
+
+static bool url_is_safe(const char *url)
+{
+    bool local = strncmp(url, "http://localhost:", 17) == 0 || strncmp(url, "http://127.0.0.1:", 17) == 0;
+    return strncmp(url, "https://", 8) == 0 || (local && !strchr(url, '@'));
+}
+
+/* form and login may be NULL. Does nothing if the ask has failed. */
+static json_t *provider_ask(struct ask *a, const char *url, const char *form, const char *login)
+{
+    const struct curl *c = &a->console->curl;
+    struct strbuf body = {0};
+    long status = 0;
+    if (!url_is_safe(url)) ask_fail(a, 502, "the provider's address \"%.200s\" does not use HTTPS", url);
+    if (a->status) return NULL;
+    CURL *h = c->easy_init();
+    c->easy_setopt(h, CURLOPT_URL, url);
+    c->easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
+    c->easy_setopt(h, CURLOPT_TIMEOUT, 10L);
+    c->easy_setopt(h, CURLOPT_WRITEFUNCTION, received);
+    c->easy_setopt(h, CURLOPT_WRITEDATA, &body);
+    c->easy_setopt(h, CURLOPT_USERPWD, login);
+    if (form) c->easy_setopt(h, CURLOPT_POSTFIELDS, form);
+    if (a->console->setup->oidc.ca_file) c->easy_setopt(h, CURLOPT_CAINFO, a->console->setup->oidc.ca_file);
+    CURLcode code = c->easy_perform(h);
+    c->easy_getinfo(h, CURLINFO_RESPONSE_CODE, &status);
+    c->easy_cleanup(h);
+    json_t *answer = json_loadb(strbuf_cstr(&body), body.n, 0, NULL);
+    if (code != CURLE_OK) ask_fail(a, 502, "%.200s cannot be reached: %s", url, c->easy_strerror(code));
+    if (status != 200 || !answer)
+        ask_fail(a, 502, "%.200s responded with status %ld (%.100s)", url, status,
+                 answer ? member(answer, "error") : "not JSON");
+    strbuf_fini(&body);
+    return answer;
+}
+
+static json_t *provider_discover(struct ask *a)
+{
+    const char *issuer = a->console->setup->oidc.issuer;
+    if (!issuer) {
+        ask_fail(a, 404, "no OIDC provider is configured");
+        return NULL;
+    }
+    json_t *provider = provider_ask(a, joined(a, issuer, ".well-known/openid-configuration"), NULL, NULL);
+    if (strcmp(member(provider, "issuer"), issuer) != 0)
+        ask_fail(a, 502, "the provider calls itself \"%.200s\", which is not the configured issuer",
+                 member(provider, "issuer"));
+    return provider;
+}
+
+static const char *client_parameters(struct ask *a)
+{
+    const struct setup *s = a->console->setup;
+    return arena_printf(&a->arena, "client_id=%s&redirect_uri=%s", encoded(a, s->oidc.client_id),
+                        encoded(a, joined(a, s->url, "oidc/callback")));
+}
+
+static void state_of(struct ask *a, const char *verifier, char out[TOKEN_BYTES])
+{
+    token_digest(arena_printf(&a->arena, "state %s", verifier), out);
+}
+
+static void redirect(struct ask *a, const char *url)
+{
+    a->request->status = 303;
+    web_reply_header(a->request, "Location", url);
+}
+
+void oidc_start(struct ask *a)
+{
+    char verifier[TOKEN_BYTES], challenge[TOKEN_BYTES], state[TOKEN_BYTES];
+    json_t *provider = provider_discover(a);
+    const char *url = member(provider, "authorization_endpoint");
+    if (!a->status) {
+        token_new(verifier);
+        token_digest(verifier, challenge);
+        state_of(a, verifier, state);
+        cookie_set(a, COOKIE, verifier, FLOW_S);
+        redirect(a, arena_printf(&a->arena,
+                                 "%s%cresponse_type=code&%s&scope=%s&state=%s&nonce=%s&code_challenge=%s&"
+                                 "code_challenge_method=S256",
+                                 url, strchr(url, '?') ? '&' : '?', client_parameters(a),
+                                 encoded(a, a->console->setup->oidc.scopes), state, state, challenge));
+    }
+    json_decref(provider);
+}
+
+/* ---- the way back ---- */
+static json_t *code_redeem(struct ask *a, const json_t *provider, const char *code, const char *verifier)
+{
+    const struct setup_oidc *o = &a->console->setup->oidc;
+    const json_t *methods = json_object_get(provider, "token_endpoint_auth_methods_supported");
+    const char *login = NULL,
+               *form = arena_printf(&a->arena, "grant_type=authorization_code&%s&code=%s&code_verifier=%s",
+                                    client_parameters(a), encoded(a, code), encoded(a, verifier));
+    if (o->client_secret && methods && !listed(methods, "client_secret_basic"))
+        form = arena_printf(&a->arena, "%s&client_secret=%s", form, encoded(a, o->client_secret));
+    else if (o->client_secret)
+        login = arena_printf(&a->arena, "%s:%s", encoded(a, o->client_id), encoded(a, o->client_secret));
+    return provider_ask(a, member(provider, "token_endpoint"), form, login);
+}
+
+/* Returns the claims of a token whose signature, issuer, audience and times are valid. */
+static json_t *token_verify(struct ask *a, const json_t *key_set, const char *token)
+{
+    const struct setup_oidc *o = &a->console->setup->oidc;
+    struct jwt_rules rules = {.subject_claim = "sub",
+                              .scope_claim = "",
+                              .issuer = (char *)o->issuer,
+                              .audiences = (char *[]){(char *)o->client_id},
+                              .audiences_n = 1,
+                              .skew_ms = SKEW_MS};
+    struct openssl crypto;
+    struct jwks *keys = NULL;
+    struct jwt_bearer bearer = {0};
+    struct strbuf why = {0}, payload = {0};
+    char *text = json_dumps(key_set, 0);
+    const char *dot = strchr(token, '.');
+    if (openssl_load(&crypto, &why) || jansson_load(&rules.json, &why) ||
+        jwks_read(&crypto, &rules.json, slice_cstr(text), &keys, &why) ||
+        jwt_check(&crypto, &rules, keys, slice_cstr(token), os_now_wall_ms(), &bearer, &why) != JWT_GOOD ||
+        !dot || !base64_read(slice_of(dot + 1, strcspn(dot + 1, ".")), &payload))
+        ask_fail(a, 401, "the ID token is invalid: %s", strbuf_cstr(&why));
+    json_t *claims = json_loadb(strbuf_cstr(&payload), payload.n, 0, NULL);
+    jwks_put(keys);
+    free(bearer.name);
+    free(text);
+    strbuf_fini(&why);
+    strbuf_fini(&payload);
+    return claims;
+}
+
+static void account_add(struct person *p, const struct setup_account *account)
+{
+    if (account && !account->password && p->accounts_n < PERSON_ACCOUNTS_MAX)
+        p->accounts[p->accounts_n++] = account;
+}
+
+static void person_of(struct ask *a, const json_t *claims)
+{
+    const struct setup *s = a->console->setup;
+    const char *name = member(claims, s->oidc.name_claim);
+    const json_t *groups = json_object_get(claims, s->oidc.groups_claim);
+    /* Some providers let people enter any address. */
+    bool vouched =
+        strcmp(s->oidc.name_claim, "email") != 0 || json_is_true(json_object_get(claims, "email_verified"));
+    snprintf(a->person.name, sizeof a->person.name, "%s", *name && vouched ? name : member(claims, "sub"));
+    if (vouched) account_add(&a->person, setup_account(s->users, s->users_n, name));
+    for (size_t i = 0; i < (json_is_array(groups) ? json_array_size(groups) : 1); i++) {
+        const char *group = json_string_value(json_is_array(groups) ? json_array_get(groups, i) : groups);
+        if (group) account_add(&a->person, setup_account(s->groups, s->groups_n, group));
+    }
+    if (!a->person.accounts_n)
+        ask_fail(a, 403, "neither %s nor any group in the claim \"%s\" has a role in this console%s",
+                 a->person.name, s->oidc.groups_claim,
+                 vouched ? "" : "; the ID token has no verified email address");
+}
+
+void oidc_finish(struct ask *a)
+{
+    struct slice cookie = cookie_get(a, COOKIE);
+    const char *verifier = arena_strndup(&a->arena, cookie.p, cookie.n),
+               *code = web_query(a->request, "code"), *error = web_query(a->request, "error");
+    char state[TOKEN_BYTES] = "";
+    if (a->console->setup->oidc.issuer) state_of(a, verifier, state);
+    if (!*state || !cookie.n || !token_equal(state, slice_cstr(web_query(a->request, "state"))))
+        ask_fail(a, 400,
+                 "it took too long, or did not begin in this browser at the console's url; open the console "
+                 "again");
+    if (!code) ask_fail(a, 401, "the provider responded with \"%.100s\"", error ? error : "");
+    if (a->status) return;
+    json_t *provider = provider_discover(a), *tokens = code_redeem(a, provider, code, verifier);
+    json_t *keys = provider_ask(a, member(provider, "jwks_uri"), NULL, NULL);
+    json_t *claims = a->status ? NULL : token_verify(a, keys, member(tokens, "id_token"));
+    if (!token_equal(state, slice_cstr(member(claims, "nonce"))))
+        ask_fail(a, 401, "the ID token belongs to another sign-in");
+    if (!a->status) person_of(a, claims);
+    if (!a->status) redirect(a, joined(a, a->console->setup->url, ""));
+    cookie_set(a, COOKIE, "", 0);
+    audit_end(a, "sign-in", "");
+    json_decref(provider);
+    json_decref(tokens);
+    json_decref(keys);
+    json_decref(claims);
+}

@@ -1,0 +1,66 @@
+// A line chart over time. The pointer and the arrow keys read out single values.
+import { fill, h, svg } from "./dom.js";
+import { time } from "./format.js";
+
+const LEFT = 52, TOP = 8, BOTTOM = 152;
+
+/** An upper end whose half is a round number of one of the units. */
+function ceiling(max, units) {
+  const unit = units.findLast((u) => 2 * u <= max) ?? units[0], half = Math.max(max / unit / 2, 1), power = 10 ** Math.floor(Math.log10(half));
+  return 2 * unit * power * [1, 2, 3, 4, 5, 10].find((factor) => factor * power >= half);
+}
+
+/** Points that lie further apart than gap are not joined. */
+function runs(points, gap) {
+  const all = [];
+  points.forEach((point, i) => (i && point[0] - points[i - 1][0] <= gap ? all.at(-1).push(point) : all.push([point])));
+  return all;
+}
+
+/** element.show(points, gap) takes [milliseconds, value] in the order of time. */
+export function chart(title, format, axisFormat, units) {
+  const plot = svg("svg", { role: "img", tabindex: 0 }), readout = h("span.quiet", "No values yet"), dot = svg("circle", { r: 4 });
+  const element = h("figure.chart.stack.tight", h("figcaption.row", h("h3.grow", title), readout), plot);
+  let points = [], gap, chosen, x, y;
+
+  function choose(index) {
+    if (!points.length || !x) return;
+    const [at, value] = points[(chosen = Math.min(Math.max(index, 0), points.length - 1))];
+    dot.setAttribute("cx", x(at));
+    dot.setAttribute("cy", y(value));
+    fill(readout, `${format(value)} at ${time(at).slice(11)}`);
+  }
+
+  function draw() {
+    const right = plot.clientWidth - 6, max = Math.max(0, ...points.map(([, value]) => value)), top = ceiling(max, units);
+    const end = points.at(-1)?.[0] ?? Date.now(), start = Math.min(points[0]?.[0] ?? end, end - 120000);
+    plot.ariaLabel = points.length ? `${title}: from ${format(points[0][1])} to ${format(points.at(-1)[1])}, at most ${format(max)}` : `${title}: no values yet`;
+    if (right <= LEFT) return;
+    x = (at) => LEFT + ((at - start) / (end - start)) * (right - LEFT);
+    y = (value) => BOTTOM - (value / top) * (BOTTOM - TOP);
+    const levels = [0, top / 2, top].map((value) => [
+      svg("line", { x1: LEFT, x2: right, y1: y(value), y2: y(value) }),
+      svg("text", { x: LEFT - 8, y: y(value) + 4, "text-anchor": "end" }, axisFormat(value)),
+    ]);
+    const times = Object.entries({ start, middle: (start + end) / 2, end }).map(([anchor, at]) =>
+      svg("text", { x: x(at), y: BOTTOM + 20, "text-anchor": anchor }, time(at).slice(end - start > 8e7 ? 5 : 11, 16)));
+    const lines = runs(points, gap).map((run) => {
+      const d = `M${run.map(([at, value]) => `${x(at)},${y(value)}`).join("L")}h0`;
+      return [svg("path", { class: "area", d: `${d}V${BOTTOM}H${x(run[0][0])}z` }), svg("path", { class: "curve", d })];
+    });
+    fill(plot, levels, times, lines, points.length > 0 && dot);
+    choose(plot.matches(":hover, :focus") ? chosen ?? Infinity : Infinity);
+  }
+
+  plot.addEventListener("pointermove", (event) => choose(points.findLastIndex(([at]) => x(at) <= event.offsetX + 4)));
+  plot.addEventListener("keydown", (event) => choose(chosen + (event.key === "ArrowRight") - (event.key === "ArrowLeft")));
+  plot.addEventListener("focus", () => (readout.ariaLive = "polite"));
+  plot.addEventListener("blur", () => (readout.ariaLive = null));
+  new ResizeObserver(() => requestAnimationFrame(draw)).observe(element);
+  element.show = (values, longestStep) => {
+    points = values.filter(([, value]) => value !== null);
+    gap = longestStep;
+    draw();
+  };
+  return element;
+}

@@ -1,0 +1,93 @@
+// Dialogs. One that acts shows a preview and the equivalent command first, and acts only on what it has shown.
+import { sleep } from "./api.js";
+import { button, copyButton, fill, h, notice, reveal, toast, valuesOf } from "./dom.js";
+
+let opened = 0;
+
+export function openDialog(title, ...content) {
+  const id = `dialog-${++opened}`;
+  const dialog = h("dialog", { "aria-labelledby": id, onclose: () => dialog.remove() }, h(".stack", h("h2", { id }, title), content));
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
+}
+
+export const closeButton = (label) => button(label, (event) => event.target.closest("dialog").close());
+
+const commandBox = (text) =>
+  h(".command.stack.tight", h(".row", h("span.grow.quiet", "The same on the command line"), copyButton(text, "the command")), h("pre", { tabindex: 0 }, text));
+
+/**
+ * preview(values, task) resolves to {command, content, blocked, ...}, and act(values, task, thatResult) to a message.
+ * A task has a signal, and say(text) for progress. Cancelling lets the current request of an act finish.
+ * quick: the form says it all, so it may be submitted before the preview has arrived.
+ */
+export function actionDialog(page, { title, fields, verb, danger, quick, preview, act }) {
+  const outlook = h(".stack"), progress = h("p.quiet", { role: "status", hidden: true }), problem = h(".stack", { role: "alert" });
+  const submit = h(`button.primary.${danger ? "danger" : ""}`, verb), controls = h(".stack", fields);
+  const form = h("form.stack", controls, outlook, progress, problem, h(".row.buttons", closeButton("Cancel"), submit));
+  const dialog = openDialog(title, form);
+  let running, previewed;
+
+  async function attempt(work) {
+    running?.abort();
+    const { signal } = (running = new AbortController());
+    const say = (text) => signal.aborted || (fill(progress, text).hidden = !text);
+    form.ariaBusy = "true";
+    fill(problem);
+    try {
+      return await work({ signal, say });
+    } catch (error) {
+      if (!signal.aborted) fill(problem, notice(error.message, "bad"));
+      else if (controls.inert) toast(error.message);
+    } finally {
+      say("");
+      if (!signal.aborted) form.ariaBusy = null;
+    }
+  }
+
+  function look(pause) {
+    reveal(form);
+    submit.disabled = !quick;
+    previewed = attempt(async (task) => {
+      await sleep(pause);
+      let result;
+      try {
+        if (!task.signal.aborted && !form.querySelector(":invalid:not([name=confirm])")) result = await preview(valuesOf(form), task);
+      } finally {
+        if (!task.signal.aborted) {
+          fill(outlook, result?.content, result?.command && commandBox(result.command));
+          submit.disabled = Boolean(result?.blocked);
+        }
+      }
+      return !task.signal.aborted && result;
+    });
+  }
+
+  form.addEventListener("input", (event) => event.target.name === "confirm" || look(150));
+  form.addEventListener("submit", async (event) => {
+    event.preventDefault();
+    const result = await previewed;
+    if (controls.inert) return;
+    if (!result || result.blocked) return look(0);
+    submit.disabled = controls.inert = true;
+    const message = await attempt((task) => act(valuesOf(form), task, result));
+    submit.disabled = controls.inert = false;
+    if (!message) return submit.focus();
+    dialog.close();
+    toast(message);
+    page.refresh();
+  });
+  dialog.addEventListener("close", () => running.abort());
+  look(0);
+}
+
+/** For an action that is one moldau command. body(values) gives its arguments, and done(values, output) a message. */
+export function commandDialog(page, action, { body = (values) => values, done, ...rest }) {
+  actionDialog(page, {
+    ...rest,
+    quick: true,
+    preview: (values, task) => page.call("run", { action, ...body(values), preview: true }, task.signal),
+    act: async (values) => done(values, (await page.call("run", { action, ...body(values) }, null)).output.trim()),
+  });
+}

@@ -1,0 +1,107 @@
+// The frame: signing in, the menu, and which page an address shows. Addresses are #/CLUSTER/SECTION/NAME/TAB?CHOICES.
+import { Page, post } from "./api.js";
+import { accessPage, auditPage, brokersPage, overviewPage, transactionsPage } from "./cluster.js";
+import { openDialog } from "./dialog.js";
+import { badge, button, card, field, fill, h, heading, input, notice, quiet, select, svg, toast, valuesOf } from "./dom.js";
+import { groupsPage } from "./groups.js";
+import { searchPage } from "./records.js";
+import { schemasPage } from "./schemas.js";
+import { topicsPage } from "./topics.js";
+
+const always = () => true, wholeCluster = (page) => page.may("see");
+const SECTIONS = [
+  ["overview", "Overview", overviewPage, always, "M3 12h4l3-8 4 16 3-8h4"],
+  ["topics", "Topics", topicsPage, always, "M4 6h16M4 12h12M4 18h15"],
+  ["groups", "Groups", groupsPage, always, "M3 12h7m0 0 5-7h6m-11 7h11m-11 0 5 7h6"],
+  ["search", "Search", searchPage, always, "M4 10.5a6.5 6.5 0 1 0 13 0 6.5 6.5 0 1 0-13 0M15.5 15.5 21 21"],
+  ["schemas", "Schemas", schemasPage, (page) => page.cluster.registry, "M9 4C4 4 9 12 3 12c6 0 1 8 6 8M15 4c5 0 0 8 6 8-6 0-1 8-6 8"],
+  ["brokers", "Brokers", brokersPage, wholeCluster, "M4 4h16v6H4zM4 14h16v6H4zM8 7h0M8 17h0"],
+  ["transactions", "Transactions", transactionsPage, wholeCluster, "M4 8h16l-4-4M20 16H4l4 4"],
+  ["access", "Access", accessPage, wholeCluster, "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3"],
+  ["audit", "Audit log", auditPage, () => session.audit, "M6 3h12v18H6zM10 8h4M10 12h4"],
+];
+
+const main = document.querySelector("main"), menu = document.getElementById("menu");
+let session, page;
+
+function show(...content) {
+  fill(main, content);
+  document.title = [main.querySelector("h1").textContent, page?.cluster.name, "moldau"].filter(Boolean).join(" · ");
+}
+
+function signInForm(done) {
+  const problem = h(".stack", { role: "alert" });
+  const onsubmit = (event) => {
+    event.preventDefault();
+    post("sign-in", valuesOf(event.target)).then(done, (error) => fill(problem, notice(error.message, "bad")));
+  };
+  return h("form.stack.sign-in", { onsubmit },
+    session.passwords && [
+      field("Name", input("user", { required: true, autocomplete: "username", value: session.user })),
+      field("Password", input("password", { required: true, type: "password", autocomplete: "current-password" })),
+      problem,
+      h("button.primary", "Sign in"),
+    ],
+    session.oidc && h("a.button", { href: "oidc/start", onclick: () => sessionStorage.setItem("address", location.hash) }, "Use single sign-on"));
+}
+
+/** The page and any half-filled form stay, unless somebody else signs in. */
+function signInAgain() {
+  if (document.querySelector(".sign-in")) return;
+  const dialog = openDialog("Your session has ended", signInForm(async () => {
+    if ((await post("session")).user !== session.user) location.reload();
+    dialog.close();
+    page.refresh();
+  }));
+}
+
+function showMenu(current) {
+  const links = SECTIONS.filter(([, , , offered]) => offered(page)).map(([name, label, , , d]) =>
+    h("a", { href: page.href(name), "aria-current": name === current && "page" }, svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d })), label));
+  const onchange = (event) => (location.hash = `#/${encodeURIComponent(event.target.value)}/overview`);
+  const signOut = () => post("sign-out").then(() => location.reload(), (error) => toast(error.message));
+  fill(menu,
+    session.clusters.length > 1 && select("cluster", session.clusters.map((c) => c.name), page.cluster.name, { "aria-label": "Cluster", onchange }),
+    h("nav", { "aria-label": "Sections" }, links),
+    page.cluster.read_only && h("p", badge("Read-only", "warn")),
+    session.user && h(".row", quiet(session.user), button("Sign out", signOut, "plain")));
+}
+
+function pathOf(text) {
+  try {
+    return text.split("/").slice(1).map(decodeURIComponent);
+  } catch {
+    return [];
+  }
+}
+
+function route() {
+  if (!session.clusters.length) return show(heading("No clusters"), notice("You have no role in any cluster."));
+  const [path, query] = location.hash.split("?"), [name, section = "overview", ...rest] = pathOf(path);
+  const cluster = name ? session.clusters.find((c) => c.name === name) : page?.cluster ?? session.clusters[0];
+  const render = cluster && SECTIONS.find(([known]) => known === section)?.[2];
+  page?.leave();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  page = new Page(cluster ?? session.clusters[0], Object.fromEntries(new URLSearchParams(query)));
+  showMenu(section);
+  show(page.banner, render ? render(page, ...rest) : [heading("Not found"), notice("The console has no such cluster or page.")]);
+}
+
+async function start() {
+  session = await post("session");
+  document.body.classList.toggle("signed-out", !session.admitted);
+  if (!session.admitted) return show(card(null, heading("Sign in"), signInForm(start)));
+  if (sessionStorage.getItem("address")) history.replaceState(null, "", sessionStorage.getItem("address"));
+  sessionStorage.removeItem("address");
+  route();
+}
+
+addEventListener("hashchange", () => {
+  if (!session?.admitted) return;
+  route();
+  main.focus({ preventScroll: true });
+  scrollTo(0, 0);
+});
+addEventListener("session-ended", signInAgain);
+document.getElementById("skip").addEventListener("click", () => main.focus());
+start().catch((error) => show(heading("The console cannot start"), notice(error.message, "bad")));

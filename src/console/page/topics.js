@@ -1,0 +1,164 @@
+// The list of topics, and one topic.
+import { commandDialog } from "./dialog.js";
+import { badge, button, card, checkbox, facts, field, h, heading, input, notice, select, textarea, when } from "./dom.js";
+import { count, plural, rate } from "./format.js";
+import { groupList } from "./groups.js";
+import { recordBrowser } from "./records.js";
+import { settingsCard } from "./settings.js";
+import { localTable, serverTable } from "./table.js";
+import { produceDialog, uploadDialog } from "./transfer.js";
+
+function health(t) {
+  if (t.offline) return badge(`${count(t.offline)} offline`, "bad");
+  return t.under_replicated ? badge(`${count(t.under_replicated)} out of sync`, "warn") : badge("Healthy", "good");
+}
+
+const confirmation = (topic) => field("Type the topic's name to confirm", input("confirm", { required: true, pattern: topic.replaceAll(".", "\\.") }));
+
+function createDialog(page) {
+  const number = (name) => input(name, { type: "number", min: 1, placeholder: "default" });
+  commandDialog(page, "create-topic", {
+    title: "Create a topic",
+    fields: [
+      h(".row.fields", field("Name", input("topic", { required: true }), "grow"), field("Partitions", number("partitions")), field("Replicas", number("replication-factor"))),
+      field("Settings, one per line", textarea("settings", "", { placeholder: "cleanup.policy=compact" })),
+    ],
+    verb: "Create",
+    done: ({ topic }) => {
+      location.hash = page.href("topics", topic);
+      return `Created ${topic}.`;
+    },
+  });
+}
+
+function deleteDialog(page, topic) {
+  commandDialog(page, "delete-topic", {
+    title: `Delete ${topic}`,
+    fields: [notice("The topic and all its records are deleted. This cannot be undone.", "bad"), confirmation(topic)],
+    verb: "Delete topic", danger: true,
+    body: () => ({ topic }),
+    done: () => {
+      location.hash = page.href("topics");
+      return `Deleted ${topic}.`;
+    },
+  });
+}
+
+function partitionDialogs(page, topic) {
+  return {
+    add: (now) => commandDialog(page, "add-partitions", {
+      title: `Add partitions to ${topic}`,
+      fields: [h("p", "New records with a known key may then go to another partition. Partitions cannot be removed."),
+        field("New total", input("partitions", { type: "number", required: true, min: now.length + 1, value: now.length + 1 }))],
+      verb: "Add",
+      body: (values) => ({ topic, ...values }),
+      done: (values) => `${topic} now has ${values.partitions} partitions.`,
+    }),
+    empty: (now) => commandDialog(page, "delete-records", {
+      title: `Delete all records of ${topic}`,
+      fields: [notice("The topic and its settings stay. This cannot be undone.", "bad"), confirmation(topic)],
+      verb: "Delete records", danger: true,
+      body: () => ({ topic, partitions: now.map(({ partition }) => ({ partition, offset: -1 })) }),
+      done: () => `Deleted the records of ${topic}.`,
+    }),
+    elect: ({ partition }) => commandDialog(page, "elect", {
+      title: `Elect the leader of ${topic}-${partition}`,
+      fields: [field("Election", select("type", { preferred: "Preferred: the first replica, if it is in sync", unclean: "Unclean: any replica, if there is no leader" })),
+        when("type=unclean", notice("An unclean election can lose acknowledged records.", "bad"))],
+      verb: "Elect",
+      body: ({ type }) => ({ topic, type, partitions: [{ partition }] }),
+      done: (_, output) => output || "The election is over.",
+    }),
+    move: ({ partition, replicas }) => commandDialog(page, "move", {
+      title: `Move ${topic}-${partition}`,
+      fields: field("Brokers, with the preferred leader first", input("replicas", { required: true, pattern: " *\\d+([ ,]+\\d+)* *", value: replicas.join(", ") })),
+      verb: "Move",
+      body: (values) => ({ topic, partitions: [{ partition, replicas: values.replicas.match(/\d+/g).map(Number) }] }),
+      done: () => "The move has started.",
+    }),
+  };
+}
+
+function replicaBadges(p) {
+  return h(".row", p.replicas.map((id) => {
+    if (p.adding_replicas?.includes(id)) return badge(`${id} joining`, "warn");
+    if (p.removing_replicas?.includes(id)) return badge(`${id} leaving`);
+    return p.isr.includes(id) ? badge(id, "good") : badge(`${id} out of sync`, "bad");
+  }));
+}
+
+function partitionsTab(page, topic) {
+  const open = partitionDialogs(page, topic), administers = page.may("administer", topic);
+  const show = localTable("partitions", [
+    ["Partition", (p) => p.partition],
+    ["Leader", (p) => (p.leader === null || p.leader < 0 ? badge("None", "bad") : p.leader)],
+    ["Replicas", replicaBadges],
+    ["First offset", (p) => count(p.start), "number.minor"],
+    ["End offset", (p) => count(p.end), "number.minor"],
+    administers && ["_Actions", (p) => [button("Elect", () => open.elect(p), "plain", `Elect the leader of partition ${p.partition}`), "\u2003",
+      button("Move", () => open.move(p), "plain", `Move partition ${p.partition}`)], "number"],
+  ], "There are no partitions.");
+  let now = [];
+  const head = h("h2.grow"), bar = h(".row", head, administers && [button("Add partitions", () => open.add(now)), button("Delete all records", () => open.empty(now), "danger")]);
+  const load = async () => {
+    const [described, listed] = await Promise.all([page.describe("partitions", { topic }), page.call("topics", { topic })]);
+    return { ...listed, partitions: described.topics[0]?.partitions ?? [] };
+  };
+  return card(null, page.live(load, ({ partitions, offsets }) => {
+    now = partitions.map((p) => ({ ...p, ...offsets[p.partition] })).sort((a, b) => a.partition - b.partition);
+    head.textContent = plural(now.length, "partition");
+    return [bar, show(now)];
+  }));
+}
+
+function settingsTab(page, topic) {
+  const change = ({ name, value }) => commandDialog(page, "change-setting", {
+    title: `Change ${name}`,
+    fields: field("Value, or nothing for the default", input("value", { value })),
+    verb: "Save",
+    body: (values) => ({ topic, name, value: values.value.trim() }),
+    done: () => `Changed ${name}.`,
+  });
+  return settingsCard(page, "topic-settings", { topic }, page.may("administer", topic) && change);
+}
+
+const TABS = [
+  ["records", "Records", recordBrowser],
+  ["partitions", "Partitions", partitionsTab],
+  ["groups", "Groups", groupList],
+  ["settings", "Settings", settingsTab],
+];
+
+function topicPage(page, topic, tab) {
+  const current = TABS.find(([name]) => name === tab) ?? TABS[0];
+  const summary = ({ topic: t, age_ms, refreshing }) => t
+    ? h(".row.fields", health(t), facts({ Records: count(t.records), "Records/s": rate(t.rate), Partitions: count(t.partitions), Replicas: t.replicas }))
+    : age_ms !== null && !refreshing && notice("This topic does not exist. It may have been deleted.", "bad");
+  return [
+    heading(topic,
+      page.may("work", topic) && [button("Produce", () => produceDialog(page, topic), "primary"), button("Upload", () => uploadDialog(page, topic))],
+      page.may("administer", topic) && button("Delete", () => deleteDialog(page, topic), "danger")),
+    page.live(() => page.call("topics", { topic }), summary),
+    h("nav.tabs", { "aria-label": "Topic" }, TABS.map(([name, label]) => h("a", { href: page.href("topics", topic, name), "aria-current": name === current[0] && "page" }, label))),
+    current[2](page, topic),
+  ];
+}
+
+export function topicsPage(page, topic, tab) {
+  if (topic) return topicPage(page, topic, tab);
+  const onchange = (event) => {
+    page.remember({ internal: event.target.checked });
+    page.refresh();
+  };
+  return [
+    heading("Topics", page.may("administer", null) && button("Create topic", () => createDialog(page), "primary")),
+    card(null, serverTable(page, "topics", "topics", [
+      ["Name", (t) => page.link("topics", t.name), "name", "name"],
+      ["Records", (t) => count(t.records), "number", "records"],
+      ["Records/s", (t) => rate(t.rate), "number.minor", "rate"],
+      ["Partitions", (t) => count(t.partitions), "number.minor", "partitions"],
+      ["Replicas", (t) => t.replicas, "number.minor", "replicas"],
+      ["Health", health, "number", "health"],
+    ], "There are no topics yet.", () => ({ internal: Boolean(page.query.internal) }), checkbox("Internal topics", "internal", { checked: Boolean(page.query.internal), onchange }))),
+  ];
+}

@@ -1,0 +1,66 @@
+#include "console/person.h"
+
+static bool has_prefix(const char *name, const char *prefix)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+static enum role role_granted(const struct person *p, const struct setup *s, const struct setup_cluster *c,
+                              const char *name)
+{
+    enum role role = setup_has_logins(s) ? ROLE_NONE : ROLE_ADMINISTER;
+    for (size_t i = 0; i < p->accounts_n; i++)
+        for (size_t k = 0; k < p->accounts[i]->roles.n; k++) {
+            const struct setup_grant *g = &p->accounts[i]->grants[k];
+            if (g->role > role && (!g->cluster || g->cluster == c) && (!name || has_prefix(name, g->prefix)))
+                role = g->role;
+        }
+    return role;
+}
+
+enum role person_role(const struct person *p, const struct setup *s, const struct setup_cluster *c,
+                      const char *name)
+{
+    enum role role = role_granted(p, s, c, name);
+    return role && (s->read_only || c->read_only) ? ROLE_SEE : role;
+}
+
+bool person_is_auditor(const struct person *p, const struct setup *s)
+{
+    return role_granted(p, s, NULL, "") == ROLE_ADMINISTER;
+}
+
+static bool mask_applies(const struct setup_mask *m, const struct setup *s, const struct setup_cluster *c,
+                         const char *topic)
+{
+    bool cluster = !m->clusters.n, name = !m->topics.n;
+    for (size_t i = 0; i < m->clusters.n; i++) cluster |= setup_cluster(s, m->clusters.v[i]) == c;
+    for (size_t i = 0; i < m->topics.n; i++) name |= has_prefix(topic, m->topics.v[i]);
+    return cluster && name;
+}
+
+const struct mask *person_mask(const struct person *p, const struct setup *s, const struct setup_cluster *c,
+                               const char *topic, struct arena *a)
+{
+    struct mask *all = arena_zalloc(a, 1, sizeof *all);
+    size_t n = 0;
+    bool any = false;
+    for (size_t i = 0; i < p->accounts_n; i++) {
+        const struct person alone = {.accounts = {p->accounts[i]}, .accounts_n = 1};
+        if (p->accounts[i]->unmasked && role_granted(&alone, s, c, topic)) return NULL;
+    }
+    for (size_t i = 0; i < s->masks_n; i++) n += 2 * s->masks[i].fields.n;
+    all->fields = arena_zalloc(a, n, sizeof *all->fields);
+    for (size_t i = 0; i < s->masks_n; i++) {
+        const struct setup_mask *m = &s->masks[i];
+        if (!mask_applies(m, s, c, topic)) continue;
+        any = true;
+        all->key |= m->key;
+        for (size_t k = 0; k < m->fields.n; k++) {
+            const char *dot = strrchr(m->fields.v[k], '.'); /* it may be meant as a path */
+            all->fields[all->fields_n++] = m->fields.v[k];
+            if (dot) all->fields[all->fields_n++] = dot + 1;
+        }
+    }
+    return any ? all : NULL;
+}

@@ -1,0 +1,265 @@
+#include "records/lens.h"
+#include "base/text.h"
+#include "records/json_text.h"
+#include "registry/remote.h"
+#include "schema/msgpack.h"
+#include "schema/protobuf_raw.h"
+
+#include <strings.h>
+
+static const char *const format_names[] = {"auto",    "json",  "avro", "protobuf", "msgpack",
+                                           "integer", "float", "text", "hex"};
+
+bool lens_format_parse(const char *name, enum lens_format *out)
+{
+    for (size_t i = 0; i < NELEMS(format_names); i++) {
+        if (strcasecmp(name, format_names[i]) != 0) continue;
+        *out = (enum lens_format)i;
+        return true;
+    }
+    return false;
+}
+
+/* ---- decoders ---- */
+#define BLOCK_BYTES 64
+/* Written so that compilers vectorize it. */
+static bool block_is_plain(const uint8_t *p)
+{
+    uint8_t odd = 0;
+    for (size_t i = 0; i < BLOCK_BYTES; i++) odd |= (uint8_t)(p[i] | (p[i] - ' '));
+    return odd < 0x80;
+}
+
+/* UTF-8 without control characters, other than those that logs have. */
+static bool is_text(struct slice s)
+{
+    for (size_t at = 0; at < s.n;) {
+        size_t end = min_size(at + BLOCK_BYTES, s.n);
+        if (end >= BLOCK_BYTES && block_is_plain(s.p + end - BLOCK_BYTES)) at = end;
+        while (at < end) {
+            uint8_t c = s.p[at];
+            size_t n = c < 0x80 ? 1 : utf8_len(s.p + at, s.n - at);
+            if (!n || (c < ' ' && c != '\n' && c != '\r' && c != '\t' && c != 0x1b)) return false;
+            at += n;
+        }
+    }
+    return true;
+}
+
+static bool number_add(struct strbuf *out, struct slice s, bool real)
+{
+    struct kp_reader r = kp_reader_of(s);
+    if (real && s.n == 4) {
+        uint32_t bits = load_be32(s.p);
+        float f;
+        memcpy(&f, &bits, sizeof f);
+        strbuf_add_real(out, f, true);
+    } else if (real && s.n == 8) strbuf_add_real(out, kp_read_f64(&r), false);
+    else if (s.n == 8) strbuf_printf(out, "%lld", (long long)kp_read_i64(&r));
+    else if (s.n == 4) strbuf_printf(out, "%d", kp_read_i32(&r));
+    else if (!real && (s.n == 2 || s.n == 1))
+        strbuf_printf(out, "%d", s.n == 2 ? kp_read_i16(&r) : kp_read_i8(&r));
+    else return false;
+    return true;
+}
+
+static void hex_add(struct strbuf *out, struct slice s)
+{
+    static const char digits[] = "0123456789abcdef";
+    for (size_t i = 0; i < s.n; i++) strbuf_add(out, (char[]){digits[s.p[i] >> 4], digits[s.p[i] & 15]}, 2);
+}
+
+static bool part_decode_as(struct lens_part *p, enum lens_format format)
+{
+    struct slice value;
+    bool ok = false;
+    strbuf_reset(&p->decoded);
+    p->format = format;
+    p->text = p->bytes;
+    if (format == LENS_TEXT) return true;
+    if (format == LENS_JSON) return json_text_valid(p->bytes, &value);
+    if (p->size > LENS_DECODE_BYTES_MAX) return false;
+    if (format == LENS_MSGPACK) ok = msgpack_to_json(p->bytes, &p->decoded);
+    else if (format == LENS_PROTOBUF) ok = protobuf_raw_to_json(p->bytes, &p->decoded);
+    else if (format == LENS_INTEGER || format == LENS_FLOAT)
+        ok = number_add(&p->decoded, p->bytes, format == LENS_FLOAT);
+    else if (format == LENS_HEX) hex_add(&p->decoded, p->bytes);
+    p->text = strbuf_slice(&p->decoded);
+    return ok || format == LENS_HEX;
+}
+
+static bool part_decode_by_schema(struct lens *v, struct lens_part *p, struct slice id_header)
+{
+    enum schema_type type;
+    bool framed = p->size >= 5 && p->bytes.p[0] == 0 && (int32_t)load_be32(p->bytes.p + 1) > 0;
+    if (!framed && !id_header.p) return false;
+    strbuf_reset(&p->decoded);
+    if (!v->registry)
+        strbuf_add_cstr(&p->problem, "it seems to name a schema, but no schema registry is configured");
+    else if (p->size > LENS_DECODE_BYTES_MAX) strbuf_add_cstr(&p->problem, "it is larger than 8 MB");
+    else if (remote_decode(v->registry, p->bytes, id_header, &type, &p->schema_id, &p->decoded,
+                           &p->problem) == 0) {
+        p->format = type == SCHEMA_AVRO ? LENS_AVRO : type == SCHEMA_PROTOBUF ? LENS_PROTOBUF : LENS_JSON;
+        p->text = strbuf_slice(&p->decoded);
+        return true;
+    }
+    p->schema_id = -1;
+    return false;
+}
+
+static bool part_detect(struct lens_part *p)
+{
+    if (is_text(p->bytes)) return part_decode_as(p, LENS_TEXT);
+    uint8_t first = p->bytes.p[0];
+    bool collection = (first >= 0x80 && first <= 0x9f) || (first >= 0xdc && first <= 0xdf);
+    if (collection && part_decode_as(p, LENS_MSGPACK)) return true;
+    if (p->size != 4 && p->size != 8) return part_decode_as(p, LENS_PROTOBUF);
+    /* Doubles from about 1e-9 to 1e14 begin like this; few integers do. */
+    bool real = p->size == 8 && (first & 0x7f) >= 0x3e && (first & 0x7f) <= 0x42;
+    strbuf_reset(&p->problem);
+    return part_decode_as(p, real ? LENS_FLOAT : LENS_INTEGER);
+}
+
+static void part_decode(struct lens *v, struct lens_part *p, struct slice bytes, struct slice id_header)
+{
+    /* Another format would show the same bytes without the names that a mask goes by. */
+    enum lens_format wanted = v->mask ? LENS_AUTO : p->wanted;
+    p->bytes = p->text = bytes;
+    p->size = bytes.n;
+    p->format = LENS_TEXT;
+    p->schema_id = -1;
+    strbuf_reset(&p->problem);
+    bool by_schema = wanted <= LENS_PROTOBUF && (wanted != LENS_AUTO || p != &v->parts[LENS_HEADER]);
+    if (!bytes.p || (by_schema && part_decode_by_schema(v, p, id_header))) return;
+    if (wanted != LENS_AUTO && part_decode_as(p, wanted)) return;
+    if (!part_detect(p)) {
+        p->format = LENS_HEX;
+        p->text = KP_EMPTY;
+    }
+    if (wanted != LENS_AUTO && wanted != p->format && !p->problem.n)
+        strbuf_printf(&p->problem, "it cannot be read as %s", format_names[wanted]);
+}
+
+/* A value is shown only if it is an object or array. Keys and headers may also be text or numbers. */
+static void part_mask(struct lens_part *p, const struct mask *m, enum lens_which which, bool whole)
+{
+    struct slice json;
+    if (!p->bytes.p) return;
+    p->bytes = slice_of(NULL, 0);
+    bool nameless = p->format == LENS_HEX || (p->format == LENS_PROTOBUF && p->schema_id < 0);
+    bool fields = json_text_valid(p->text, &json) && (json_text_is(json, '{') || json_text_is(json, '['));
+    if (fields && !whole && !nameless) {
+        strbuf_reset(&p->masked);
+        mask_json(m, json, &p->masked);
+        p->text = strbuf_slice(&p->masked);
+    } else if (whole || nameless || which == LENS_VALUE || mask_quoted_in(m, p->text)) {
+        p->format = LENS_TEXT;
+        p->text = slice_cstr(MASK_TEXT);
+    }
+}
+
+/* ---- a record ---- */
+void lens_fini(struct lens *v)
+{
+    for (int i = 0; i < LENS_PARTS; i++) {
+        strbuf_fini(&v->parts[i].problem);
+        strbuf_fini(&v->parts[i].decoded);
+        strbuf_fini(&v->parts[i].masked);
+    }
+}
+
+void lens_set(struct lens *v, const char *topic, int32_t partition, const struct record *r,
+              const struct mask *mask)
+{
+    v->topic = topic;
+    v->partition = partition;
+    v->record = r;
+    v->mask = mask;
+    v->undecoded = v->parts[LENS_KEY].ready = v->parts[LENS_VALUE].ready = false;
+}
+
+struct slice lens_header_bytes(const struct record *r, const char *name)
+{
+    struct slice rest = r->headers, found, value;
+    while (r->headers_n && record_header_next(&rest, &found, &value))
+        if (slice_eq_cstr(found, name)) return value;
+    return slice_of(NULL, 0);
+}
+
+const struct lens_part *lens_part(struct lens *v, enum lens_which which)
+{
+    struct lens_part *p = &v->parts[which];
+    bool key = which == LENS_KEY;
+    if (p->ready) return p;
+    part_decode(v, p, key ? v->record->key : v->record->value,
+                lens_header_bytes(v->record, key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER));
+    if (v->mask) part_mask(p, v->mask, which, key && v->mask->key);
+    v->undecoded |= p->problem.n > 0;
+    p->ready = true;
+    return p;
+}
+
+const struct lens_part *lens_header(struct lens *v, struct slice name, struct slice value)
+{
+    struct lens_part *p = &v->parts[LENS_HEADER];
+    part_decode(v, p, value, slice_of(NULL, 0));
+    if (v->mask) part_mask(p, v->mask, LENS_HEADER, mask_names(v->mask, name));
+    return p;
+}
+
+/* ---- printing ---- */
+static struct slice cut(struct slice text, size_t bytes_max)
+{
+    if (text.n <= bytes_max) return text;
+    for (int i = 0; i < 3 && bytes_max && (text.p[bytes_max] & 0xc0) == 0x80; i++) bytes_max--;
+    return slice_of(text.p, bytes_max);
+}
+
+/* Returns whether it was cut. */
+static bool part_print(const struct lens_part *p, const char *name, size_t bytes_max, struct strbuf *out)
+{
+    struct slice json;
+    bool whole = max_size(p->text.n, p->bytes.n) <= bytes_max;
+    strbuf_printf(out, ",\"%s\":%s", name, p->text.p ? "" : "null");
+    if (!p->text.p) return false;
+    if (p->format == LENS_HEX) {
+        strbuf_add_char(out, '"');
+        hex_add(out, slice_of(p->bytes.p, min_size(p->bytes.n, min_size(bytes_max, LENS_DECODE_BYTES_MAX))));
+        strbuf_add_char(out, '"');
+    } else strbuf_add_json(out, cut(p->text, bytes_max));
+    bool is_json = p->format == LENS_TEXT && p->wanted != LENS_TEXT && json_text_valid(p->text, &json) &&
+                   (json_text_is(json, '{') || json_text_is(json, '['));
+    strbuf_printf(out, ",\"%s_format\":\"%s\",\"%s_size\":%zu", name,
+                  format_names[is_json ? LENS_JSON : p->format], name, p->size);
+    if (p->schema_id >= 0) strbuf_printf(out, ",\"%s_schema_id\":%d", name, p->schema_id);
+    if (p->problem.n) {
+        strbuf_printf(out, ",\"%s_problem\":", name);
+        strbuf_add_json(out, strbuf_slice(&p->problem));
+    }
+    if (whole && p->bytes.p && (p->text.p != p->bytes.p || !is_text(p->bytes))) {
+        strbuf_printf(out, ",\"%s_base64\":", name);
+        strbuf_add_base64(out, p->bytes);
+    }
+    return !whole;
+}
+
+void lens_print(struct lens *v, size_t bytes_max, struct strbuf *out)
+{
+    struct slice rest = v->record->headers, name, value;
+    strbuf_add_cstr(out, "{\"topic\":");
+    strbuf_add_json(out, slice_cstr(v->topic));
+    strbuf_printf(out, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld", v->partition,
+                  (long long)v->record->offset, (long long)v->record->time_ms);
+    bool truncated = part_print(lens_part(v, LENS_KEY), "key", bytes_max, out);
+    truncated |= part_print(lens_part(v, LENS_VALUE), "value", bytes_max, out);
+    strbuf_add_cstr(out, ",\"headers\":[");
+    int32_t n = 0;
+    for (size_t from = out->n; out->n - from < bytes_max && record_header_next(&rest, &name, &value); n++) {
+        strbuf_add_cstr(out, n ? ",{\"name\":" : "{\"name\":");
+        strbuf_add_json(out, cut(name, bytes_max));
+        truncated |= part_print(lens_header(v, name, value), "value", bytes_max, out) || name.n > bytes_max;
+        strbuf_add_char(out, '}');
+    }
+    strbuf_printf(out, "]%s%s}", truncated || n < v->record->headers_n ? ",\"truncated\":true" : "",
+                  v->mask ? ",\"masked\":true" : "");
+}

@@ -1,0 +1,47 @@
+#include "records/mask.h"
+#include "records/json_text.h"
+
+#include <strings.h>
+
+static bool begins_with(struct slice text, const char *field)
+{
+    return text.n >= strlen(field) && strncasecmp((const char *)text.p, field, strlen(field)) == 0;
+}
+
+bool mask_names(const struct mask *m, struct slice name)
+{
+    for (size_t i = 0; i < m->fields_n; i++)
+        if (name.n == strlen(m->fields[i]) && begins_with(name, m->fields[i])) return true;
+    return false;
+}
+
+bool mask_quoted_in(const struct mask *m, struct slice text)
+{
+    for (size_t at = 0; at < text.n; at++) {
+        if (text.p[at] != '"') continue;
+        size_t end = at + 1;
+        while (end < text.n && text.p[end] != '"' && text.p[end] != '\\') end++;
+        if (mask_names(m, slice_of(text.p + at + 1, end - at - 1))) return true;
+    }
+    return false;
+}
+
+void mask_json(const struct mask *m, struct slice json, struct strbuf *out)
+{
+    struct strbuf scratch = {0};
+    struct slice string, hidden;
+    while (json.n) {
+        const uint8_t *quote = memchr(json.p, '"', json.n);
+        size_t n = quote ? (size_t)(quote - json.p) : json.n;
+        strbuf_add(out, json.p, n);
+        json = slice_of(json.p + n, json.n - n);
+        if (!json_text_take(&json, &string)) break;
+        struct slice content = json_text_content(string, &scratch);
+        strbuf_add_slice(out, mask_quoted_in(m, content) ? slice_cstr("\"" MASK_TEXT "\"") : string);
+        if (!json_text_is(json, ':') || !mask_names(m, content)) continue;
+        strbuf_add_cstr(out, ":\"" MASK_TEXT "\"");
+        json = slice_of(json.p + 1, json.n - 1);
+        if (!json_text_take(&json, &hidden)) break;
+    }
+    strbuf_fini(&scratch);
+}

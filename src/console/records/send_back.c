@@ -1,0 +1,167 @@
+#include "records/send_back.h"
+#include "base/text.h"
+#include "base/topic_name.h"
+
+#include <stdlib.h>
+
+#define TARGETS_MAX 200
+#define SOURCE_HEADER "moldau-sent-back-from"
+
+static const struct convention {
+    const char *topic, *partition;
+    bool binary; /* the partition is four bytes, not digits */
+} conventions[] = {
+    {"kafka_original-topic", "kafka_original-partition", true},         /* Spring Kafka's retry topics */
+    {"kafka_dlt-original-topic", "kafka_dlt-original-partition", true}, /* Spring Kafka, moldau listen */
+    {"x-original-topic", "x-original-partition", true},                 /* Spring Cloud Stream */
+    {"__dlq.errors.topic", "__dlq.errors.partition", false},            /* share groups */
+    {"__connect.errors.topic", "__connect.errors.partition", false},
+    {"__streams.errors.topic", "__streams.errors.partition", false},
+    {"dead-letter-topic", "dead-letter-partition", false}, /* SmallRye, Quarkus */
+};
+
+/* They describe the failure. A consumer that saw them again would take its retries as used up. */
+static bool is_failure_header(struct slice name)
+{
+    static const char *const prefixes[] = {
+        "kafka_original-",  "kafka_exception-",     "kafka_dlt-",        "retry_topic-",
+        "x-original-topic", "x-original-partition", "x-original-offset", "x-original-timestamp",
+        "x-exception-",     "__dlq.errors.",        "__connect.errors.", "__streams.errors.",
+        "dead-letter-",     SOURCE_HEADER};
+    for (size_t i = 0; i < NELEMS(prefixes); i++)
+        if (slice_eq_cstr(slice_of(name.p, min_size(name.n, strlen(prefixes[i]))), prefixes[i])) return true;
+    return false;
+}
+
+/* Null if no header names a topic. */
+static struct slice origin_of(const struct record *r, int64_t *partition)
+{
+    for (const struct convention *c = conventions; c < conventions + NELEMS(conventions); c++) {
+        struct slice topic = lens_header_bytes(r, c->topic), number = lens_header_bytes(r, c->partition);
+        if (!topic.n) continue;
+        if (c->binary && number.n == 4) *partition = load_be32(number.p);
+        else if (!text_i64(number, partition)) *partition = -1;
+        return topic;
+    }
+    return slice_of(NULL, 0);
+}
+
+static const char *target_open(struct send_back *b, struct send_back_target *t)
+{
+    struct strbuf why = {0};
+    const char *problem = b->refuse ? b->refuse(b->arg, t->topic) : NULL;
+    if (strcmp(t->topic, b->scan->topics[0].name) == 0) problem = "this is the topic that they are in";
+    if (problem) return problem;
+    int rc = outbox_open(&t->outbox, b->scan->caller, t->topic, &why);
+    if (rc) problem = arena_printf(&b->scan->arena, "%s", strbuf_cstr(&why));
+    if (rc && rc != ERR_UNKNOWN_TOPIC_OR_PARTITION && rc != ERR_TOPIC_AUTHORIZATION_FAILED) {
+        strbuf_add_cstr(b->why, problem);
+        b->rc = rc;
+    }
+    strbuf_fini(&why);
+    return problem;
+}
+
+/* Records without a target are counted by their problem. */
+static struct send_back_target *target_of(struct send_back *b, struct slice topic, const char *problem)
+{
+    struct send_back_target **to = &b->targets;
+    for (; *to; to = &(*to)->next)
+        if (problem ? (*to)->problem == problem : slice_eq_cstr(topic, (*to)->topic)) return *to;
+    if (!problem) {
+        struct strbuf why = {0};
+        int rc = topic_name_check(topic, &why);
+        strbuf_fini(&why);
+        if (rc) return target_of(b, topic, "the name of their topic is invalid");
+        if (b->targets_n >= TARGETS_MAX) return target_of(b, topic, "they come from more than 200 topics");
+    }
+    struct send_back_target *t = *to = arena_zalloc(&b->scan->arena, 1, sizeof *t);
+    b->targets_n++;
+    t->topic = problem ? "" : arena_strndup(&b->scan->arena, topic.p, topic.n);
+    t->problem = problem ? problem : target_open(b, t);
+    return t;
+}
+
+static void letter_post(struct outbox *o, const struct scan_lane *lane, const struct record *r,
+                        int64_t partition)
+{
+    struct arena *a = &o->arena;
+    struct slice rest = r->headers, name, value;
+    struct outgoing copy = {.partition =
+                                partition >= 0 && partition < o->partitions_n ? (int32_t)partition : -1,
+                            .time_ms = -1,
+                            .key = arena_slice_dup(a, r->key),
+                            .value = arena_slice_dup(a, r->value),
+                            .headers = arena_zalloc(a, (size_t)r->headers_n + 1, sizeof *copy.headers)};
+    while (record_header_next(&rest, &name, &value))
+        if (!is_failure_header(name))
+            copy.headers[copy.headers_n++] =
+                (struct record_header){arena_slice_dup(a, name), arena_slice_dup(a, value)};
+    const char *source =
+        arena_printf(a, "%s:%d:%lld", lane->topic->name, lane->partition, (long long)r->offset);
+    copy.headers[copy.headers_n++] = (struct record_header){slice_cstr(SOURCE_HEADER), slice_cstr(source)};
+    outbox_add(o, &copy);
+}
+
+static int choice_cmp(const void *a, const void *b)
+{
+    const struct send_back_choice *x = a, *y = b;
+    if (x->partition != y->partition) return x->partition < y->partition ? -1 : 1;
+    return (x->offset > y->offset) - (x->offset < y->offset);
+}
+
+static void letter_visit(void *arg, struct scan_lane *lane, const struct record *r)
+{
+    struct send_back *b = arg;
+    const struct send_back_choice here = {lane->partition, r->offset};
+    int64_t partition = -1;
+    if (b->rc || (b->chosen && !bsearch(&here, b->chosen, b->chosen_n, sizeof here, choice_cmp))) return;
+    lens_set(b->lens, lane->topic->name, lane->partition, r, lane->topic->mask);
+    if (!sieve_passes(b->sieve, b->lens)) return;
+    struct slice topic = b->to ? slice_cstr(b->to) : origin_of(r, &partition);
+    const char *problem = !topic.n ? "no header says where they came from" : NULL;
+    if (!r->key.p && !r->value.p)
+        problem = "they have neither key nor value, so they hold no copy of the original";
+    struct send_back_target *t = target_of(b, topic, problem);
+    t->count++;
+    if (b->execute && !t->problem) letter_post(&t->outbox, lane, r, partition);
+}
+
+bool send_back_choice_parse(const char *text, struct send_back_choice *out)
+{
+    size_t n = strcspn(text, ":");
+    return text[n] && text_i64(slice_of(text, n), &out->partition) &&
+           text_i64(slice_cstr(text + n + 1), &out->offset) && out->partition >= 0 && out->offset >= 0 &&
+           out->offset < INT64_MAX;
+}
+
+void send_back_begin(struct send_back *b)
+{
+    if (!b->chosen) return;
+    qsort(b->chosen, b->chosen_n, sizeof *b->chosen, choice_cmp);
+    const struct send_back_choice *c = b->chosen, *end = c + b->chosen_n;
+    for (struct scan_lane *l = b->scan->lanes; l < b->scan->lanes + b->scan->lanes_n; l++) {
+        const struct send_back_choice *first = c;
+        while (c < end && c->partition == l->partition) c++;
+        if (c > first) l->end = min_i64(l->end, c[-1].offset + 1);
+        else l->problem = NULL;
+        l->first = c > first ? min_i64(max_i64(l->first, first->offset), l->end) : l->end;
+    }
+}
+
+int send_back_round(struct send_back *b, struct strbuf *why)
+{
+    b->why = why;
+    bool more = scan_round(b->scan, letter_visit, b);
+    b->written = 0;
+    for (struct send_back_target *t = b->targets; t; t = t->next) {
+        if (b->rc == 0 && !t->problem) b->rc = outbox_flush(&t->outbox, why);
+        b->written += t->outbox.written;
+    }
+    return b->rc ? b->rc : more;
+}
+
+void send_back_fini(struct send_back *b)
+{
+    for (struct send_back_target *t = b->targets; t; t = t->next) outbox_close(&t->outbox);
+}

@@ -1,0 +1,149 @@
+#include "records/sieve_int.h"
+#include "base/text.h"
+#include "records/json_text.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+bool sieve_number(struct slice text, long double *out)
+{
+    char copy[64] = "", *end;
+    int64_t whole;
+    if (!text.n || text.n >= sizeof copy) return false;
+    if (text_i64(text, &whole)) {
+        *out = (long double)whole;
+        return true;
+    }
+    memcpy(copy, text.p, text.n);
+    *out = strtold(copy, &end);
+    return !*end && strspn(copy, "0123456789+-.eE") == text.n;
+}
+
+static bool pattern_in(struct sieve *s, const struct term *t, struct slice text)
+{
+    int rc =
+        text.p ? pcre2_match(t->pattern, text.p, text.n, 0, 0, s->match, s->limits) : PCRE2_ERROR_NOMATCH;
+    s->gave_up |= rc < PCRE2_ERROR_NOMATCH;
+    return rc >= 0;
+}
+
+/* Many producers escape every letter outside ASCII. */
+static bool pattern_in_json(struct sieve *s, const struct term *t, struct slice text)
+{
+    if (pattern_in(s, t, text)) return true;
+    if (!text.n || !memchr(text.p, '\\', text.n)) return false;
+    strbuf_reset(&s->scratch);
+    json_text_unescape(&s->scratch, text);
+    return pattern_in(s, t, strbuf_slice(&s->scratch));
+}
+
+/* A string equals only the same text, so that the id "007" is not 7. */
+static bool scalar_passes(struct sieve *s, const struct term *t, struct slice text, bool string)
+{
+    long double x;
+    if (t->op == OP_EXISTS) return text.p;
+    if (t->pattern) return pattern_in(s, t, text);
+    if (!text.p || t->null) return !text.p && t->null && t->op == OP_EQ;
+    bool numeric = t->numeric && !(string && t->op == OP_EQ);
+    if (numeric && !sieve_number(text, &x)) return false;
+    int order = numeric ? (x > t->number) - (x < t->number) : slice_cmp(text, slice_cstr(t->literal));
+    if (!order) return t->op == OP_EQ || t->op == OP_LE || t->op == OP_GE;
+    return order < 0 ? t->op == OP_LT || t->op == OP_LE : t->op == OP_GT || t->op == OP_GE;
+}
+
+/* An array passes if one of its elements does. avro: an object with one member may be a union's wrapper. */
+static bool json_passes(struct sieve *s, const struct term *t, const struct path_step *step,
+                        struct slice json, bool avro)
+{
+    struct slice name, value;
+    if (!step && t->op == OP_EXISTS) return true;
+    if (!json_text_is(json, '{') && !json_text_is(json, '[')) {
+        value = slice_eq_cstr(json, "null") ? slice_of(NULL, 0) : json_text_content(json, &s->scratch);
+        return !step && scalar_passes(s, t, value, json_text_is(json, '"'));
+    }
+    if (!step && t->pattern && pattern_in_json(s, t, json)) return true;
+    for (int64_t i = 0; json_text_next(&json, &name, &value); i++) {
+        bool indexed = step && !step->name;
+        bool named = step && step->name && slice_eq_cstr(json_text_content(name, &s->scratch), step->name);
+        if (named || (indexed && !name.p && step->index == i))
+            return json_passes(s, t, step->next, value, avro);
+        bool through = name.p ? avro && i == 0 && json_text_is(json, '}') : !indexed;
+        if (through && json_passes(s, t, step, value, avro)) return true;
+    }
+    return false;
+}
+
+static bool part_passes(struct sieve *s, const struct term *t, const struct path_step *path,
+                        const struct lens_part *p)
+{
+    struct slice text = p->text;
+    if (path) {
+        text = text_skip_mark(text);
+        while (text.n && text.p[0] <= ' ') text = slice_of(text.p + 1, text.n - 1);
+        return json_passes(s, t, path, text, p->format == LENS_AVRO);
+    }
+    if (p->format != LENS_TEXT && json_text_is(text, '"')) return json_passes(s, t, NULL, text, false);
+    if (!t->pattern) return scalar_passes(s, t, text, p->format == LENS_TEXT || p->format == LENS_HEX);
+    bool guessed = p->schema_id < 0 && p->bytes.p != text.p;
+    return pattern_in_json(s, t, text) || (guessed && pattern_in(s, t, p->bytes));
+}
+
+static bool headers_pass(struct sieve *s, const struct term *t, struct lens *v)
+{
+    struct slice rest = v->record->headers, name, value;
+    while (v->record->headers_n && record_header_next(&rest, &name, &value)) {
+        if (t->path && !slice_eq_cstr(name, t->path->name)) continue;
+        if (t->op == OP_EXISTS || (t->field == ON_ALL && pattern_in(s, t, name))) return true;
+        if (part_passes(s, t, NULL, lens_header(v, name, value))) return true;
+    }
+    return false;
+}
+
+static bool whole_passes(struct sieve *s, const struct term *t, int64_t x)
+{
+    char text[24];
+    snprintf(text, sizeof text, "%lld", (long long)x);
+    return scalar_passes(s, t, slice_cstr(text), false);
+}
+
+static bool term_passes(struct sieve *s, const struct term *t, struct lens *v)
+{
+    if (t->op == OP_NOT) return !term_passes(s, t->left, v);
+    if (t->op == OP_AND) return term_passes(s, t->left, v) && term_passes(s, t->right, v);
+    if (t->op == OP_OR) return term_passes(s, t->left, v) || term_passes(s, t->right, v);
+    switch (t->field) {
+    case ON_KEY:
+        return part_passes(s, t, t->path, lens_part(v, LENS_KEY));
+    case ON_VALUE:
+        return part_passes(s, t, t->path, lens_part(v, LENS_VALUE));
+    case ON_HEADER:
+        return headers_pass(s, t, v);
+    case ON_TOPIC:
+        return scalar_passes(s, t, slice_cstr(v->topic), true);
+    case ON_PARTITION:
+        return whole_passes(s, t, v->partition);
+    case ON_OFFSET:
+        return whole_passes(s, t, v->record->offset);
+    case ON_TIME:
+        return whole_passes(s, t, v->record->time_ms);
+    case ON_SIZE:
+        return whole_passes(s, t, (int64_t)v->record->value.n);
+    case ON_ALL:
+        break;
+    }
+    return part_passes(s, t, NULL, lens_part(v, LENS_VALUE)) ||
+           part_passes(s, t, NULL, lens_part(v, LENS_KEY)) || headers_pass(s, t, v);
+}
+
+bool sieve_passes(struct sieve *s, struct lens *v)
+{
+    s->gave_up = false;
+    if (!s->root || term_passes(s, s->root, v)) return true;
+    s->undecided += s->gave_up || v->undecoded;
+    return false;
+}
+
+int64_t sieve_undecided(const struct sieve *s)
+{
+    return s->undecided;
+}

@@ -1,0 +1,48 @@
+/* The first line is a search, and the rest is a record's key and value. Whatever they are, the record prints
+ * as JSON, and the printed line reads back as the same bytes. */
+#include "records/json_text.h"
+#include "records/record_line.h"
+#include "records/sieve.h"
+
+#include <stdlib.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
+
+static void record_try(struct sieve *s, struct slice bytes, const struct mask *mask)
+{
+    const struct record r = {.key = bytes, .value = bytes};
+    struct lens v = {.parts[LENS_KEY].wanted = (enum lens_format)(bytes.n % (LENS_HEX + 1))};
+    struct strbuf line = {0}, why = {0};
+    struct record_line_rules rules = {0};
+    struct outgoing back;
+    struct arena a;
+    struct slice json;
+    arena_init(&a);
+    lens_set(&v, "t", 0, &r, mask);
+    if (s) sieve_passes(s, &v);
+    lens_print(&v, SIZE_MAX, &line);
+    ASSERT(json_text_valid(strbuf_slice(&line), &json));
+    int rc = record_line_read(&rules, json, &a, &back, &why);
+    ASSERT(mask ? rc != 0 : rc == 0 && slice_eq(back.key, bytes) && slice_eq(back.value, bytes));
+    ASSERT(record_line_read(&rules, bytes, &a, &back, &why) == 0 || why.n);
+    arena_fini(&a);
+    lens_fini(&v);
+    strbuf_fini(&line);
+    strbuf_fini(&why);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+    const uint8_t *end = n ? memchr(data, '\n', n) : NULL;
+    size_t first = end ? (size_t)(end - data) + 1 : 0;
+    char *text = first ? xstrndup(data, first - 1) : xstrdup("value.a[0].b > 1 or 'x'");
+    struct strbuf why = {0};
+    struct sieve *s = sieve_new(text, &why);
+    ASSERT(s || why.n);
+    record_try(s, slice_of(data + first, n - first), NULL);
+    record_try(s, slice_of(data + first, n - first), &(struct mask){(const char *[]){"a"}, 1, false});
+    sieve_free(s);
+    strbuf_fini(&why);
+    free(text);
+    return 0;
+}

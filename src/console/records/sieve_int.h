@@ -1,0 +1,54 @@
+/* A parsed search: sieve_parse.c makes it, and sieve.c applies it. */
+#ifndef MOLDAU_SIEVE_INT_H
+#define MOLDAU_SIEVE_INT_H
+
+#include "records/sieve.h"
+
+#define PCRE2_CODE_UNIT_WIDTH 8
+#include <pcre2.h>
+
+enum term_op {
+    OP_EQ,
+    OP_NE,
+    OP_LE,
+    OP_GE,
+    OP_LT,
+    OP_GT,
+    OP_MATCHES,
+    OP_CONTAINS,
+    OP_EXISTS,
+    OP_NOT,
+    OP_AND,
+    OP_OR
+};
+enum term_field { ON_KEY, ON_VALUE, ON_HEADER, ON_TOPIC, ON_PARTITION, ON_OFFSET, ON_TIME, ON_SIZE, ON_ALL };
+
+struct path_step {
+    struct path_step *next;
+    const char *name; /* NULL: an index */
+    int64_t index;
+};
+struct term {
+    enum term_op op;
+    struct term *left, *right; /* of OP_NOT, OP_AND and OP_OR */
+    enum term_field field;
+    struct path_step *path; /* a header's name is one step */
+    const char *literal;
+    bool null, numeric;
+    long double number; /* holds every 64-bit integer exactly */
+    pcre2_code *pattern;
+    struct term *older; /* the list of all terms */
+};
+struct sieve {
+    struct arena arena;
+    struct term *root, *terms;
+    pcre2_match_data *match;
+    pcre2_match_context *limits;
+    struct strbuf scratch;
+    bool gave_up;
+    int64_t undecided;
+};
+
+bool sieve_number(struct slice text, long double *out);
+
+#endif

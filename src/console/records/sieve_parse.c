@@ -1,0 +1,232 @@
+#include "records/sieve_int.h"
+#include "base/text.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <time.h>
+
+#define DEPTH_MAX 32
+#define MATCH_STEPS_MAX 1000000
+#define SPACE " \t\r\n"
+
+static const char *const op_names[] = {"=", "!=", "<=", ">=", "<", ">", "~", "contains", "exists"};
+static const char *const field_names[] = {"key",       "value",  "header", "topic",
+                                          "partition", "offset", "time",   "size"};
+
+struct parser {
+    struct sieve *sieve;
+    const char *p;
+    const char *problem, *problem_at; /* the first one */
+    bool expression;                  /* a term has been recognized, so this is not plain text */
+};
+
+bool sieve_time(const char *text, int64_t *ms)
+{
+    struct tm t = {0};
+    int64_t fraction = 0;
+    if (text_i64(slice_cstr(text), ms)) return *ms >= 0;
+    const char *p = strptime(text, "%Y-%m-%d", &t);
+    if (p && (*p == 'T' || *p == ' ')) p = strptime(p + 1, "%H:%M", &t);
+    if (p && *p == ':') p = strptime(p + 1, "%S", &t);
+    if (p && *p == '.')
+        for (int64_t worth = 100; isdigit((uint8_t) * ++p); worth /= 10) fraction += worth * (*p - '0');
+    if (p && *p) p = strptime(p, "%z", &t);
+    int64_t zone_s = t.tm_gmtoff;
+    int day = t.tm_mday;
+    *ms = (timegm(&t) - zone_s) * 1000 + fraction;
+    return p && !*p && *ms >= 0 && t.tm_mday == day;
+}
+
+static void parser_fail(struct parser *x, const char *problem)
+{
+    if (x->problem) return;
+    x->problem = problem;
+    x->problem_at = x->p;
+    x->p = "";
+}
+
+static bool take(struct parser *x, const char *token)
+{
+    size_t n = strlen(token);
+    x->p += strspn(x->p, SPACE);
+    if (strncasecmp(x->p, token, n) != 0 || (isalpha((uint8_t)*token) && isalnum((uint8_t)x->p[n])))
+        return false;
+    x->p += n;
+    return true;
+}
+
+/* Returns n if there is none of the tokens. */
+static size_t take_one_of(struct parser *x, const char *const *tokens, size_t n)
+{
+    size_t i = 0;
+    while (i < n && !take(x, tokens[i])) i++;
+    return i;
+}
+
+static bool at_quote(struct parser *x)
+{
+    x->p += strspn(x->p, SPACE);
+    return *x->p == '"' || *x->p == '\'';
+}
+
+/* A backslash escapes only the quote, so that regular expressions are written as usual. */
+static const char *take_text(struct parser *x, const char *stops)
+{
+    char *text = arena_zalloc(&x->sieve->arena, strlen(x->p) + 1, 1), *to = text;
+    if (!at_quote(x)) {
+        while (*x->p && !strchr(stops, *x->p)) *to++ = *x->p++;
+        if (to == text) parser_fail(x, "a name or value is missing");
+        return text;
+    }
+    char quote = *x->p++;
+    for (; *x->p && *x->p != quote; *to++ = *x->p++) x->p += x->p[0] == '\\' && x->p[1] == quote;
+    if (*x->p) x->p++;
+    else parser_fail(x, "a closing quote is missing");
+    return text;
+}
+
+static struct term *term_new(struct parser *x, enum term_op op, struct term *left, struct term *right)
+{
+    struct term *t = arena_alloc(&x->sieve->arena, sizeof *t);
+    *t = (struct term){.op = op, .left = left, .right = right, .field = ON_ALL, .older = x->sieve->terms};
+    return x->sieve->terms = t;
+}
+
+static void term_compile(struct parser *x, struct term *t)
+{
+    uint32_t options = t->op == OP_CONTAINS ? PCRE2_LITERAL | PCRE2_CASELESS : 0;
+    PCRE2_UCHAR message[120];
+    PCRE2_SIZE at;
+    int error;
+    bool unicode = t->op == OP_MATCHES;
+    for (const char *p = t->literal; *p; p++) unicode |= (uint8_t)*p >= 0x80;
+    if (unicode) options |= PCRE2_UTF | PCRE2_MATCH_INVALID_UTF;
+    t->pattern = pcre2_compile((PCRE2_SPTR)t->literal, strlen(t->literal), options, &error, &at, NULL);
+    if (t->pattern) {
+        pcre2_jit_compile(t->pattern, PCRE2_JIT_COMPLETE); /* otherwise it is interpreted */
+        return;
+    }
+    pcre2_get_error_message(error, message, sizeof message);
+    parser_fail(x, arena_printf(&x->sieve->arena, "the regular expression is invalid (%s)", (char *)message));
+}
+
+static struct term *text_term(struct parser *x, const char *text)
+{
+    struct term *t = term_new(x, OP_CONTAINS, NULL, NULL);
+    t->literal = text;
+    term_compile(x, t);
+    return t;
+}
+
+static void parse_path(struct parser *x, struct term *t)
+{
+    bool header = t->field == ON_HEADER;
+    for (struct path_step **to = &t->path; *x->p == '.' || (*x->p == '[' && !header); to = &(*to)->next) {
+        *to = arena_zalloc(&x->sieve->arena, 1, sizeof **to);
+        if (*x->p++ == '.') (*to)->name = take_text(x, header ? SPACE "=!<>~()" : SPACE "=!<>~().[");
+        else if (!text_i64(slice_cstr(take_text(x, "]")), &(*to)->index) || !take(x, "]"))
+            parser_fail(x, "an index such as [0] is expected");
+        if (header) break;
+    }
+}
+
+static void parse_literal(struct parser *x, struct term *t)
+{
+    bool quoted = at_quote(x);
+    int64_t ms = 0;
+    t->literal = take_text(x, SPACE "()");
+    if (t->op >= OP_MATCHES) {
+        term_compile(x, t);
+        return;
+    }
+    t->null = !quoted && strcmp(t->literal, "null") == 0;
+    t->numeric =
+        t->field == ON_TIME ? sieve_time(t->literal, &ms) : sieve_number(slice_cstr(t->literal), &t->number);
+    if (t->field == ON_TIME) t->number = (long double)ms;
+    if (t->field >= ON_PARTITION && !t->numeric)
+        parser_fail(x, t->field == ON_TIME ? "a time such as 2026-05-01T12:00Z is expected"
+                                           : "a number is expected");
+}
+
+static struct term *parse_comparison(struct parser *x)
+{
+    struct term *t = term_new(x, OP_EQ, NULL, NULL);
+    t->field = (enum term_field)take_one_of(x, field_names, NELEMS(field_names));
+    if (t->field == ON_ALL) parser_fail(x, "a field such as value.name, or text in quotes, is expected");
+    if (t->field <= ON_HEADER) parse_path(x, t);
+    if (!take(x, "==")) t->op = (enum term_op)take_one_of(x, op_names, NELEMS(op_names));
+    if (t->op > OP_EXISTS) parser_fail(x, "one of = != < <= > >= ~ contains exists is expected");
+    else x->expression = true;
+    if (t->op < OP_EXISTS) parse_literal(x, t);
+    if (t->op != OP_NE) return t;
+    t->op = OP_EQ;
+    return term_new(x, OP_NOT, t, NULL);
+}
+
+static struct term *parse_any(struct parser *x, int depth);
+static struct term *parse_term(struct parser *x, int depth)
+{
+    if (depth > DEPTH_MAX) parser_fail(x, "the search is nested too deeply");
+    if (take(x, "not")) return term_new(x, OP_NOT, parse_term(x, depth + 1), NULL);
+    if (at_quote(x)) {
+        x->expression = true;
+        return text_term(x, take_text(x, ""));
+    }
+    if (!take(x, "(")) return parse_comparison(x);
+    struct term *t = parse_any(x, depth + 1);
+    if (!take(x, ")")) parser_fail(x, "a closing parenthesis is missing");
+    return t;
+}
+
+static struct term *parse_all(struct parser *x, int depth)
+{
+    struct term *t = parse_term(x, depth);
+    while (take(x, "and") || take(x, "&&")) t = term_new(x, OP_AND, t, parse_term(x, depth));
+    return t;
+}
+
+static struct term *parse_any(struct parser *x, int depth)
+{
+    struct term *t = parse_all(x, depth);
+    while (take(x, "or") || take(x, "||")) t = term_new(x, OP_OR, t, parse_all(x, depth));
+    return t;
+}
+
+struct sieve *sieve_new(const char *text, struct strbuf *why)
+{
+    if (strlen(text) > SIEVE_BYTES_MAX || !text_is_utf8(slice_cstr(text), NULL)) {
+        strbuf_printf(why, "a search must be UTF-8 text of at most %d bytes", SIEVE_BYTES_MAX);
+        return NULL;
+    }
+    struct sieve *s = xcalloc(1, sizeof *s);
+    struct parser x = {.sieve = s, .p = text};
+    arena_init(&s->arena);
+    s->match = pcre2_match_data_create(1, NULL);
+    s->limits = pcre2_match_context_create(NULL);
+    pcre2_set_match_limit(s->limits, MATCH_STEPS_MAX);
+    if (!*text) return s;
+    s->root = parse_any(&x, 0);
+    if (*x.p) parser_fail(&x, "\"and\" or \"or\" is expected");
+    if (!x.expression) {
+        x.problem = NULL;
+        x.p = text;
+        s->root = text_term(&x, arena_strndup(&s->arena, text, strlen(text)));
+    }
+    if (!x.problem) return s;
+    strbuf_printf(why, "%s at character %d of the search; to find it as plain text, put it in single quotes",
+                  x.problem, text_place(slice_cstr(text), (size_t)(x.problem_at - text)).column);
+    sieve_free(s);
+    return NULL;
+}
+
+void sieve_free(struct sieve *s)
+{
+    if (!s) return;
+    for (struct term *t = s->terms; t; t = t->older) pcre2_code_free(t->pattern);
+    pcre2_match_data_free(s->match);
+    pcre2_match_context_free(s->limits);
+    strbuf_fini(&s->scratch);
+    arena_fini(&s->arena);
+    free(s);
+}

@@ -123,6 +123,7 @@ void cluster_changed(struct cluster *c)
 {
     c->changed = true;
     cluster_refresh(c);
+    c->refreshed_ms -= FRESH_MS; /* the broker that answers may not know of the change yet */
     if (!timer_armed(&c->patience)) timer_set_ms(&c->console->shard, &c->patience, PATIENCE_MS);
 }
 

@@ -5,6 +5,7 @@
 #include "console/console_int.h"
 #include "base/base64.h"
 #include "auth/jwt.h"
+#include "base/logline.h"
 #include "base/percent.h"
 #include "console/password.h"
 #include "os/blocking.h"
@@ -58,7 +59,8 @@ static bool url_is_safe(const char *url)
     return strncmp(url, "https://", 8) == 0 || (local && !strchr(url, '@'));
 }
 
-/* form and login may be NULL. Does nothing if the ask has failed. */
+/* With a form, login is USER:PASSWORD, and without one a bearer token. Both may be NULL. Does nothing if the
+ * ask has failed. */
 static json_t *provider_ask(struct ask *a, const char *url, const char *form, const char *login)
 {
     const struct curl *c = &a->console->curl;
@@ -72,7 +74,8 @@ static json_t *provider_ask(struct ask *a, const char *url, const char *form, co
     c->easy_setopt(h, CURLOPT_TIMEOUT, 10L);
     c->easy_setopt(h, CURLOPT_WRITEFUNCTION, received);
     c->easy_setopt(h, CURLOPT_WRITEDATA, &body);
-    c->easy_setopt(h, CURLOPT_USERPWD, login);
+    c->easy_setopt(h, form ? CURLOPT_USERPWD : CURLOPT_XOAUTH2_BEARER, login);
+    c->easy_setopt(h, CURLOPT_HTTPAUTH, form ? CURLAUTH_BASIC : CURLAUTH_BEARER);
     if (form) c->easy_setopt(h, CURLOPT_POSTFIELDS, form);
     if (a->console->setup->oidc.ca_file) c->easy_setopt(h, CURLOPT_CAINFO, a->console->setup->oidc.ca_file);
     CURLcode code = c->easy_perform(h);
@@ -183,6 +186,22 @@ static json_t *token_verify(struct ask *a, const json_t *key_set, const char *to
     return claims;
 }
 
+/* Strict providers keep addresses and groups out of the ID token (Core 1.0, 5.4). If this request fails, the
+ * token's claims may still be enough. */
+static void claims_complete(struct ask *a, json_t *claims, const char *url, const char *access_token)
+{
+    if (a->status || !*url) return;
+    json_t *more = provider_ask(a, url, NULL, access_token);
+    const json_t *email = json_object_get(claims, "email");
+    if (!email) json_object_del(claims, "email_verified");
+    else if (!json_equal(email, json_object_get(more, "email"))) json_object_del(more, "email_verified");
+    if (a->status) logline(LOG_WARN, "console", "%s", strbuf_cstr(&a->why));
+    else if (strcmp(member(more, "sub"), member(claims, "sub")) == 0)
+        json_object_update_missing(claims, more);
+    a->status = 0;
+    json_decref(more);
+}
+
 static void account_add(struct person *p, const struct setup_account *account)
 {
     if (account && !account->password && p->accounts_n < PERSON_ACCOUNTS_MAX)
@@ -206,7 +225,7 @@ static void person_of(struct ask *a, const json_t *claims)
     if (!a->person.accounts_n)
         ask_fail(a, 403, "neither %s nor any group in the claim \"%s\" has a role in this console%s",
                  a->person.name, s->oidc.groups_claim,
-                 vouched ? "" : "; the ID token has no verified email address");
+                 vouched ? "" : "; the provider sent no verified email address");
 }
 
 void oidc_finish(struct ask *a)
@@ -227,6 +246,7 @@ void oidc_finish(struct ask *a)
     json_t *claims = a->status ? NULL : token_verify(a, keys, member(tokens, "id_token"));
     if (!token_equal(state, slice_cstr(member(claims, "nonce"))))
         ask_fail(a, 401, "the ID token belongs to another sign-in");
+    claims_complete(a, claims, member(provider, "userinfo_endpoint"), member(tokens, "access_token"));
     if (!a->status) person_of(a, claims);
     if (!a->status) redirect(a, joined(a, a->console->setup->url, ""));
     cookie_set(a, COOKIE, "", 0);

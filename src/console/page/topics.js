@@ -1,4 +1,5 @@
 // The list of topics, and one topic.
+import { sleep } from "./api.js";
 import { commandDialog } from "./dialog.js";
 import { badge, button, card, checkbox, facts, field, h, heading, input, notice, select, textarea, when } from "./dom.js";
 import { count, plural, rate } from "./format.js";
@@ -24,7 +25,10 @@ function createDialog(page) {
       field("Settings, one per line", textarea("settings", "", { placeholder: "cleanup.policy=compact" })),
     ],
     verb: "Create",
-    done: ({ topic }) => {
+    done: async ({ topic }) => {
+      // The brokers learn of it a moment after the controller.
+      const readable = () => page.call("records", { topics: [topic] }).then((r) => !r.unreadable, () => false);
+      for (let tries = 0; tries < 20 && !(await readable()); tries++) await sleep(100);
       location.hash = page.href("topics", topic);
       return `Created ${topic}.`;
     },

@@ -1,17 +1,24 @@
 #include "records/mask.h"
 #include "records/json_text.h"
 
-#include <strings.h>
+#include <ctype.h>
 
-static bool begins_with(struct slice text, const char *field)
+/* Protobuf's card_number is cardNumber in JSON. */
+static bool names_alike(struct slice name, const char *field)
 {
-    return text.n >= strlen(field) && strncasecmp((const char *)text.p, field, strlen(field)) == 0;
+    for (size_t i = 0; i < name.n; i++) {
+        if (name.p[i] == '_' || name.p[i] == '-') continue;
+        field += strspn(field, "_-");
+        if (!*field || tolower(name.p[i]) != tolower((uint8_t)*field)) return false;
+        field++;
+    }
+    return !field[strspn(field, "_-")];
 }
 
 bool mask_names(const struct mask *m, struct slice name)
 {
     for (size_t i = 0; i < m->fields_n; i++)
-        if (name.n == strlen(m->fields[i]) && begins_with(name, m->fields[i])) return true;
+        if (names_alike(name, m->fields[i])) return true;
     return false;
 }
 

@@ -7,7 +7,7 @@
 #define MASK_TEXT "***"
 
 struct mask {
-    const char **fields; /* matched at any depth, in either case */
+    const char **fields; /* matched at any depth, ignoring case, _ and - */
     size_t fields_n;
     bool key; /* the whole key is hidden, too */
 };

@@ -196,6 +196,9 @@ void rk_dead_letter_properties(struct properties *p, const struct properties *co
 static void unknown(void *arg, const char *name)
 {
     (void)arg;
+    /* These are for the schema registry. */
+    if (strstr(name, "schema.registry.") || strstr(name, "basic.auth.") || strstr(name, "bearer.auth."))
+        return;
     rk_say("WARN", "The configuration '%s' was supplied but isn't a known config.", name);
 }
 

@@ -178,6 +178,8 @@ static void task_free(struct task *t)
         r->o.returned(r->o.arg, t);
     }
     message_headers_fini(&t->headers);
+    strbuf_fini(&t->key_json);
+    strbuf_fini(&t->value_json);
     strbuf_fini(&t->why);
     free(t);
 }

@@ -37,6 +37,8 @@ struct task {
     int64_t pause_ms;  /* the caller's, before task_done: with RETRY, not before so much time has passed */
     bool is_repeat;    /* the caller's */
     bool too_large;    /* for the dead letters' topic: its value stays where it is */
+
+    struct strbuf key_json, value_json; /* filled by the caller, freed with the task */
 };
 
 enum runtime_event {

@@ -137,11 +137,13 @@ static int record_print(struct console_consumer *c, const struct moldau_record *
 static int show(struct console_consumer *c, const rd_kafka_message_t *m, struct strbuf *why)
 {
     struct moldau_record r;
-    message_record(m, NULL, &c->headers, &r);
+    message_record(m, rd_kafka_topic_name(m->rkt), &c->headers, &r);
     message_point(&c->headers, &r, 1);
     r.attempt = 0;
     int rc = record_print(c, &r, why);
-    if (rc && c->skip_errors) {
+    /* Without its registry, a good record is neither skipped nor committed. */
+    if (rc == ERR_IO) rd_kafka_offset_store(m->rkt, m->partition, m->offset - 1);
+    else if (rc && c->skip_errors) {
         rk_say("ERROR", "Error processing message, skipping this message: %s", why->s);
         strbuf_reset(why);
         rc = 0;
@@ -319,7 +321,8 @@ static void configure(struct console_consumer *c, const struct cli_option *o, st
     properties_set(p, "log_level", "2");
 }
 
-static void formatter(struct console_consumer *c, const struct cli_option *o, struct properties *p)
+static void formatter(struct console_consumer *c, const struct cli_option *o, struct properties *p,
+                      const struct properties *client)
 {
     const char *class = cli_value(o, "formatter"), *key = cli_value(o, "key-deserializer"),
                *value = cli_value(o, "value-deserializer");
@@ -332,9 +335,12 @@ static void formatter(struct console_consumer *c, const struct cli_option *o, st
     c->coordinator = class ? coordinator_format_find(class) : NULL;
     c->coordinator_end = properties_get(p, "line.separator");
     if (!c->coordinator_end) c->coordinator_end = isatty(1) ? "\n" : ""; /* the reference has none */
-    if (class && !c->quiet && !c->coordinator && !strstr(class, "DefaultMessageFormatter"))
+    bool schemas = serde_class(class, "MessageFormatter", NULL);
+    if (schemas && !properties_get(p, "value.deserializer"))
+        properties_set(p, "value.deserializer", "KafkaAvroDeserializer"); /* reads all three formats */
+    if (class && !c->quiet && !schemas && !c->coordinator && !strstr(class, "DefaultMessageFormatter"))
         tool_usage_error("The formatter %s is a Java class that moldau does not support", class);
-    if (record_format_init(&c->format, p, &why)) tool_usage_error("%s", why.s);
+    if (record_format_init(&c->format, p, serde_registry(o, p, client), &why)) tool_usage_error("%s", why.s);
     strbuf_fini(&why);
 }
 
@@ -371,13 +377,14 @@ int console_consumer_main(int argc, char **argv)
          .takes_value = true,
          .help = "print.timestamp, print.key, print.offset, print.partition, print.headers, print.value, "
                  "key.separator, line.separator, headers.separator, null.literal, key.deserializer, "
-                 "value.deserializer"},
+                 "value.deserializer, schema.registry.url, print.schema.ids"},
         {.name = "property", .takes_value = true, .help = "the older name of --formatter-property"},
         {.name = "formatter-config", .takes_value = true, .help = "a file of formatter properties"},
         {.name = "key-deserializer",
          .takes_value = true,
          .help = "String, Integer, Long, Short, Float, Double, UUID, Boolean or ByteArray"},
         {.name = "value-deserializer", .takes_value = true, .help = "like --key-deserializer, for values"},
+        SERDE_DECODE_OPTION,
         {.name = "command-property", .takes_value = true, .help = "a consumer property, name=value"},
         {.name = "consumer-property", .takes_value = true, .help = "the older name of --command-property"},
         {.name = "command-config", .takes_value = true, .help = "a file of consumer properties"},
@@ -404,7 +411,7 @@ int console_consumer_main(int argc, char **argv)
         tool_usage_error("The partition is required when offset is specified.");
     struct properties props = {0}, shape = {0};
     rk_client_properties(&props, o, "Option", "consumer.config", "consumer-property");
-    formatter(&c, o, &shape);
+    formatter(&c, o, &shape, &props);
     configure(&c, o, &props);
     strbuf_init(&c.out);
     fflush(stdout);
@@ -412,6 +419,8 @@ int console_consumer_main(int argc, char **argv)
     message_headers_fini(&c.headers);
     strbuf_fini(&c.out);
     properties_free(&props);
+    remote_free(c.format.registry);
+    cli_options_free(o);
     properties_free(&shape);
     return rc;
 }
@@ -429,17 +438,19 @@ static int share_print(struct console_consumer *c, struct share_consumer *from, 
     while (rc == 0 && c->seen < c->messages_max && (r = share_consumer_next(from)) != NULL) {
         const struct moldau_record view = share_tool_view(r, &arena);
         strbuf_reset(&why);
-        if (record_print(c, &view, &why) == 0) {
+        int printed = record_print(c, &view, &why);
+        bool reject = c->skip_errors && printed != ERR_IO;
+        if (printed == 0) {
             shown = grown(shown, n, &cap, sizeof(struct share_record *));
             shown[n++] = r;
             continue;
         }
         rk_say("ERROR", "%s: \norg.apache.kafka.common.errors.SerializationException: %s",
-               c->skip_errors ? "Error processing message, rejecting this message"
-                              : "Unknown error when running consumer",
+               reject ? "Error processing message, rejecting this message"
+                      : "Unknown error when running consumer",
                why.s);
-        share_consumer_settle(from, r, c->skip_errors ? VERDICT_REJECT : VERDICT_RELEASE);
-        if (!c->skip_errors) rc = ERR_FORMAT;
+        share_consumer_settle(from, r, reject ? VERDICT_REJECT : VERDICT_RELEASE);
+        if (!reject) rc = ERR_FORMAT;
     }
     flush(c);
     for (int i = 0; i < n; i++) share_consumer_settle(from, shown[i], c->closed ? VERDICT_RELEASE : verdict);
@@ -494,6 +505,7 @@ int console_share_main(int argc, char **argv)
         USAGE_VALUE("key-deserializer",
                     "String, Integer, Long, Short, Float, Double, UUID, Boolean or ByteArray"),
         USAGE_VALUE("value-deserializer", "like --key-deserializer, for values"),
+        SERDE_DECODE_OPTION,
         USAGE_VALUE("command-property", "a consumer property, name=value"),
         USAGE_VALUE("consumer-property", "the older name of --command-property"),
         USAGE_VALUE("command-config", "a file of consumer properties"),
@@ -513,7 +525,7 @@ int console_share_main(int argc, char **argv)
     if (!c.topic) tool_usage_error("--topic is a required argument");
     if (reject && release) tool_usage_error("At most one of --reject and --release may be specified.");
     rk_client_properties(&props, o, "Option", "consumer-config", "consumer-property");
-    formatter(&c, o, &shape);
+    formatter(&c, o, &shape, &props);
     if (properties_get(&props, "auto.offset.reset"))
         tool_usage_error("auto.offset.reset does not apply to a share group; set the group's "
                          "share.auto.offset.reset with moldau configs");
@@ -528,6 +540,7 @@ int console_share_main(int argc, char **argv)
     strbuf_fini(&c.out);
     properties_free(&props);
     properties_free(&shape);
+    remote_free(c.format.registry);
     cli_options_free(o);
     return code;
 }

@@ -5,6 +5,7 @@
  * Delivery runs in librdkafka's threads; this one reads, and serves delivery reports while it waits for
  * input. */
 #include "cli/rk_tool.h"
+#include "cli/serde.h"
 #include "cli/tools.h"
 #include "os/blocking.h"
 #include "rk/number.h"
@@ -28,6 +29,8 @@ struct reader {
 
 struct console_producer {
     struct reader reader;
+    struct remote *registry;
+    struct serde_writer keys, values;
     rd_kafka_t *rk;
     const char *topic;
     bool sync, prompt;
@@ -219,6 +222,19 @@ static void send_record(struct console_producer *p, rd_kafka_headers_t *headers,
     for (p->done = false; !p->done && !rk_signal;) rd_kafka_flush(p->rk, SERVE_MS);
 }
 
+static int encode_field(struct console_producer *p, struct serde_writer *w, struct slice *field,
+                        struct strbuf *why)
+{
+    struct strbuf reason = {0};
+    *field = or_null(&p->reader, *field);
+    int rc = serde_encode(w, field, &reason);
+    if (rc)
+        strbuf_printf(why, "Cannot encode the %s on line number %lld: %s", w == &p->keys ? "key" : "value",
+                      (long long)p->reader.line, reason.s);
+    strbuf_fini(&reason);
+    return rc;
+}
+
 static int send_line(struct console_producer *p, struct slice line)
 {
     struct reader *r = &p->reader;
@@ -238,7 +254,9 @@ static int send_line(struct console_producer *p, struct slice line)
         headers = rd_kafka_headers_new(4);
         rc = parse_headers(r, head, headers, &why);
     }
-    if (rc == 0) send_record(p, headers, or_null(r, key), or_null(r, rest));
+    if (rc == 0) rc = encode_field(p, &p->keys, &key, &why);
+    if (rc == 0) rc = encode_field(p, &p->values, &rest, &why);
+    if (rc == 0) send_record(p, headers, key, rest);
     else {
         if (headers) rd_kafka_headers_destroy(headers);
         fprintf(stderr, "org.apache.kafka.common.KafkaException: %s\n", strbuf_cstr(&why));
@@ -390,6 +408,26 @@ static int run(struct console_producer *p, const struct properties *props)
     return rc || p->lost ? 1 : signal_at_end ? 128 + signal_at_end : 0;
 }
 
+static bool schemas_choose(struct console_producer *p, const struct cli_option *o, struct properties *reader,
+                           const struct properties *client)
+{
+    struct strbuf why = {0};
+    enum schema_type type;
+    p->registry = serde_registry(o, reader, client);
+    if (serde_class(cli_value(o, "line-reader"), "MessageReader", &type)) {
+        if (!p->registry)
+            tool_usage_error("This line reader needs --registry or the property schema.registry.url");
+        properties_set(reader, "schema.type", schema_type_name(type));
+    }
+    if (!p->registry) return true;
+    int rc = serde_writer_init(&p->values, p->registry, reader, p->topic, "value", &why);
+    if (rc == 0 && p->reader.parse_key)
+        rc = serde_writer_init(&p->keys, p->registry, reader, p->topic, "key", &why);
+    if (rc) fprintf(stderr, "org.apache.kafka.common.errors.SerializationException: %s\n", why.s);
+    strbuf_fini(&why);
+    return rc == 0;
+}
+
 int console_producer_main(int argc, char **argv)
 {
     struct cli_option o[] = {
@@ -427,11 +465,17 @@ int console_producer_main(int argc, char **argv)
         {.name = "socket-buffer-size",
          .takes_value = true,
          .help = "the socket's send buffer (default: 102400)"},
-        {.name = "line-reader", .takes_value = true, .help = "only org.apache.kafka.tools.LineMessageReader"},
+        {.name = "line-reader",
+         .takes_value = true,
+         .help = "LineMessageReader, AvroMessageReader, ProtobufMessageReader or JsonSchemaMessageReader"},
+        {.name = "registry",
+         .takes_value = true,
+         .help = "the URL of a schema registry; lines are JSON, to be encoded with the topic's schema"},
         {.name = "reader-property",
          .takes_value = true,
          .help = "parse.key, parse.headers, ignore.error, key.separator, headers.delimiter, "
-                 "headers.separator, headers.key.separator, null.marker"},
+                 "headers.separator, headers.key.separator, null.marker, schema.registry.url, value.schema, "
+                 "value.schema.file, value.schema.id, and the same for keys"},
         {.name = "property", .takes_value = true, .help = "the older name of --reader-property"},
         {.name = "reader-config", .takes_value = true, .help = "a file of reader properties"},
         {.name = "command-property", .takes_value = true, .help = "a producer property, name=value"},
@@ -447,7 +491,8 @@ int console_producer_main(int argc, char **argv)
         .topic = cli_value(o, "topic"), .sync = cli_given(o, "sync"), .prompt = isatty(0)};
     if (!p.topic) tool_usage_error("Missing required argument \"[topic]\"");
     const char *reader_class = cli_value(o, "line-reader");
-    if (reader_class && !strstr(reader_class, "LineMessageReader"))
+    if (reader_class && !strstr(reader_class, "LineMessageReader") &&
+        !serde_class(reader_class, "MessageReader", NULL))
         tool_usage_error("The line reader %s is a Java class; moldau reads lines only", reader_class);
     struct properties props = {0}, reader = {0};
     configure(&props, o);
@@ -456,7 +501,11 @@ int console_producer_main(int argc, char **argv)
     p.max_block_ms = rk_number_get(&props, "max.block.ms", 0);
     rk_properties(&reader, o, "Warning:", "reader-config", NULL, "reader-property", "property");
     reader_init(&p.reader, &reader);
-    int rc = run(&p, &props);
+    int rc = schemas_choose(&p, o, &reader, &props) ? run(&p, &props) : 1;
+    serde_writer_fini(&p.keys);
+    serde_writer_fini(&p.values);
+    remote_free(p.registry);
+    cli_options_free(o);
     properties_free(&props);
     properties_free(&reader);
     free(args);

@@ -3,6 +3,7 @@
  * Delivery counts and leader epochs never reach a console consumer's formatter, the reference's neither. */
 #include "admin/record_format.h"
 #include "base/err.h"
+#include "schema/octets.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -15,7 +16,8 @@ static const char *text(const struct properties *p, const char *name, const char
     return v ? v : otherwise;
 }
 
-static int type_of(const struct properties *p, const char *name, enum record_type *out, struct strbuf *why)
+static int type_of(const struct properties *p, const char *name, bool registry, enum record_type *out,
+                   struct strbuf *why)
 {
     static const struct {
         const char *class;
@@ -25,8 +27,15 @@ static int type_of(const struct properties *p, const char *name, enum record_typ
                  {"Long", TYPE_LONG},       {"Float", TYPE_FLOAT},     {"Double", TYPE_DOUBLE},
                  {"UUID", TYPE_UUID},       {"Boolean", TYPE_BOOLEAN}, {"Void", TYPE_VOID}};
     const char *v = properties_get(p, name);
-    *out = TYPE_TEXT;
+    *out = registry ? TYPE_SCHEMA_OR_TEXT : TYPE_TEXT;
     if (!v || !*v) return 0;
+    if (serde_class(v, "Deserializer", NULL)) {
+        *out = TYPE_SCHEMA;
+        if (!registry)
+            strbuf_add_cstr(why,
+                            "Decoding with a schema needs --registry or the property schema.registry.url");
+        return registry ? 0 : ERR_INVALID_CONFIG;
+    }
     const char *dot = strrchr(v, '.'), *last = dot ? dot + 1 : v, *end = strstr(last, "Deserializer");
     for (size_t i = 0; i < NELEMS(known); i++) {
         size_t n = strlen(known[i].class);
@@ -38,7 +47,8 @@ static int type_of(const struct properties *p, const char *name, enum record_typ
     return ERR_INVALID_CONFIG;
 }
 
-int record_format_init(struct record_format *f, const struct properties *p, struct strbuf *why)
+int record_format_init(struct record_format *f, const struct properties *p, struct remote *registry,
+                       struct strbuf *why)
 {
     *f = (struct record_format){
         .timestamp = properties_flag(p, "print.timestamp", false),
@@ -53,10 +63,13 @@ int record_format_init(struct record_format *f, const struct properties *p, stru
         .line_separator = text(p, "line.separator", "\n"),
         .headers_separator = text(p, "headers.separator", ","),
         .null_text = text(p, "null.literal", "null"),
+        .registry = registry,
     };
-    int rc = type_of(p, "key.deserializer", &f->key_type, why);
-    if (rc == 0) rc = type_of(p, "value.deserializer", &f->value_type, why);
-    if (rc == 0) rc = type_of(p, "headers.deserializer", &f->headers_type, why);
+    if (registry && properties_flag(p, "print.schema.ids", false))
+        f->id_separator = text(p, "schema.id.separator", "\t");
+    int rc = type_of(p, "key.deserializer", registry != NULL, &f->key_type, why);
+    if (rc == 0) rc = type_of(p, "value.deserializer", registry != NULL, &f->value_type, why);
+    if (rc == 0) rc = type_of(p, "headers.deserializer", false, &f->headers_type, why);
     return rc;
 }
 
@@ -74,6 +87,8 @@ static int add_field(const struct record_format *f, enum record_type type, struc
         return 0;
     }
     switch (type) {
+    case TYPE_SCHEMA:
+    case TYPE_SCHEMA_OR_TEXT:
     case TYPE_TEXT:
         strbuf_add(out, s.p, s.n);
         return 0;
@@ -119,6 +134,22 @@ static int add_field(const struct record_format *f, enum record_type type, struc
     return 0;
 }
 
+static int add_key_or_value(const struct record_format *f, const struct moldau_record *m, bool key,
+                            struct strbuf *out, struct strbuf *why)
+{
+    enum record_type type = key ? f->key_type : f->value_type;
+    bool schema = type == TYPE_SCHEMA || type == TYPE_SCHEMA_OR_TEXT;
+    size_t start = out->n;
+    int32_t id = -1;
+    int rc = schema ? serde_decode(f->registry, m, key, type == TYPE_SCHEMA, &id, out, why) : 0;
+    if (rc == 0 && out->n == start)
+        rc = add_field(f, type, key ? slice_of(m->key, m->key_n) : slice_of(m->value, m->value_n), out, why);
+    if (rc || !schema || !f->id_separator) return rc;
+    if (id < 0) strbuf_printf(out, "%s%s", f->id_separator, f->null_text);
+    else strbuf_printf(out, "%s%d", f->id_separator, id);
+    return 0;
+}
+
 static int add_headers(const struct record_format *f, const struct moldau_record *m, struct strbuf *out,
                        struct strbuf *why)
 {
@@ -139,6 +170,7 @@ int record_format_add(const struct record_format *f, const struct moldau_record 
                       struct strbuf *why)
 {
     const char *sep = "";
+    size_t start = out->n;
     int rc = 0;
     if (f->timestamp) {
         int64_t ms = m->timestamp_ms;
@@ -160,13 +192,14 @@ int record_format_add(const struct record_format *f, const struct moldau_record 
     }
     if (rc == 0 && f->key) {
         strbuf_add_cstr(out, sep);
-        rc = add_field(f, f->key_type, slice_of(m->key, m->key_n), out, why);
+        rc = add_key_or_value(f, m, true, out, why);
         sep = f->separator;
     }
     if (rc == 0 && f->value) {
         strbuf_add_cstr(out, sep);
-        rc = add_field(f, f->value_type, slice_of(m->value, m->value_n), out, why);
+        rc = add_key_or_value(f, m, false, out, why);
     }
     strbuf_add_cstr(out, f->line_separator);
+    if (rc && f->registry) octets_truncate(out, start);
     return rc;
 }

@@ -2,8 +2,7 @@
 #ifndef MOLDAU_RECORD_FORMAT_H
 #define MOLDAU_RECORD_FORMAT_H
 
-#include "cli/cli.h"
-#include "listen/message.h"
+#include "cli/serde.h"
 
 enum record_type {
     TYPE_TEXT,
@@ -14,18 +13,24 @@ enum record_type {
     TYPE_DOUBLE,
     TYPE_UUID,
     TYPE_BOOLEAN,
-    TYPE_VOID
+    TYPE_VOID,
+    TYPE_SCHEMA,
+    TYPE_SCHEMA_OR_TEXT
 };
 struct record_format {
     bool timestamp, key, offset, delivery, epoch, partition, headers, value;
     const char *separator, *line_separator, *headers_separator, *null_text;
     enum record_type key_type, value_type, headers_type;
+    struct remote *registry;
+    const char *id_separator; /* NULL: schema IDs are not printed */
 };
-/* Texts are borrowed from p. ERR_INVALID_CONFIG with a sentence in why for a deserializer that is not known.
+/* Texts are borrowed from p. registry may be NULL. ERR_INVALID_CONFIG with a sentence in why for a
+ * deserializer that is not known.
  */
-int record_format_init(struct record_format *f, const struct properties *p, struct strbuf *why) MUST_USE;
+int record_format_init(struct record_format *f, const struct properties *p, struct remote *registry,
+                       struct strbuf *why) MUST_USE;
 /* Adds a line. The attempt is shown as the delivery count, unless it is 0. ERR_FORMAT with a sentence in why
- * if the bytes do not fit the deserializer. */
+ * if the bytes do not fit the deserializer, or an error of remote.h. */
 int record_format_add(const struct record_format *f, const struct moldau_record *m, struct strbuf *out,
                       struct strbuf *why) MUST_USE;
 

@@ -8,6 +8,7 @@
 #include "cli/retry.h"
 #include "base/err.h"
 #include "base/grow.h"
+#include "cli/serde.h"
 #include "cli/tools.h"
 #include "listen/advice.h"
 #include "os/blocking.h"
@@ -46,7 +47,8 @@ static void begin(void *arg, struct task *t)
     struct slice id;
     task_view(t);
     int rc = id_of(l, t, &id) ? once_try(l->once, id, &why) : 0;
-    if (rc == 0) l->handlers->begin(l->state, t);
+    if (rc == 0 && l->decoder.registry) listen_decode(l, t);
+    else if (rc == 0) l->handlers->begin(l->state, t);
     else if (rc == ERR_BUSY) {
         l->deferred = grown(l->deferred, l->deferred_n, &l->deferred_cap, sizeof(struct task *));
         l->deferred[l->deferred_n++] = t;
@@ -92,7 +94,7 @@ static void given_up(void *arg, const struct task *t)
 /* Waits for handlers, and for fd, unless that is -1. */
 static void wait_for(struct listener *l, int fd, int64_t ms)
 {
-    int64_t left = l->handlers->due_ms(l->state);
+    int64_t left = min_i64(l->handlers->due_ms(l->state), listen_decode_due_ms(l));
     if (left != INT64_MAX) ms = min_i64(ms, max_i64(left - os_now_mono_ms(), 0));
     l->fds[0] = (struct pollfd){.fd = fd, .events = POLLIN};
     l->fds[1] = (struct pollfd){.fd = l->share ? listen_share_fd(l->share, &ms) : -1, .events = POLLIN};
@@ -100,6 +102,7 @@ static void wait_for(struct listener *l, int fd, int64_t ms)
     if (poll(l->fds, (nfds_t)n, (int)ms) < 0) return; /* a signal */
     if (l->fds[0].revents) os_event_clear(fd);
     l->handlers->ready(l->state, l->fds + OWN_FDS);
+    listen_decode_retry(l);
 }
 
 static void wait_handlers(void *arg, int64_t ms)
@@ -275,7 +278,7 @@ static void ack_mode_of(const struct cli_option *o, const struct spring_settings
     else tool_usage_error("--ack-mode must be record, batch, time, count or count_time, not '%s'", v);
 }
 
-/* The names live as long as the process. */
+/* The names are on the heap. */
 static int add_topics(const char *list, const char ***names, int n)
 {
     struct slice rest = slice_cstr(list), name;
@@ -362,6 +365,7 @@ int listen_main(int argc, char **argv)
         {.name = "quiet", .help = "do not log partition assignments"},
         {.name = "command-property", .takes_value = true, .help = "a consumer property, name=value"},
         {.name = "command-config", .takes_value = true, .help = "a file of consumer properties"},
+        SERDE_DECODE_OPTION,
         RK_CONFIG_OPTION,
         {0},
     };
@@ -414,6 +418,7 @@ int listen_main(int argc, char **argv)
     else ack_mode_of(o, &s, &r);
     struct properties given = {0};
     consumer_properties(o, &s, &given);
+    l.decoder.registry = serde_registry(o, &(struct properties){0}, &given);
     r.consumer = share ? NULL : consumer_conf(o, &given, group);
     r.producer = r.listen.dead_letters ? producer_conf(o, &given, &s) : NULL;
     if (!share && begins_at_the_end(r.consumer))
@@ -461,6 +466,10 @@ int listen_main(int argc, char **argv)
     free(l.fds);
     once_close(l.once);
     free(l.deferred);
+    remote_free(l.decoder.registry);
+    for (int i = 0; i < r.topics_n; i++) free((void *)(uintptr_t)topics[i]);
+    free(topics);
+    cli_options_free(o);
     spring_settings_free(&s);
     strbuf_fini(&why);
     return rc;

@@ -84,7 +84,7 @@ static void env_headers(struct listen_env *e, const struct moldau_record *m)
 
 static void env_of(struct listen_env *e, const struct task *t)
 {
-    const struct moldau_record *m = &t->view;
+    const struct moldau_record shown = listen_shown(t), *m = &shown;
     listen_env_init(e);
     listen_env_add(e, "MOLDAU_TOPIC", m->topic, strlen(m->topic));
     env_int(e, "MOLDAU_PARTITION", m->partition);
@@ -159,7 +159,7 @@ static void start_again(struct exec *x, struct worker *w, int64_t now)
 
 static void feed(struct worker *w)
 {
-    const struct moldau_record *m = &w->task->view;
+    const struct moldau_record shown = listen_shown(w->task), *m = &shown;
     while (w->child.in_fd >= 0) {
         ssize_t n = w->written < m->value_n ? os_child_write(&w->child, (const char *)m->value + w->written,
                                                              m->value_n - w->written)

@@ -8,6 +8,13 @@
 
 #include <poll.h>
 
+struct listen_decoder {
+    struct remote *registry; /* NULL: records are not decoded */
+    struct task **held;      /* they wait for the registry */
+    int held_n, held_cap;
+    int64_t retry_ms, warn_ms;
+};
+
 struct listener {
     char *const *argv;  /* the handler's command, ends with NULL */
     const char *url;    /* the handler's, of --post */
@@ -22,6 +29,7 @@ struct listener {
     const char *once_by;
     struct task **deferred; /* somebody else does their id just now */
     int deferred_n, deferred_cap;
+    struct listen_decoder decoder;
     struct runtime *runtime;
     struct listen_share *share; /* NULL: a consumer group */
     struct pollfd *fds;
@@ -62,6 +70,14 @@ int listen_share_fd(const struct listen_share *s, int64_t *wait_ms);
 /* Both return false if the consumer has failed. Close it after runtime_stopped. */
 bool listen_share_step(struct listener *l);
 bool listen_share_close(struct listener *l);
+
+/* listen_decode.c. Decodes a task's record and passes it to the handlers, fails it, or holds it back. */
+void listen_decode(struct listener *l, struct task *t);
+/* When listen_decode_retry returns the held tasks to the runtime; INT64_MAX: never. */
+int64_t listen_decode_due_ms(const struct listener *l);
+void listen_decode_retry(struct listener *l);
+/* The record as its handler sees it. */
+struct moldau_record listen_shown(const struct task *t);
 
 /* A failure of a task, in the log, and told to the runtime. */
 void listen_failed(struct task *t, enum listen_result result, const char *why);

@@ -89,7 +89,7 @@ static void add_headers(struct strbuf *b, const struct moldau_record *m)
 
 static void add_line(struct strbuf *b, const struct task *t, int64_t id)
 {
-    const struct moldau_record *m = &t->view;
+    const struct moldau_record shown = listen_shown(t), *m = &shown;
     int64_t time = m->timestamp_ms;
     strbuf_printf(b, "{\"id\":%lld,\"topic\":", (long long)id);
     strbuf_add_json(b, slice_cstr(m->topic));

@@ -143,7 +143,7 @@ static void add_record_headers(struct post *p, struct request *q, const struct m
 
 static void add_headers(struct post *p, struct request *q, const struct task *t)
 {
-    const struct moldau_record *m = &t->view;
+    const struct moldau_record shown = listen_shown(t), *m = &shown;
     const char *topic = m->topic, *type = content_type(m);
     q->headers = p->curl.slist_append(NULL, "Expect:"); /* do not ask before sending a large value */
     add_header(p, q, "Content-Type", NULL, type, strlen(type));
@@ -168,8 +168,9 @@ static void begin(void *state, struct task *t)
     q->error[0] = 0;
     add_headers(p, q, t);
     p->curl.easy_setopt(q->easy, CURLOPT_HTTPHEADER, q->headers);
-    p->curl.easy_setopt(q->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)t->view.value_n);
-    p->curl.easy_setopt(q->easy, CURLOPT_POSTFIELDS, t->view.value ? t->view.value : "");
+    const struct moldau_record shown = listen_shown(t);
+    p->curl.easy_setopt(q->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)shown.value_n);
+    p->curl.easy_setopt(q->easy, CURLOPT_POSTFIELDS, shown.value ? shown.value : "");
     p->curl.multi_add_handle(p->multi, q->easy);
 }
 

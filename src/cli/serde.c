@@ -1,0 +1,254 @@
+#include "cli/serde.h"
+#include "base/props.h"
+#include "base/text.h"
+#include "cli/tools.h"
+
+#include <jansson.h>
+#include <stdio.h>
+
+static const char *setting_cb(const void *arg, const char *name)
+{
+    const struct properties *const *layers = arg;
+    const char *value = properties_get(layers[0], name);
+    return value ? value : properties_get(layers[1], name);
+}
+
+struct remote *serde_registry(const struct cli_option *options, const struct properties *own,
+                              const struct properties *client)
+{
+    const struct properties *layers[] = {own, client};
+    const char *url = cli_given(options, "registry") ? cli_value(options, "registry")
+                                                     : properties_get(own, "schema.registry.url");
+    struct remote *registry = NULL;
+    struct strbuf why = {0};
+    if (url && remote_new(NULL, url, setting_cb, layers, &registry, &why)) tool_usage_error("%s", why.s);
+    return registry;
+}
+
+bool serde_class(const char *class, const char *suffix, enum schema_type *type)
+{
+    static const char *const formats[] = {
+        [SCHEMA_AVRO] = "Avro", [SCHEMA_PROTOBUF] = "Protobuf", [SCHEMA_JSON] = "JsonSchema"};
+    for (size_t i = 0; class && i < NELEMS(formats); i++) {
+        const char *at = strstr(class, formats[i]);
+        if (!at || strcmp(at + strlen(formats[i]), suffix) != 0) continue;
+        if (type) *type = (enum schema_type)i;
+        return true;
+    }
+    return false;
+}
+
+int serde_decode(struct remote *registry, const struct moldau_record *r, bool key, bool strict, int32_t *id,
+                 struct strbuf *json, struct strbuf *why)
+{
+    struct slice data = key ? slice_of(r->key, r->key_n) : slice_of(r->value, r->value_n), header = {0};
+    for (size_t i = 0; i < r->headers_n; i++)
+        if (strcmp(r->headers[i].name, key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER) == 0)
+            header = slice_of(r->headers[i].value, r->headers[i].value_n);
+    if (!data.p || (!strict && !remote_is_framed(data, header))) return 0;
+    struct strbuf reason = {0};
+    int rc = remote_decode(registry, data, header, NULL, id, json, &reason);
+    if (key && !strict && !header.p && rc != ERR_IO) rc = 0;
+    if (rc)
+        strbuf_printf(why, "cannot decode the %s of %s-%d at offset %lld: %s", key ? "key" : "value",
+                      r->topic, r->partition, (long long)r->offset, reason.s);
+    strbuf_fini(&reason);
+    return rc;
+}
+
+/* ---- choosing the writer's schema ---- */
+struct choice {
+    const struct properties *properties;
+    const char *side;
+    enum schema_type type;
+    struct strbuf text, subject, *why;
+};
+
+static const char *choice_get(const struct choice *c, const char *name)
+{
+    char full[64];
+    snprintf(full, sizeof full, "%s.%s", c->side, name);
+    return properties_get(c->properties, full);
+}
+
+static int choice_refuse(const struct choice *c, const char *name, const char *rule)
+{
+    strbuf_printf(c->why, "%s.%s %s", c->side, name, rule);
+    return ERR_INVALID_CONFIG;
+}
+
+static int choice_read(struct choice *c)
+{
+    const char *path = choice_get(c, "schema.file"), *text = choice_get(c, "schema");
+    struct strbuf file = {0};
+    int rc = 0;
+    if (text) strbuf_add_cstr(&c->text, text);
+    else if (!path) return 0;
+    else if ((rc = os_read_file(NULL, path, SCHEMA_TEXT_BYTES_MAX, &file)) == 0)
+        text_decode(strbuf_slice(&file), &c->text);
+    else
+        strbuf_printf(c->why, "cannot read %s: %s", path,
+                      rc == ERR_FORMAT ? "it is larger than 8 MiB" : os_why());
+    strbuf_fini(&file);
+    if (rc || (c->text.n && text_is_utf8(strbuf_slice(&c->text), NULL))) return rc;
+    return choice_refuse(c, text ? "schema" : "schema.file", "is empty or not UTF-8");
+}
+
+/* Text that is valid both as Avro and as JSON Schema counts as Avro. */
+static enum schema_type type_guess(struct slice text)
+{
+    json_t *root = json_loadb((const char *)text.p, text.n, JSON_DECODE_INT_AS_REAL, NULL);
+    const json_t *node = root;
+    while (json_is_object(json_object_get(node, "items"))) node = json_object_get(node, "items");
+    struct slice type = slice_cstr(json_string_value(json_object_get(node, "type")));
+    bool json = json_is_object(root) && !json_object_get(node, "fields") &&
+                (json_object_get(root, "$schema") || !type.p || slice_eq_cstr(type, "object") ||
+                 slice_eq_cstr(type, "integer") || slice_eq_cstr(type, "number"));
+    json_decref(root);
+    text = java_trim(text);
+    return json ? SCHEMA_JSON : text.n && strchr("{[\"", *text.p) ? SCHEMA_AVRO : SCHEMA_PROTOBUF;
+}
+
+static int choice_type(struct choice *c)
+{
+    const char *name = choice_get(c, "schema.type");
+    if (!name) name = properties_get(c->properties, "schema.type");
+    c->type = type_guess(strbuf_slice(&c->text));
+    return !name || schema_type_parse(name, &c->type)
+               ? 0
+               : choice_refuse(c, "schema.type", "must be AVRO, PROTOBUF or JSON");
+}
+
+static int choice_record_name(struct choice *c)
+{
+    const char *name = choice_get(c, "schema.full.name");
+    struct schema *s = NULL;
+    if (!name && schema_new_stored(c->type, strbuf_slice(&c->text), NULL, 0, &s, NULL) == 0)
+        name = schema_name(s);
+    strbuf_add_slice(&c->subject, slice_cstr(name));
+    int rc =
+        name ? 0 : choice_refuse(c, "schema.full.name", "is required: the strategy needs the record's name");
+    schema_free(s);
+    return rc;
+}
+
+static int choice_subject(struct choice *c, const char *topic)
+{
+    const char *subject = choice_get(c, "subject"), *strategy = choice_get(c, "subject.name.strategy");
+    if (subject) strbuf_add_cstr(&c->subject, subject);
+    else if (!strategy || strstr(strategy, "TopicNameStrategy"))
+        strbuf_printf(&c->subject, "%s-%s", topic, c->side);
+    else if (!strstr(strategy, "RecordNameStrategy"))
+        return choice_refuse(c, "subject.name.strategy",
+                             "must be TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy");
+    else {
+        if (strstr(strategy, "TopicRecord")) strbuf_printf(&c->subject, "%s-", topic);
+        return choice_record_name(c);
+    }
+    return 0;
+}
+
+static int choice_register(const struct choice *c, struct serde_writer *w)
+{
+    static const char *const extras[][2] = {
+        {"refs", "references"}, {"metadata", "metadata"}, {"rule.set", "ruleSet"}};
+    const struct properties *p = c->properties;
+    bool create = properties_flag(p, "auto.register.schemas", properties_flag(p, "auto.register", true));
+    struct strbuf request = {0};
+    int rc = 0;
+    if (!create && properties_flag(p, "use.latest.version", false)) return 0;
+    strbuf_printf(&request, "{\"schemaType\":\"%s\",\"schema\":", schema_type_name(c->type));
+    strbuf_add_json(&request, strbuf_slice(&c->text));
+    for (size_t i = 0; rc == 0 && i < NELEMS(extras); i++) {
+        const char *text = choice_get(c, extras[i][0]);
+        json_t *parsed = text ? json_loads(text, 0, NULL) : NULL;
+        if (parsed) strbuf_printf(&request, ",\"%s\":%s", extras[i][1], text);
+        else if (text) rc = choice_refuse(c, extras[i][0], "is not valid JSON");
+        json_decref(parsed);
+    }
+    strbuf_add_char(&request, '}');
+    if (rc == 0)
+        rc = remote_register(w->registry, c->subject.s, request.s, create,
+                             properties_flag(p, "normalize.schemas", false), &w->id, c->why);
+    strbuf_fini(&request);
+    return rc;
+}
+
+/* Keys are text if nothing names a schema for them and their subject does not exist. */
+static int choice_resolve(const struct choice *c, struct serde_writer *w)
+{
+    struct strbuf reason = {0};
+    int rc = remote_resolve(w->registry, c->subject.s, &w->id, &reason);
+    bool unnamed = rc == ERR_NOENT && w->id < 0 && !c->text.n && !choice_get(c, "subject");
+    if (unnamed && strcmp(c->side, "key") == 0) {
+        w->registry = NULL;
+        rc = 0;
+    } else if (unnamed)
+        strbuf_printf(c->why,
+                      "the subject %s has no schema; give one with --reader-property value.schema.file=FILE",
+                      c->subject.s);
+    else strbuf_add_slice(c->why, strbuf_slice(&reason));
+    strbuf_fini(&reason);
+    return rc;
+}
+
+static int choice_plain(const struct choice *c, const char *serializer, struct serde_writer *w)
+{
+    *w = (struct serde_writer){.integer_bytes = strstr(serializer, "Long")      ? 8
+                                                : strstr(serializer, "Integer") ? 4
+                                                : strstr(serializer, "Short")   ? 2
+                                                                                : 0};
+    return w->integer_bytes || strstr(serializer, "String")
+               ? 0
+               : choice_refuse(c, "serializer", "must be the String, Short, Integer or Long serializer");
+}
+
+int serde_writer_init(struct serde_writer *w, struct remote *registry, const struct properties *p,
+                      const char *topic, const char *side, struct strbuf *why)
+{
+    struct choice c = {.properties = p, .side = side, .why = why};
+    const char *serializer = choice_get(&c, "serializer"), *id_text = choice_get(&c, "schema.id");
+    int64_t id = -1;
+    if (serializer && !serde_class(serializer, "Serializer", NULL)) return choice_plain(&c, serializer, w);
+    if (id_text && (!parse_i64(id_text, &id) || id < 0 || id > INT32_MAX))
+        return choice_refuse(&c, "schema.id", "must be a number from 0 to 2147483647");
+    *w = (struct serde_writer){
+        .registry = registry, .id = (int32_t)id, .message = choice_get(&c, "schema.full.name")};
+    if (id_text) return choice_resolve(&c, w);
+    int rc = choice_read(&c);
+    if (rc == 0) rc = choice_type(&c);
+    if (rc == 0) rc = choice_subject(&c, topic);
+    if (rc == 0 && c.text.n) rc = choice_register(&c, w);
+    if (rc == 0) rc = choice_resolve(&c, w);
+    strbuf_fini(&c.text);
+    strbuf_fini(&c.subject);
+    return rc;
+}
+
+void serde_writer_fini(struct serde_writer *w)
+{
+    strbuf_fini(&w->out);
+}
+
+static int integer_encode(struct serde_writer *w, struct slice text, struct strbuf *why)
+{
+    int64_t n, max = INT64_MAX >> (64 - 8 * w->integer_bytes);
+    uint8_t bytes[8];
+    if (!text_i64(text, &n) || n > max || n < -max - 1) {
+        strbuf_printf(why, "expected an integer of %zu bits", 8 * w->integer_bytes);
+        return ERR_FORMAT;
+    }
+    store_be64(bytes, (uint64_t)n);
+    strbuf_add(&w->out, bytes + 8 - w->integer_bytes, w->integer_bytes);
+    return 0;
+}
+
+int serde_encode(struct serde_writer *w, struct slice *data, struct strbuf *why)
+{
+    if (!data->p || (!w->registry && !w->integer_bytes)) return 0;
+    strbuf_reset(&w->out);
+    int rc = w->registry ? remote_encode_message(w->registry, NULL, w->id, w->message, *data, &w->out, why)
+                         : integer_encode(w, *data, why);
+    if (rc == 0) *data = strbuf_slice(&w->out);
+    return rc;
+}

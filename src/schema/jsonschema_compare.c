@@ -2,6 +2,7 @@
  * tighten it. The rules compare like with like, and are no proof of inclusion (docs/SCHEMAS.md). */
 #include "schema/jsonschema_facet.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -38,6 +39,14 @@ static void tightened(struct sides s, const char *name, const char *subject, con
 }
 
 /* ---- single keywords ---- */
+/* NaN if there is no such limit. Since draft 2019-09, "contains" implies a "minContains" of 1. */
+static double limit_of(const struct facet *f, const char *name)
+{
+    const json_t *v = keyword(f, name);
+    if (json_is_number(v)) return json_number_value(v);
+    return f->schema->json->draft > 7 && strcmp(name, "minContains") == 0 && keyword(f, "contains") ? 1 : NAN;
+}
+
 static void limits_compare(struct sides s)
 {
     static const struct {
@@ -61,12 +70,11 @@ static void limits_compare(struct sides s)
     for (size_t i = 0; i < NELEMS(limits); i++) {
         if (limits[i].kind != s.r->kind) continue;
         const char *name = limits[i].keyword;
-        const json_t *r = keyword(s.r, name), *w = keyword(s.w, name);
-        double change = json_number_value(r) - json_number_value(w);
-        if (!json_is_number(r)) continue;
-        if (!json_is_number(w)) tightened(s, name, limits[i].subject, "ADDED");
-        else if (limits[i].upper ? change < 0 : change > 0)
-            tightened(s, name, limits[i].subject, change < 0 ? "DECREASED" : "INCREASED");
+        double r = limit_of(s.r, name), w = limit_of(s.w, name);
+        if (isnan(r)) continue;
+        if (isnan(w)) tightened(s, name, limits[i].subject, "ADDED");
+        else if (limits[i].upper ? r < w : r > w)
+            tightened(s, name, limits[i].subject, r < w ? "DECREASED" : "INCREASED");
     }
 }
 

@@ -1,0 +1,219 @@
+/* Limits, messages, and the behavior that tests/schemas.test has no foreign answer for. Texts have ' for ".
+ */
+#include "base/test.h"
+#include "schema/msgpack.h"
+#include "schema/protobuf_raw.h"
+#include "schema/schema.h"
+
+#define BYTES(s) slice_of(s, sizeof(s) - 1)
+#define RECORD(fields) "{'type':'record','name':'R','fields':[" fields "]}"
+#define PROTO3 "syntax = 'proto3';"
+#define MODERN "{'$schema':'https://json-schema.org/draft/2020-12/schema',"
+#define TOO_DEEP "nested too deeply: the limit is 256 levels"
+#define TOO_COMPLEX "too complex: the limit is 5 million steps"
+
+static struct schema *current, *previous;
+static struct strbuf input, output, payload, built;
+
+static struct slice quoted(const char *text)
+{
+    strbuf_reset(&input);
+    for (; *text; text++) strbuf_add_char(&input, *text == '\'' ? '"' : *text);
+    return strbuf_slice(&input);
+}
+
+static struct strbuf *fresh(struct strbuf *b)
+{
+    strbuf_reset(b);
+    return b;
+}
+
+static const char *result(void)
+{
+    for (size_t i = 0; i < output.n; i++)
+        if (output.s[i] == '"') output.s[i] = '\'';
+    return strbuf_cstr(&output);
+}
+
+static const char *repeat(const char *text, int n)
+{
+    for (fresh(&built); n; n--) strbuf_add_cstr(&built, text);
+    return strbuf_cstr(&built);
+}
+
+/* These return the result, or the reason for a refusal. */
+static const char *parse_as(bool stored, enum schema_type type, const char *text)
+{
+    schema_free(previous);
+    previous = current;
+    current = NULL;
+    return (stored ? schema_new_stored : schema_new)(type, quoted(text), NULL, 0, &current, fresh(&output))
+               ? result()
+               : "ok";
+}
+
+static const char *parse(enum schema_type type, const char *text)
+{
+    return parse_as(false, type, text);
+}
+
+static const char *decode(struct slice bytes)
+{
+    struct strbuf why = {0};
+    if (schema_decode(current, bytes, fresh(&output), &why)) strbuf_add_slice(&output, strbuf_slice(&why));
+    strbuf_fini(&why);
+    return result();
+}
+
+static const char *round_trip(const char *message, const char *json)
+{
+    return schema_encode(current, message, quoted(json), fresh(&payload), fresh(&output))
+               ? result()
+               : decode(strbuf_slice(&payload));
+}
+
+static const char *evolve(enum schema_type type, const char *text)
+{
+    parse(type, text);
+    return current && schema_can_read(current, previous, fresh(&output)) ? "ok" : result();
+}
+
+TEST(avro_takes_plain_unions_and_names_the_bad_field)
+{
+    parse(SCHEMA_AVRO,
+          RECORD(
+              "{'name':'a','type':['int','long','string']},{'name':'b','type':['null','R'],'default':null}"));
+    CHECK_STR(round_trip(NULL, "{'a':5000000000,'b':{'a':'x'}}"),
+              "{'a':{'long':5000000000},'b':{'R':{'a':{'string':'x'},'b':null}}}");
+    CHECK_STR(round_trip(NULL, "{'a':1,'b':{'a':true}}"), "/b/a: the value fits no branch of the union");
+    CHECK_STR(round_trip(NULL, "{'a':1,'c':2}"), "R has no field 'c'");
+    CHECK_STR(decode(BYTES("\0\2\0\0\0")), "2 bytes follow the end of the value");
+    CHECK_STR(decode(BYTES("\6")), "/a: union has no member 3");
+}
+
+TEST(avro_bytes_at_the_top_have_no_length)
+{
+    parse(SCHEMA_AVRO, "'bytes'");
+    CHECK_STR(round_trip(NULL, "'ab'"), "'ab'");
+    CHECK_STR(payload.s, "ab");
+}
+
+TEST(normalizing_keeps_an_empty_namespace_and_large_numbers)
+{
+    const char *text = "{'type':'record','name':'R','namespace':'n','fields':[{'name':'a','type':{'type':'"
+                       "fixed','name':'F','namespace':'','size':1}}],'x':123456789012345678901234567890}";
+    parse(SCHEMA_AVRO, text);
+    schema_print(current, SCHEMA_NORMALIZED, fresh(&output));
+    CHECK_STR(result(), text);
+}
+
+TEST(stored_schemas_may_have_flaws)
+{
+    static const char *const flawed[] = {RECORD("{'name':'a-b','type':'int','default':null}"),
+                                         PROTO3 "message M { int32 a = 1; string b = 1; }",
+                                         "{'$ref':'elsewhere.json'}"};
+    for (enum schema_type type = SCHEMA_AVRO; type <= SCHEMA_JSON; type++) {
+        CHECK(strcmp(parse(type, flawed[type]), "ok") != 0);
+        CHECK_STR(parse_as(true, type, flawed[type]), "ok");
+    }
+    CHECK_STR(decode(BYTES("[ 1.10,\n18446744073709551616 ]")), "[1.10,18446744073709551616]");
+    CHECK(strstr(round_trip(NULL, "1"), "the schema is invalid"));
+}
+
+TEST(protobuf_errors_have_a_position)
+{
+    CHECK_STR(parse(SCHEMA_PROTOBUF, PROTO3 "\r\nmessage M { int32 a = 1 }"),
+              "line 2, column 25: expected ';'");
+    CHECK_STR(parse(SCHEMA_PROTOBUF, "package a; package b;"), "line 1, column 12: expected a declaration");
+}
+
+TEST(message_indexes_select_nested_messages)
+{
+    parse(SCHEMA_PROTOBUF,
+          PROTO3 "package p; message A {} message B { enum E { Z = 0; } message C { int32 a_b = 1; } }");
+    CHECK_STR(round_trip("B.C", "{'a_b':1}"), "{'aB':1}");
+    CHECK(slice_eq(strbuf_slice(&payload), BYTES("\4\2\0\10\1")));
+    schema_keep_field_names(current);
+    CHECK_STR(round_trip("p.B.C", "{'aB':1}"), "{'a_b':1}");
+    CHECK_STR(round_trip("C", "{}"), "the schema has no message C");
+    CHECK_STR(decode(BYTES("\2\4")), "the message indexes name no message of the schema");
+}
+
+TEST(an_any_of_unknown_type_keeps_its_bytes)
+{
+    parse(SCHEMA_PROTOBUF, PROTO3 "message M { google.protobuf.Any a = 1; }");
+    CHECK_STR(round_trip(NULL, "{'a':{'@type':'x/Y','value':'CAE='}}"),
+              "{'a':{'@type':'x/Y','value':'CAE='}}");
+}
+
+TEST(reasons_name_the_rule_and_the_place)
+{
+    parse(SCHEMA_AVRO, RECORD("{'name':'a','type':'long'}"));
+    CHECK_STR(evolve(SCHEMA_AVRO, RECORD("{'name':'a','type':'int'}")),
+              "{errorType:'TYPE_MISMATCH', description:'At #/a, int cannot read long'}\n");
+    CHECK(strstr(evolve(SCHEMA_JSON, "{}"), "JSON cannot read AVRO"));
+}
+
+TEST(unevaluated_properties_close_an_object)
+{
+    parse(SCHEMA_JSON, MODERN "'type':'object'}");
+    CHECK(strstr(evolve(SCHEMA_JSON, MODERN "'unevaluatedProperties':false}"),
+                 "UNEVALUATED_PROPERTIES_REMOVED"));
+    CHECK_STR(evolve(SCHEMA_JSON, MODERN "'unevaluatedProperties':false,'properties':{'a':{'type':'null'}}}"),
+              "ok");
+}
+
+TEST(decimal_multiples_are_multiples)
+{
+    parse(SCHEMA_JSON, "{'multipleOf':0.01}");
+    CHECK_STR(round_trip(NULL, "19.99"), "19.99");
+    CHECK_STR(round_trip(NULL, "19.995"), "the value does not satisfy 'multipleOf': 0.01");
+}
+
+TEST(depth_is_bounded)
+{
+    CHECK(strstr(parse(SCHEMA_PROTOBUF, repeat("message M {", 10000)), "the limit is 32 levels"));
+    parse(SCHEMA_AVRO, RECORD("{'name':'next','type':['null','R']}"));
+    CHECK_STR(decode(slice_cstr(repeat("\2", 300000))), TOO_DEEP);
+    parse(SCHEMA_JSON, "{'not':{'$ref':'#'}}");
+    CHECK_STR(round_trip(NULL, "1"), TOO_DEEP);
+    CHECK(!msgpack_to_json(slice_cstr(repeat("\x91", 300000)), fresh(&output)));
+    CHECK(!protobuf_raw_to_json(slice_cstr(repeat("\x0b", 300000)), &output));
+    CHECK_INT(output.n, 0);
+}
+
+TEST(work_is_bounded)
+{
+    parse(SCHEMA_AVRO, "{'type':'array','items':'null'}");
+    CHECK_STR(decode(BYTES("\x80\x80\x80\x80\x10\0")), "the record expands beyond the size limit");
+    parse(SCHEMA_JSON, "{'not':{'pattern':'^(a+)+$'}}");
+    CHECK_STR(round_trip(NULL, "'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab'"), TOO_COMPLEX);
+}
+
+TEST(shared_definitions_are_compared_once)
+{
+    strbuf_add_cstr(fresh(&built), "{'$ref':'#/d/0','d':[");
+    for (int i = 1; i <= 60; i++)
+        strbuf_printf(&built, "{'items':[{'$ref':'#/d/%d'},{'$ref':'#/d/%d'}]},", i, i);
+    strbuf_add_cstr(&built, "{}]}");
+    parse(SCHEMA_JSON, built.s);
+    CHECK_STR(evolve(SCHEMA_JSON, built.s), "ok");
+}
+
+TEST(messagepack_beyond_json)
+{
+    CHECK(msgpack_to_json(BYTES("\x83\x01\xc4\x01\xff\xc0\xd4\xfe\0\xa1x\xca\x7f\x80\0\0"), fresh(&output)));
+    CHECK_STR(result(), "{'1':'/w==','null':{'type':-2,'data':'AA=='},'x':'Infinity'}");
+    CHECK(!msgpack_to_json(BYTES("\1\2"), &output));
+    CHECK(!msgpack_to_json(BYTES("\xdd\x20\0\0\0"), &output));
+}
+
+TEST(protobuf_without_a_schema)
+{
+    CHECK(protobuf_raw_to_json(
+        BYTES("\x12\2hi\x08\x96\x01\x12\1\xff\x1a\2\x08\1\x25\0\0\xc0\x3f\x2d\7\0\0\0"), fresh(&output)));
+    CHECK_STR(result(), "{'1':150,'2':['hi','/w=='],'3':{'1':1},'4':1.5,'5':7}");
+    CHECK(!protobuf_raw_to_json(BYTES("not a message"), &output));
+}
+
+TEST_MAIN

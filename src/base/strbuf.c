@@ -1,6 +1,7 @@
 #include "base/strbuf.h"
 #include "base/text.h"
 
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -137,7 +138,9 @@ void strbuf_add_real(struct strbuf *out, double d, bool single)
         return;
     }
     char s[40];
-    for (int digits = 0; digits <= 16; digits++) {
+    /* A normal number that needs at most 6 or 15 digits only gains zeros, which are dropped below. */
+    int first = fabs(d) < (single ? FLT_MIN : DBL_MIN) ? 0 : single ? FLT_DIG - 1 : DBL_DIG - 1;
+    for (int digits = first; digits <= 16; digits++) {
         snprintf(s, sizeof s, "%.*e", digits, fabs(d));
         if (single ? strtof(s, NULL) == (float)fabs(d)
                    : strtod(s, NULL) >= fabs(d) && strtod(s, NULL) <= fabs(d))

@@ -1,17 +1,17 @@
 /* A record names its schema in front of its payload or in a header:
  *
- *   0x00  ID (4 bytes, big-endian)  [Protobuf's message indexes]
+ *   0x00  ID (4 bytes, at least 0)  [Protobuf's message indexes]
  *   0x01  GUID (16 bytes)           [Protobuf's message indexes]      only in a header
  *
  * Schemas are cached by the path of their request. A full cache is emptied. */
 #include "registry/remote.h"
 #include "base/grow.h"
+#include "base/percent.h"
 #include "os/blocking.h"
 #include "registry/remote_http.h"
 #include "schema/jsondoc.h"
 #include "schema/octets.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 
 #define ID_PREFIX_BYTES 5
@@ -93,8 +93,7 @@ static void path_of_subject(struct remote *r, const char *subject)
 {
     strbuf_reset(&r->path);
     strbuf_add_cstr(&r->path, "/subjects/");
-    for (const uint8_t *c = (const uint8_t *)subject; c && *c; c++)
-        strbuf_printf(&r->path, isalnum(*c) || strchr("-_.", *c) ? "%c" : "%%%02X", *c);
+    percent_add(&r->path, slice_cstr(subject));
 }
 
 static void path_of_id(struct remote *r, int32_t id)
@@ -214,7 +213,7 @@ bool remote_is_framed(struct slice framed, struct slice id_header)
 {
     struct slice s = id_header.p ? id_header : framed;
     return framed.p && s.n >= ID_PREFIX_BYTES &&
-           (*s.p == 0 || (*s.p == 1 && id_header.n >= GUID_PREFIX_BYTES));
+           ((*s.p == 0 && s.p[1] < 0x80) || (*s.p == 1 && id_header.n >= GUID_PREFIX_BYTES));
 }
 
 int remote_decode(struct remote *r, struct slice framed, struct slice id_header, enum schema_type *type,

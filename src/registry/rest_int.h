@@ -66,6 +66,9 @@ const struct subject *rest_search(struct rest *q, const char *name, const struct
 /* ---- rest_references.c ---- */
 /* Parses a content of this subject with everything it refers to. On failure, returns NULL and sets *why. */
 struct schema *rest_parse(struct rest *q, const char *subject, const json_t *content, const char **why);
+/* Why the content cannot be a new version, or NULL. rest_parse tolerates what other registries have stored.
+ */
+const char *rest_flaw(struct rest *q, const char *subject, const json_t *content);
 /* The schema's text as a new JSON string. Returns NULL if that fails the request. */
 json_t *rest_print(struct rest *q, const struct schema *schema, enum schema_form form);
 /* The version that a reference in this subject names, or NULL. */

@@ -45,7 +45,8 @@ static bool sources_collect(struct rest *q, struct sources *s, const char *subje
     return true;
 }
 
-struct schema *rest_parse(struct rest *q, const char *subject, const json_t *content, const char **why)
+static struct schema *content_parse(struct rest *q, const char *subject, const json_t *content, bool strict,
+                                    const char **why)
 {
     struct sources s = {.seen = json_object()};
     struct schema *schema = NULL;
@@ -54,12 +55,25 @@ struct schema *rest_parse(struct rest *q, const char *subject, const json_t *con
         *why = "schemaType must be AVRO, PROTOBUF or JSON";
     else if (!content_text(content).n) *why = "the schema is empty";
     else if (!sources_collect(q, &s, subject, content) ||
-             schema_new(type, content_text(content), s.v, s.n, &schema, &s.why))
+             (strict ? schema_new : schema_new_stored)(type, content_text(content), s.v, s.n, &schema,
+                                                       &s.why))
         *why = arena_strndup(&q->arena, strbuf_cstr(&s.why), s.why.n);
     free(s.v);
     json_decref(s.seen);
     strbuf_fini(&s.why);
     return schema;
+}
+
+struct schema *rest_parse(struct rest *q, const char *subject, const json_t *content, const char **why)
+{
+    return content_parse(q, subject, content, false, why);
+}
+
+const char *rest_flaw(struct rest *q, const char *subject, const json_t *content)
+{
+    const char *why = NULL;
+    schema_free(content_parse(q, subject, content, true, &why));
+    return why ? arena_printf(&q->arena, "Invalid schema: %s", why) : NULL;
 }
 
 json_t *rest_print(struct rest *q, const struct schema *schema, enum schema_form form)

@@ -288,6 +288,7 @@ json_t *rest_test(struct rest *q)
     if (number > 0 && !only) return rest_fail(q, REST_NO_VERSION, "Version %d not found.", number);
     if (!candidate_read(q, &c)) return NULL;
     const char *why = candidate_parse(q, &c, q->name);
+    if (!why) why = rest_flaw(q, q->name, c.content);
     if (why && !verbose) return rest_fail(q, REST_BAD_SCHEMA, "%s", why);
     candidate_inherit(q, &c, q->subject);
     if (why) strbuf_add_cstr(&reasons, why);
@@ -387,6 +388,8 @@ static json_t *register_parsed(struct rest *q, struct candidate *c)
         c->importing || !configures_contracts(c->config) ? find_equal(q, c, q->subject, false) : NULL;
     if (!v && !c->importing) v = find_inheriting(q, c, q->subject, false);
     if (v) return rest_describe(q, q->name, v->number, v->entry);
+    const char *flaw = c->importing ? NULL : rest_flaw(q, q->name, c->content);
+    if (flaw) return rest_fail(q, REST_BAD_SCHEMA, "%s", flaw);
     if (!check_mode(q, c)) return NULL;
     if (!c->importing) check_evolution(q, c);
     choose_number(q, c);

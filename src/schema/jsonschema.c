@@ -249,10 +249,11 @@ bool jsonschema_parse(struct schema *s, struct slice text, const struct schema_s
         if (!document || !jsonschema_index(s, refs[i].name, document, t)) return false;
     }
     struct parser p = {s, t, json_pack("[O]", root)};
-    t->trials += s->stored;
+    bool tolerant = s->stored && json_is_object(root);
+    t->trials += tolerant;
     for (size_t i = 0; i < json_array_size(p.pending); i++)
         s->json->flawed |= !node_check(&p, json_array_get(p.pending, i));
-    t->trials -= s->stored;
+    t->trials -= tolerant;
     json_decref(p.pending);
     return !t->failed;
 }

@@ -211,7 +211,11 @@ static bool node_resolve(struct linker *l, struct proto_node *n)
     struct proto_node *owner = owner_of(n);
     if (owner) owner->fields_n++;
     if (n->kind == PROTO_IMPORT) n->target = file_import(l, n->name);
-    if (n->custom) n->target = name_resolve(l, &tables.extensions, n->full, n->name);
+    if (n->custom && n->parent->kind != PROTO_OPTION)
+        n->target = name_resolve(l, &tables.extensions, n->full, n->name);
+    if (n->kind == PROTO_OPTION && *n->name == '[')
+        n->target = name_search(l, &tables.extensions, n->full,
+                                arena_strndup(l->arena, n->name + 1, strlen(n->name) - 2));
     if (!n->type_name || n->type) return !l->trail->failed;
     n->target = name_resolve(l, &tables.types, n->parent->full, n->type_name);
     if (!n->target)

@@ -95,7 +95,8 @@ static void children_copy(struct printer *p, struct proto_node *to, const struct
 
 static const char *sort_name(const struct proto_node *n)
 {
-    return n->custom && n->target ? n->target->full : n->name;
+    if (n->kind != PROTO_OPTION || !n->target) return n->name;
+    return n->custom ? n->target->full : n->target->json_name;
 }
 
 static int normal_cmp(const void *a, const void *b)
@@ -140,7 +141,7 @@ static void brackets_print(struct printer *p, struct nodes items,
 
 static void entry_print(struct printer *p, const struct proto_node *entry)
 {
-    put(p, entry->custom ? "[%s]: " : "%s: ", sort_name(entry));
+    put(p, "%s: ", p->normalize ? sort_name(entry) : entry->name);
     value_print(p, entry);
 }
 

@@ -121,6 +121,7 @@ PROTOBUF_TEXTS = [ORDER, OLD, GROUP, META, source("PROTOBUF", "message M { optio
     'import "b.proto"; import "a.proto"; import "b.proto"; import weak "w.proto"; enum E {}',
     "option (z) = { b: 1 a { c: [1, 2] d: X } b: 2.50; e: [] [p.q]: true }; option (y).a.b = -010; option (x) = [1, 2]; option (w) = {}; option (v) = 1e3;",
     'package p; extend google.protobuf.FieldOptions { R r = 5000; repeated int32 n = 5001; } message R { R a = 1 [(r).a.b = 1, (n) = 2, (r).b = 2, (n) = 1]; }',
+    "package p; extend google.protobuf.FileOptions { R r = 5000; } message R {} extend R { int32 x = 1; } option (r) = { [x]: 1 }; option (r).(x) = 2;",
     "message M { string message = 1; string option = 2; oneof o { option (x) = 1; int32 map = 3; } oneof empty {} }",
     "message M { Missing a = 1; }", "message M { int32 a = 1 }", "message M {", "message M { required int32 a = 1; }", "message M { int32 a = x; }",
     "message M { repeated map<string, string> a = 1; }", "message M { map<double, string> a = 1; }", "int32 a = 1;", "/* open",

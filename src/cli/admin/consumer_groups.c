@@ -622,5 +622,6 @@ int consumer_groups_main(int argc, char **argv)
     report_end(json, "groups", code);
     fflush(stdout);
     admin_close(&a);
+    cli_options_free(o);
     return code;
 }

@@ -203,7 +203,7 @@ int cluster_init(struct cluster *c, struct strbuf *why)
                                      .timeout_ms = TIMEOUT_MS,
                                      .response_bytes_max = RESPONSE_BYTES_MAX,
                                      .security = c->security};
-    const struct watch_conf conf = {.name = c->setup->name, .client = c->client, .idle = true};
+    const struct watch_conf conf = {.name = c->setup->name, .client = c->client, .on_demand = true};
     if (rc == 0) rc = watch_new(&c->console->shard, &c->console->store, &conf, &events, &c->watch, why);
     if (rc == 0) cluster_changed(c);
     return rc;

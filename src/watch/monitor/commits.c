@@ -348,7 +348,7 @@ static void reader_ask(struct reader *r)
         p->fetch_offset = c->sources[i].next;
         p->partition_max_bytes = PARTITION_BYTES;
     }
-    if (r->topic.partitions_n && !c->w->conf.by_api) client_send(c->w->client, &r->call);
+    if (r->topic.partitions_n && !c->w->conf.by_api) client_send(c->w->reader, &r->call);
 }
 static struct reader *reader_new(struct commits *c, int32_t node)
 {

@@ -320,6 +320,9 @@ static void metadata_done(struct client_call *call, int rc)
     }
     bool first = !w->nodes_n;
     client_learn(w->client, m);
+    if (w->reader != w->client)
+        client_learn(w->reader,
+                     &(struct kp_metadata_response){.brokers = m->brokers, .brokers_n = m->brokers_n});
     w->nodes = xrealloc(w->nodes, (size_t)m->brokers_n * sizeof *w->nodes + 1);
     w->nodes_n = m->brokers_n;
     for (int32_t i = 0; i < m->brokers_n; i++) w->nodes[i] = m->brokers[i].node_id;
@@ -363,7 +366,8 @@ void watch_look(struct watch *w)
 }
 void watch_await_offsets_topic(struct watch *w)
 {
-    if (!w->conf.idle) look_within(w, max_i64(100, (int64_t)w->topics.n)); /* each look lists all topics */
+    if (!w->conf.on_demand)
+        look_within(w, max_i64(100, (int64_t)w->topics.n)); /* each look lists all topics */
 }
 void watch_refresh(struct watch *w)
 {
@@ -379,11 +383,14 @@ void watch_look_soon(struct watch *w)
 int watch_new(struct shard *s, struct lag_store *store, const struct watch_conf *conf,
               const struct watch_events *events, struct watch **out, struct strbuf *why)
 {
-    struct client *client;
+    struct client *client = NULL;
     int rc = client_new(s, &conf->client, &client, why);
+    struct client *reader = client;
+    if (rc == 0 && conf->on_demand && (rc = client_new(s, &conf->client, &reader, why)) != 0)
+        client_free(client);
     if (rc) return rc;
     struct watch *w = xcalloc(1, sizeof *w);
-    *w = (struct watch){.shard = s, .store = store, .conf = *conf, .client = client};
+    *w = (struct watch){.shard = s, .store = store, .conf = *conf, .client = client, .reader = reader};
     if (events) w->events = *events;
     w->conf.name = xstrdup(conf->name);
     w->conf.offsets_topic = xstrdup(conf->offsets_topic ? conf->offsets_topic : "__consumer_offsets");
@@ -424,6 +431,7 @@ void watch_free(struct watch *w)
     timer_cancel(w->shard, &w->topics_timer);
     timer_cancel(w->shard, &w->ends_timer);
     timer_cancel(w->shard, &w->silence);
+    if (w->reader != w->client) client_free(w->reader);
     client_free(w->client);
     MAP_FOREACH(at, struct watched_topic, t, &w->topics) topic_free(t);
     map_fini(&w->topics);

@@ -23,7 +23,7 @@ struct watch_conf {
     const char *offsets_topic;  /* NULL: __consumer_offsets */
     bool latest;                /* commits from now on only */
     bool by_api;                /* never read the offsets topic */
-    bool idle;                  /* do not poll for the first group; the next refresh finds it */
+    bool on_demand;             /* somebody calls watch_refresh and waits for it */
     bool no_looks;              /* never look at records: lag is a difference of offsets, as Burrow has it */
     struct steady *clock;       /* what time it is; NULL: as the machine's clock says */
     lag_wants_cb *wants;        /* which groups of this cluster are told; NULL: all */

@@ -15,6 +15,8 @@ struct watch {
     struct watch_events events;
     int cluster;
     struct client *client;
+    struct client
+        *reader; /* of the offsets topic; a second client if refreshes must not queue behind its fetches */
     struct map topics, ids; /* struct watched_topic by name, by id */
     bool topics_new;        /* in the metadata that is being read */
     bool hurried;           /* by watch_refresh */

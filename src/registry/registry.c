@@ -31,8 +31,7 @@ struct job {
     struct rest_response response;
     struct list link;
     struct timer deadline;
-    bool needs_cluster; /* memory alone could not answer it */
-    bool sent;          /* its records may reach the topic, whatever the response says */
+    bool sent; /* its records may reach the topic, whatever the response says */
 };
 struct registry {
     struct registry_conf conf;
@@ -79,9 +78,16 @@ static void job_refuse(struct job *j, enum rest_error code, const char *why)
     job_reply(j);
 }
 
+static struct job *jobs_pop(struct list *jobs)
+{
+    struct list *first = list_pop_front(jobs);
+    ASSERT(jobs->next != first); /* the static analyzer cannot infer this */
+    return first ? LIST_ENTRY(first, struct job, link) : NULL;
+}
+
 static void jobs_refuse(struct list *jobs, enum rest_error code, const char *why)
 {
-    LIST_FOREACH(it, jobs) job_refuse(LIST_ENTRY(it, struct job, link), code, why);
+    for (struct job *j; (j = jobs_pop(jobs)) != NULL;) job_refuse(j, code, why);
 }
 
 static void job_expire(struct timer *t, struct shard *s)
@@ -102,12 +108,16 @@ static void job_evaluate(struct job *j)
 
 /* Another registry may have added what is missing here, and consumers give up on a record whose schema is not
  * found. Errors that depend on the catalog therefore wait for the cluster, as changes do. */
-static void job_try_memory(struct job *j)
+static void jobs_try_memory(struct list *jobs)
 {
-    if (j->needs_cluster) return;
-    job_evaluate(j);
-    j->needs_cluster = j->response.changes.n || j->response.error >= REST_NO_SUBJECT;
-    if (!j->needs_cluster) job_reply(j);
+    struct list waiting;
+    list_init(&waiting);
+    for (struct job *j; (j = jobs_pop(jobs)) != NULL;) {
+        if (!j->response.status) job_evaluate(j);
+        if (j->response.changes.n || j->response.error >= REST_NO_SUBJECT) list_push_back(&waiting, &j->link);
+        else job_reply(j);
+    }
+    list_splice(jobs, &waiting);
 }
 
 /* Returns true if the request has records to write. Otherwise it has been answered. */
@@ -156,8 +166,8 @@ static void registry_write(struct registry *r)
 static void registry_use_memory(struct registry *r)
 {
     if (!backing_loaded(r->backing)) return;
-    LIST_FOREACH(it, &r->covered) job_try_memory(LIST_ENTRY(it, struct job, link));
-    LIST_FOREACH(it, &r->arrived) job_try_memory(LIST_ENTRY(it, struct job, link));
+    jobs_try_memory(&r->covered);
+    jobs_try_memory(&r->arrived);
 }
 
 static void registry_tick(struct timer *t, struct shard *s)
@@ -173,8 +183,8 @@ static void registry_tick(struct timer *t, struct shard *s)
 static void operation_succeeded(struct registry *r)
 {
     r->silent = r->failed = false;
-    LIST_FOREACH(it, &r->covered) job_decide(LIST_ENTRY(it, struct job, link));
-    list_splice(&r->writers, &r->covered);
+    for (struct job *j; (j = jobs_pop(&r->covered)) != NULL;)
+        if (job_decide(j)) list_push_back(&r->writers, &j->link);
     registry_write(r);
     if (r->trouble.n && list_empty(&r->writers)) {
         logline(LOG_INFO, "registry", "topic %s is readable", r->conf.topic);

@@ -42,8 +42,8 @@ def exchange(registry, programs):
     for language, command in programs.items():
         value = '{"item":"%s","price":{"cents":250}}' % language
         written = run(command, [f"{action} {f} {language}-{f} {value}" for action in ("register", "lookup", "latest") for f in FORMATS])
-        equal(written, written[:3] * 3, language)
-        for f, data in zip(FORMATS, written):
+        equal(len(written), 9, language)
+        for f, data in zip(FORMATS * 3, written):
             latest = registry.ok(f"GET /subjects/{language}-{f}-value/versions/latest")
             equal((latest["version"], latest["id"], latest["schemaType"]), (1, int(data[:10], 16), f.upper()), language)
             reads.append(f"read {f} {language}-{f} {data}")

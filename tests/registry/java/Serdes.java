@@ -43,6 +43,7 @@ public class Serdes {
                 Deserializer<Object> deserializer = Utils.newInstance(prefix + "Deserializer", Deserializer.class);
                 deserializer.configure(conf, false);
                 Object value = deserializer.deserialize(topic, HexFormat.of().parseHex(argument));
+                if (value instanceof Map) value = JSON.valueToTree(value);
                 System.out.println(value instanceof Message m ? JsonFormat.printer().omittingInsignificantWhitespace().print(m) : value);
             } else {
                 Serializer<Object> serializer = Utils.newInstance(prefix + "Serializer", Serializer.class);

@@ -1,6 +1,6 @@
 /* moldau up: starts a cluster for development, of several nodes or one that looks like Amazon MSK, and speaks
  * to one that runs. */
-#include "up/up_int.h"
+#include "up/up_services.h"
 #include "cli/report.h"
 #include "os/exec.h"
 
@@ -9,11 +9,13 @@
 static int cluster(const struct cli_option *o)
 {
     static struct up_cluster c; /* some kilobytes */
+    struct up_services services;
     char self[4096];
+    up_services_init(&services, o);
     if (os_self_path(self, sizeof self)) up_fail("this program's path");
     up_cluster_open(&c, o, self);
     c.quiet = cli_given(o, "quiet");
-    return up_run(&c);
+    return up_run(&c, &services);
 }
 
 /* Options of one kind with those of another one. */
@@ -22,6 +24,8 @@ static void check(const struct cli_option *o)
     static const char *const msk_only[] = {"name", "region", "account", "max-brokers"},
                              *const cluster_only[] = {"quiet",   "controllers", "status", "stop",
                                                       "restart", "start",       "only"};
+    static const char *const start_only[] = {"brokers",      "controllers", "racks",     "registry-port",
+                                             "console-port", "no-registry", "no-console"};
     bool msk = cli_given(o, "msk");
     int asks =
         cli_given(o, "status") + cli_given(o, "start") + cli_given(o, "stop") + cli_given(o, "restart");
@@ -32,8 +36,8 @@ static void check(const struct cli_option *o)
         if (cli_given(o, msk_only[i])) tool_usage_error("--%s requires --msk.", msk_only[i]);
     if (cli_given(o, "only") && !cli_given(o, "restart")) tool_usage_error("--only requires --restart.");
     (void)report_wanted(cli_value(o, "output"), cli_given(o, "status"));
-    if (asks > 1 ||
-        (asks && (cli_given(o, "brokers") || cli_given(o, "controllers") || cli_given(o, "racks"))))
+    for (size_t i = 0; asks && i < NELEMS(start_only); i++) asks += cli_given(o, start_only[i]);
+    if (asks > 1)
         tool_usage_error("--status, --start, --stop and --restart can be combined only with --dir.");
 }
 
@@ -51,6 +55,14 @@ int up_main(int argc, char **argv)
          .takes_value = true,
          .help = "the cluster's directory (default: ./" UP_DIR ", or ./msk)"},
         {.name = "free-ports", .help = "use any available ports instead of 9092 and up"},
+        {.name = "registry-port",
+         .takes_value = true,
+         .help = "the schema registry's port (default: 0, any available port)"},
+        {.name = "console-port",
+         .takes_value = true,
+         .help = "the console's port (default: 0, any available port)"},
+        {.name = "no-registry", .help = "do not start the schema registry"},
+        {.name = "no-console", .help = "do not start the console"},
         {.name = "quiet", .help = "write node logs only to node-N/log"},
         {.name = "status", .help = "show the state of a running cluster's nodes"},
         REPORT_OPTION,
@@ -76,7 +88,7 @@ int up_main(int argc, char **argv)
               "[--quiet]\n"
               "       moldau up --status | --restart [--only N,...] | --start | --stop [--dir DIR]\n"
               "       moldau up --msk [OPTION]...\n"
-              "Starts a cluster for development.",
+              "Starts a cluster for development, with a schema registry and a console.",
               o, NULL, NULL);
     check(o);
     if (cli_given(o, "msk")) return up_msk(o);

@@ -54,6 +54,38 @@ static bool request(const struct up_cluster *c, const char *text, json_t *json)
     return n > 0;
 }
 
+/* Scripts take every line of standard output for a node, so as text the services go to standard error. */
+static void report_service(json_t *json, const struct up_cluster *c, struct slice line)
+{
+    struct arena a;
+    int64_t pid;
+    arena_init(&a);
+    struct words w = words_split(&a, arena_strndup(&a, line.p, line.n));
+    if (w.n >= 4) {
+        const char *url = *w.v[3] == '-' ? NULL : w.v[3];
+        if (json)
+            report_add(json, "{s:o, s:s, s:o, s:s, s:s?}", "cluster_dir", report_text(slice_cstr(c->path)),
+                       "name", w.v[0], "pid", report_number(parse_i64(w.v[1], &pid) ? pid : -1), "state",
+                       w.v[2], "url", url);
+        else fprintf(stderr, "%s: %s\n", w.v[0], url ? url : w.v[2]);
+    }
+    arena_fini(&a);
+}
+
+/* A supervisor of an older version refuses the second request, and has no services. */
+static int status(const struct up_cluster *c, json_t *json)
+{
+    char m[1024];
+    if (!request(c, "status", json_object_get(json, "nodes"))) return 1;
+    fflush(stdout);
+    int fd = connect_to(c);
+    ssize_t n = os_local_send(fd, "services", strlen("services"));
+    while (n >= 0 && (n = os_local_recv(fd, m, sizeof m)) > 0 && *m == UP_TEXT)
+        report_service(json_object_get(json, "services"), c, slice_of(m + 1, (size_t)n - 1));
+    os_close_wait(fd);
+    return 0;
+}
+
 /* ---- restart ---- */
 /* Partitions without a leader, or with a replica that lacks records; -1: nobody can tell, and why. */
 static int lagging(const char *bootstrap, const struct client_security *security, struct strbuf *why)
@@ -169,7 +201,7 @@ static int ask(struct up_cluster *c, const struct cli_option *o, json_t *json)
 {
     if (cli_given(o, "restart")) return restart(c, cli_value(o, "only"));
     if (cli_given(o, "start")) return start(c);
-    return request(c, "status", json) ? 0 : 1;
+    return status(c, json);
 }
 static int ask_one(void *arg, const char *name, bool is_dir)
 {
@@ -202,9 +234,12 @@ int up_ask(const struct cli_option *o)
         cli_die("The clusters in %s are not running; moldau up --msk --dir '%s' starts them.", dir, dir);
     if (fd >= 0) os_close_wait(fd);
     if (!cli_given(o, "stop")) {
-        json_t *json = report_begin(cli_value(o, "output"), true);
+        json_t *json = report_wanted(cli_value(o, "output"), true)
+                           ? json_pack("{s:[], s:[]}", "nodes", "services")
+                           : NULL;
         int code = several ? ask_several(&c, o, json) : ask(&c, o, json);
-        report_end(json, "nodes", code);
+        if (json && code == 0) report_print("O", json);
+        json_decref(json);
         return code;
     }
     request(&c, "stop", NULL); /* its end is the answer */

@@ -252,7 +252,7 @@ static void wait_for_earlier(const struct up_cluster *c)
     }
 }
 
-static void check_port(uint16_t port, const char *advice)
+void up_check_port(uint16_t port, const char *advice)
 {
     uint16_t got;
     if (!port) return;
@@ -263,8 +263,8 @@ static void check_port(uint16_t port, const char *advice)
 static void check_ports(const struct up_cluster *c, const char *advice)
 {
     for (int i = 0; i < c->nodes_n; i++) {
-        check_port(c->nodes[i].port, advice);
-        check_port(c->nodes[i].controller_port, advice);
+        up_check_port(c->nodes[i].port, advice);
+        up_check_port(c->nodes[i].controller_port, advice);
     }
 }
 

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#define LOG_TAIL_BYTES 4096 /* in which the last line is looked for */
+
 extern char **environ;
 
 void up_fail(const char *what)
@@ -83,4 +85,18 @@ void up_open_folder(const char *dir, char out[4096])
 {
     if (os_mkdir_p(NULL, dir) || !realpath(dir, out)) up_fail(dir);
     if (strpbrk(out, "'\n")) tool_usage_error("--dir must not have a quote in its name.");
+}
+
+void up_last_words(const char *path, char out[1024])
+{
+    char tail[LOG_TAIL_BYTES + 1];
+    struct os_stat st;
+    int fd = os_open(NULL, path, OS_READ);
+    int64_t from = fd >= 0 && os_fstat(NULL, fd, &st) == 0 ? max_i64(st.size - LOG_TAIL_BYTES, 0) : 0;
+    ssize_t n = fd >= 0 ? os_pread(NULL, fd, tail, LOG_TAIL_BYTES, from) : 0;
+    if (fd >= 0) os_close(NULL, fd);
+    while (n > 0 && (tail[n - 1] == '\n' || tail[n - 1] == '\r')) n--;
+    tail[max_i64(n, 0)] = 0;
+    const char *line = strrchr(tail, '\n');
+    snprintf(out, 1024, "%.1000s", line ? line + 1 : tail);
 }

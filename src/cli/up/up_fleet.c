@@ -9,10 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ASKS_MS 1000        /* for who has come to say what it wants */
-#define LEAVES_MS 200       /* for a supervisor that has nothing left to do */
-#define KEYS_LOOK_MS 2000   /* how late a change of the keys may be seen; brokers look every 10 s */
-#define LOG_TAIL_BYTES 4096 /* in which the last line is looked for */
+#define ASKS_MS 1000      /* for who has come to say what it wants */
+#define LEAVES_MS 200     /* for a supervisor that has nothing left to do */
+#define KEYS_LOOK_MS 2000 /* how late a change of the keys may be seen; brokers look every 10 s */
 #define POLLED_MAX 1024
 
 void fleet_path(const struct fleet *f, const json_t *k, const char *name, char out[4400])
@@ -62,21 +61,6 @@ static json_t *cluster_of(const struct fleet *f, const struct member *x)
 }
 
 /* ---- what became of it ---- */
-/* The last line of a log, which says why something ended. */
-static void last_words(const char *path, char out[1024])
-{
-    char tail[LOG_TAIL_BYTES + 1];
-    struct os_stat st;
-    int fd = os_open(NULL, path, OS_READ);
-    int64_t from = fd >= 0 && os_fstat(NULL, fd, &st) == 0 ? max_i64(st.size - LOG_TAIL_BYTES, 0) : 0;
-    ssize_t n = fd >= 0 ? os_pread(NULL, fd, tail, LOG_TAIL_BYTES, from) : 0;
-    if (fd >= 0) os_close(NULL, fd);
-    while (n > 0 && (tail[n - 1] == '\n' || tail[n - 1] == '\r')) n--;
-    tail[max_i64(n, 0)] = 0;
-    const char *line = strrchr(tail, '\n');
-    snprintf(out, 1024, "%.1000s", line ? line + 1 : tail);
-}
-
 static void done(struct fleet *f, json_t *k, const char *why)
 {
     uint8_t dice[MSK_DICE];
@@ -98,8 +82,14 @@ static void start_supervisor(struct fleet *f, json_t *k, struct member *x)
     fleet_path(f, k, "", folder);
     fleet_path(f, k, "log", log);
     (void)!os_unlink(NULL, log); /* for the last words of this one */
-    x->runs = os_child_start_bound(&x->supervisor,
-                                   (char *[]){f->self, "up", "--quiet", "--dir", folder, NULL}, log) == 0;
+    char ports[UP_SERVICES_N][32], *argv[6 + UP_SERVICES_N] = {f->self, "up", "--quiet", "--dir", folder},
+                                             **more = argv + 5;
+    for (int i = 0; i < UP_SERVICES_N && strcmp(x->folder, f->served) == 0; i++) {
+        const struct up_service *s = &f->services.v[i];
+        snprintf(ports[i], sizeof ports[i], "--%s-port=%u", s->name, s->port);
+        if (s->requested) *more++ = ports[i];
+    }
+    x->runs = os_child_start_bound(&x->supervisor, argv, log) == 0;
     if (!x->runs) up_fail(f->self);
     x->leaving = x->was_ready = false;
     x->fresh = true;
@@ -235,7 +225,7 @@ static void job_ended(struct fleet *f, struct member *x)
     x->fresh = true; /* some may have been left alone */
     x->leaving = ends_now(&x->supervisor);
     fleet_path(f, k, "job.log", log);
-    last_words(log, why);
+    up_last_words(log, why);
     done(f, k, why);
     say_state(k);
 }
@@ -250,7 +240,7 @@ static void supervisor_ended(struct fleet *f, struct member *x)
     if (x->works) os_child_signal(&x->job, SIGTERM); /* there is nobody to ask any more */
     if (x->leaving || f->stopping) return;
     fleet_path(f, k, "log", log);
-    last_words(log, why);
+    up_last_words(log, why);
     if (x->was_ready) msk_heal(k);
     else if (msk_pending(k)) done(f, k, why);
     say_state(k);

@@ -2,7 +2,7 @@
 #ifndef MOLDAU_UP_FLEET_H
 #define MOLDAU_UP_FLEET_H
 
-#include "up/up_int.h"
+#include "up/up_services.h"
 #include "msk/msk.h"
 #include "os/child.h"
 
@@ -34,6 +34,8 @@ struct letter {
 struct fleet {
     struct msk m;
     char home[4096], self[4096];
+    struct up_services services; /* as the options request them */
+    char served[128];            /* the folder of the cluster that gets them */
     bool free_ports, stopping;
     bool strict;   /* nothing runs yet: a port that is taken is told, and ends the program */
     uint16_t port; /* of the control plane */

@@ -18,6 +18,8 @@ void up_cluster_id(char out[UUID_TEXT_BYTES]);
 int up_run_tool(char *argv[]);
 /* dir with all its parents, made if need be, as one path without links. */
 void up_open_folder(const char *dir, char out[4096]);
+/* The last line of a log, which says why a process ended. */
+void up_last_words(const char *path, char out[1024]);
 
 /* ---- Amazon MSK ---- */
 int up_msk(const struct cli_option *o);
@@ -56,16 +58,19 @@ static inline const char *up_node_roles(const struct up_node *n)
 {
     return !n->broker ? "controller" : n->controller ? "broker,controller" : "broker";
 }
+/* Exits with a message that ends in advice if the port is taken. Port 0 always passes. */
+void up_check_port(uint16_t port, const char *advice);
 /* host:port of each broker with commas between. */
 void up_bootstrap(const struct up_cluster *c, struct strbuf *out);
 
 /* Runs the nodes until it is told to stop (up_run.c); the exit code. */
-int up_run(struct up_cluster *c);
+struct up_services;
+int up_run(struct up_cluster *c, struct up_services *services);
 
 /* ---- from another terminal (up_ask.c) ----
- * Through the socket UP_SOCKET in the folder. A request is one message: "status", "stop", "restart N",
- * "start" (nodes that are new, and wait until all are ready). The answer is messages whose first byte says
- * what the rest is, until one that ends it: */
+ * Through the socket UP_SOCKET in the folder. A request is one message: "status", "services", "stop",
+ * "restart N", "start" (nodes that are new, and wait until all are ready). The answer is messages whose first
+ * byte says what the rest is, until one that ends it: */
 #define UP_SOCKET "control"
 #define UP_TEXT ' '  /* to be shown */
 #define UP_DONE '.'  /* the end: it is done */

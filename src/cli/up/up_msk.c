@@ -156,6 +156,15 @@ static void tell_control(const struct fleet *f)
            f->port, f->home, f->port);
     fflush(stdout);
 }
+static void tell_services(const struct fleet *f)
+{
+    bool any = false;
+    for (const struct up_service *s = f->services.v; s < f->services.v + UP_SERVICES_N; s++) {
+        if (s->requested) printf("%s: http://localhost:%u\n", s->name, s->port);
+        any |= s->requested;
+    }
+    printf("%s\n", any ? "" : UP_SERVICES_SECURED);
+}
 static void tell(void *arg, const json_t *k)
 {
     static const char *const words[MSK_WAYS_N] = {"BootstrapBrokerString", "BootstrapBrokerStringTls",
@@ -175,6 +184,7 @@ static void tell(void *arg, const json_t *k)
     }
     const json_t *ports = json_object_get(json_array_get(json_object_get(k, "nodes"), 0), "ports");
     printf("  %-32s localhost:%ld\n\n", "ZookeeperConnectString", msk_number(ports, "PLAINTEXT"));
+    if (strcmp(msk_text(k, "folder"), f->served) == 0) tell_services(f);
     printf("In another terminal:\n\n"
            "  cd '%s' && . ./env\n"
            "  bin/kafka-topics.sh --create --bootstrap-server localhost:%ld --command-config "
@@ -232,6 +242,14 @@ static void hold(const struct fleet *f)
     if (os_lock(NULL, fd)) cli_die("%s is in use: moldau up --msk is already running there.", f->home);
 }
 
+/* The first cluster's supervisor runs them. Their ports are chosen here, where they are printed. */
+static void place_services(struct fleet *f)
+{
+    snprintf(f->served, sizeof f->served, "%s", msk_text(json_array_get(msk_clusters(&f->m), 0), "folder"));
+    for (struct up_service *s = f->services.v; s < f->services.v + UP_SERVICES_N; s++)
+        if (s->requested && !s->port) s->port = os_free_port();
+}
+
 int up_msk(const struct cli_option *o)
 {
     static struct fleet f; /* some kilobytes */
@@ -244,6 +262,7 @@ int up_msk(const struct cli_option *o)
     if (cli_given(o, "region")) u.region = cli_value(o, "region");
     if (cli_given(o, "racks")) u.racks = cli_value(o, "racks");
     if (cli_given(o, "account")) u.account = cli_value(o, "account");
+    up_services_init(&f.services, o);
     umask(077); /* there are keys in it */
     if (os_self_path(f.self, sizeof f.self)) up_fail("this program's path");
     up_open_folder(cli_given(o, "dir") ? cli_value(o, "dir") : "msk", f.home);
@@ -262,6 +281,7 @@ int up_msk(const struct cli_option *o)
         refuse_changes(&f, &u, o);
         door_open(&f);
     }
+    place_services(&f);
     tell_control(&f);
     return fleet_run(&f);
 }

@@ -10,7 +10,7 @@
  * Nodes write into their own files, so they do not wait for a terminal that stands still, and this loop looks
  * there for what is new. It asks the cluster nothing: who restarts all nodes (up_ask.c) looks after the
  * order. */
-#include "up/up_int.h"
+#include "up/up_services.h"
 #include "os/blocking.h"
 #include "os/child.h"
 #include "os/exec.h"
@@ -49,12 +49,13 @@ struct running {
 };
 struct supervisor {
     struct up_cluster *c;
+    struct up_services *services;
     char *server; /* the executable */
     struct running nodes[UP_NODES_MAX];
     int signals, listener, askers[ASKERS_MAX];
     bool for_all[ASKERS_MAX]; /* who waits until all nodes are ready */
-    bool stopping, told;
-    int name_n; /* width of the longest name */
+    bool stopping, was_ready; /* was_ready: all nodes have been ready once */
+    int name_n;               /* width of the longest name */
 };
 
 static void say(const struct supervisor *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
@@ -153,8 +154,9 @@ static void all_ready(struct supervisor *s)
     for (int i = 0; i < s->c->nodes_n; i++)
         if (s->nodes[i].state != READY) return;
     answer_starters(s, UP_DONE, "");
-    if (s->told || s->c->quiet) return;
-    s->told = true;
+    if (s->was_ready) return;
+    s->was_ready = true;
+    if (s->c->quiet) return;
     strbuf_init(&b);
     up_bootstrap(s->c, &b);
     const char *all = strbuf_cstr(&b);
@@ -251,6 +253,7 @@ static void stop(struct supervisor *s)
     s->stopping = true;
     os_close_wait(s->listener); /* by which a next start sees that it has to wait, not to give up */
     s->listener = -1;
+    up_services_stop(s->services);
     stop_on(s);
 }
 static void stop_signal(struct supervisor *s)
@@ -277,6 +280,17 @@ static void tell_status(const struct supervisor *s, int fd)
         snprintf(pid, sizeof pid, r->alive ? "%d" : "-", r->child.pid);
         snprintf(line, sizeof line, "%-8s %-18s %-8s %-6u %-11s %s", r->name, up_node_roles(r->node), pid,
                  r->node->port ? r->node->port : r->node->controller_port, state_names[r->state], since);
+        answer(fd, UP_TEXT, line);
+    }
+    answer(fd, UP_DONE, "");
+}
+
+static void tell_services(const struct supervisor *s, int fd)
+{
+    char line[200];
+    for (int i = 0; i < UP_SERVICES_N; i++) {
+        if (s->services->v[i].state == SERVICE_OFF) continue;
+        up_service_status(&s->services->v[i], line, sizeof line);
         answer(fd, UP_TEXT, line);
     }
     answer(fd, UP_DONE, "");
@@ -345,6 +359,7 @@ static void asked(struct supervisor *s, int fd)
         return;
     }
     if (strcmp(m, "status") == 0) tell_status(s, fd);
+    else if (strcmp(m, "services") == 0) tell_services(s, fd);
     else if (n > 0)
         answer(fd, UP_SORRY,
                "The cluster was started by another version, which does not support this command.");
@@ -394,6 +409,7 @@ static void turn(struct supervisor *s)
         if (p[2 + i].revents && s->askers[i] == p[2 + i].fd) asked(s, s->askers[i]);
     if (p[1].revents) accept_asker(s);
     if (s->stopping) stop_on(s);
+    if (s->was_ready) up_services_tend(s->services, s->c, s->server);
 }
 
 /* Something runs, or will. */
@@ -404,10 +420,11 @@ static bool goes_on(const struct supervisor *s)
     return false;
 }
 
-int up_run(struct up_cluster *c)
+int up_run(struct up_cluster *c, struct up_services *services)
 {
     static struct supervisor s; /* as long as the process */
     s.c = c;
+    s.services = services;
     struct strbuf why;
     strbuf_init(&why);
     s.server = os_find_beside("moldau", &why);
@@ -419,6 +436,8 @@ int up_run(struct up_cluster *c)
     for (int i = 0; i < c->nodes_n; i++) open_node(&s, &s.nodes[i], &c->nodes[i]);
     for (int i = 0; i < c->nodes_n; i++) node_start(&s, &s.nodes[i]);
     while (goes_on(&s)) turn(&s);
+    up_services_stop(services);
+    while (up_services_alive(services)) turn(&s);
     say(&s, s.stopping ? "all nodes have stopped" : "no nodes are running");
     bool stopped = s.stopping;
     free(s.server);

@@ -1,0 +1,162 @@
+/*   WAITING --service_start--> STARTING --it prints its URL--> READY --it exits--> WAITING
+ *                                  '--it exits--> FAILED
+ *   up_services_stop: STARTING, READY -> STOPPING --it exits--> OFF
+ *
+ * A service picks its own port, and keeps it when it is restarted. Its failure does not affect the cluster.
+ */
+#include "up/up_services.h"
+#include "os/blocking.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define RESTART_MS 1000
+#define STOP_MAX_MS 5000
+#define HOST "localhost:"
+#define URL "http://" HOST
+
+void up_services_init(struct up_services *s, const struct cli_option *o)
+{
+    static const struct {
+        const char *name, *port, *off;
+    } options[UP_SERVICES_N] = {{"registry", "registry-port", "no-registry"},
+                                {"console", "console-port", "no-console"}};
+    for (int i = 0; i < UP_SERVICES_N; i++) {
+        struct up_service *x = &s->v[i];
+        *x = (struct up_service){.name = options[i].name,
+                                 .state = cli_given(o, options[i].off) ? SERVICE_OFF : SERVICE_WAITING,
+                                 .requested = cli_given(o, options[i].port),
+                                 .port = (uint16_t)tool_number(o, options[i].port, 0, 0, UINT16_MAX)};
+        if (x->requested && x->state == SERVICE_OFF)
+            tool_usage_error("--%s cannot be used with --%s.", options[i].port, options[i].off);
+        up_check_port(x->port, "Stop the process that is using it, or choose another port.");
+    }
+    if (s->v[UP_CONSOLE].port && s->v[UP_CONSOLE].port == s->v[UP_REGISTRY].port)
+        tool_usage_error("--registry-port and --console-port must differ.");
+}
+
+static bool is_alive(const struct up_service *x)
+{
+    return x->state == SERVICE_STARTING || x->state == SERVICE_READY || x->state == SERVICE_STOPPING;
+}
+
+static void service_fail(struct up_service *x, const char *why)
+{
+    x->state = SERVICE_FAILED;
+    printf("The %s could not be started: %s\n", x->name, why);
+}
+
+/* login is the file of client properties, or NULL. */
+static void service_start(struct up_service *x, const struct up_service *registry, const struct up_cluster *c,
+                          const char *program, char *login, const char *log)
+{
+    struct strbuf bootstrap = {0};
+    char address[32], url[40], old_log[4300];
+    up_bootstrap(c, &bootstrap);
+    snprintf(address, sizeof address, HOST "%u", x->port);
+    snprintf(url, sizeof url, URL "%u", registry->port);
+    char *argv[11] = {(char *)program, (char *)x->name, "--bootstrap-server",
+                      bootstrap.s,     "--listen",      address},
+         **more = argv + 6;
+    if (login) {
+        *more++ = "--command-config";
+        *more++ = login;
+    }
+    if (x != registry && registry->state == SERVICE_READY) {
+        *more++ = "--registry";
+        *more = url;
+    }
+    snprintf(old_log, sizeof old_log, "%s.1", log);
+    (void)!os_rename(NULL, log, old_log); /* the first start has none */
+    x->state = SERVICE_STARTING;
+    if (os_child_start_bound(&x->child, argv, log)) service_fail(x, os_why());
+    strbuf_fini(&bootstrap);
+}
+
+static void service_read_url(struct up_service *x, const char *log, bool quiet)
+{
+    struct strbuf text = {0};
+    const char *url = os_read_file(NULL, log, 1 << 20, &text) ? NULL : strstr(strbuf_cstr(&text), URL);
+    if (url && strchr(url, '\n')) {
+        x->port = (uint16_t)strtoul(url + strlen(URL), NULL, 10);
+        x->state = SERVICE_READY;
+        if (!quiet) printf("%s: " URL "%u\n", x->name, x->port);
+    }
+    strbuf_fini(&text);
+}
+
+static void service_ended(struct up_service *x, const char *log)
+{
+    int code = os_child_ended(&x->child);
+    char why[1024];
+    if (x->state == SERVICE_STOPPING) x->state = SERVICE_OFF;
+    else if (x->state == SERVICE_STARTING) {
+        up_last_words(log, why);
+        service_fail(x, why);
+    } else {
+        printf("The %s exited with code %d; restarting it.\n", x->name, code);
+        x->state = SERVICE_WAITING;
+        x->due_ms = os_now_mono_ms() + RESTART_MS;
+    }
+}
+
+/* If the cluster needs a login, only the services that were requested get it. */
+static bool find_login(struct up_services *s, const struct up_cluster *c, char path[4200])
+{
+    struct os_stat st;
+    snprintf(path, 4200, "%s/" UP_ADMIN, c->path);
+    if (os_stat(NULL, path, &st)) return false;
+    if (!c->quiet && !s->v[UP_REGISTRY].requested && !s->v[UP_CONSOLE].requested)
+        fputs(UP_SERVICES_SECURED, stdout);
+    for (struct up_service *x = s->v; x < s->v + UP_SERVICES_N; x++)
+        if (!x->requested && x->state == SERVICE_WAITING) x->state = SERVICE_OFF;
+    return true;
+}
+
+void up_services_tend(struct up_services *s, const struct up_cluster *c, const char *program)
+{
+    const struct up_service *registry = &s->v[UP_REGISTRY];
+    for (struct up_service *x = s->v; x < s->v + UP_SERVICES_N; x++) {
+        char log[4200], login[4200];
+        bool due = os_now_mono_ms() >= x->due_ms,
+             needs_url =
+                 x != registry && (registry->state == SERVICE_WAITING || registry->state == SERVICE_STARTING);
+        snprintf(log, sizeof log, "%s/%s.log", c->path, x->name);
+        if (is_alive(x) && poll(&(struct pollfd){.fd = x->child.pid_fd, .events = POLLIN}, 1, 0) > 0)
+            service_ended(x, log);
+        else if (x->state == SERVICE_STARTING) service_read_url(x, log, c->quiet);
+        else if (x->state == SERVICE_STOPPING && due) os_child_signal(&x->child, SIGKILL);
+        else if (x->state == SERVICE_WAITING && due && !needs_url) {
+            bool secured = find_login(s, c, login);
+            if (x->state == SERVICE_WAITING)
+                service_start(x, registry, c, program, secured ? login : NULL, log);
+        }
+    }
+    fflush(stdout);
+}
+
+void up_services_stop(struct up_services *s)
+{
+    for (struct up_service *x = s->v; x < s->v + UP_SERVICES_N; x++) {
+        if (x->state == SERVICE_STOPPING) continue;
+        if (is_alive(x)) os_child_signal(&x->child, SIGTERM);
+        x->state = is_alive(x) ? SERVICE_STOPPING : SERVICE_OFF;
+        x->due_ms = os_now_mono_ms() + STOP_MAX_MS;
+    }
+}
+
+bool up_services_alive(const struct up_services *s)
+{
+    return is_alive(&s->v[UP_REGISTRY]) || is_alive(&s->v[UP_CONSOLE]);
+}
+
+void up_service_status(const struct up_service *x, char *out, size_t n)
+{
+    static const char *const states[] = {"off", "waiting", "starting", "ready", "stopping", "failed"};
+    char pid[16], url[40];
+    snprintf(pid, sizeof pid, is_alive(x) ? "%d" : "-", x->child.pid);
+    snprintf(url, sizeof url, x->state == SERVICE_READY ? URL "%u" : "-", x->port);
+    snprintf(out, n, "%s %s %s %s", x->name, pid, states[x->state], url);
+}

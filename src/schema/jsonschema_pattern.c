@@ -2,6 +2,8 @@
  * position of the text. */
 #include "schema/jsonschema.h"
 
+#include <stdlib.h>
+
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
@@ -14,6 +16,7 @@ struct jsonschema_pattern {
 
 struct progress {
     struct trail *trail;
+    const char *pattern;
     size_t position;
 };
 
@@ -44,19 +47,31 @@ bool jsonschema_compile(struct schema *s, const char *pattern, struct trail *t)
     return trail_spend(t, bytes / 4);
 }
 
+/* How much text the next item may read and then fail on, which no later position would show. */
+static size_t item_reach(const char *item, size_t n, size_t rest)
+{
+    const char *count = memrchr(item, '{', n);
+    bool backreference = n > 1 && *item == '\\' && strchr("123456789gk", item[1]);
+    return backreference ? rest : count ? min_size(strtoul(count + 1, NULL, 10), rest) : 0;
+}
+
 static int progress_cb(pcre2_callout_block *block, void *arg)
 {
     struct progress *p = arg;
     size_t from = p->position;
     p->position = block->current_position;
-    return trail_spend_bytes(p->trail, max_size(from, p->position) - from) ? 0 : PCRE2_ERROR_CALLOUT;
+    size_t reach = item_reach(p->pattern + block->pattern_position, block->next_item_length,
+                              block->subject_length - p->position);
+    return trail_spend_bytes(p->trail, max_size(from, p->position) - from + reach + block->next_item_length)
+               ? 0
+               : PCRE2_ERROR_CALLOUT;
 }
 
 bool jsonschema_matches(const struct schema *s, const char *pattern, struct slice text, struct trail *t)
 {
     const pcre2_code *code = lookup_get(&s->names, &s->json->patterns, slice_cstr(pattern));
     if (!trail_spend_bytes(t, text.n + strlen(pattern)) || !code) return false;
-    struct progress progress = {t, 0};
+    struct progress progress = {t, pattern, 0};
     pcre2_match_context *context = pcre2_match_context_create(NULL);
     pcre2_match_data *data = pcre2_match_data_create(1, NULL);
     pcre2_set_callout(context, progress_cb, &progress);

@@ -13,11 +13,12 @@ static bool entry_eq(const void *value, const void *key)
     return a->owner == b->owner && slice_eq(a->key, b->key);
 }
 
-/* Addresses are randomized, so the author of a schema cannot choose collisions. */
+/* Addresses are randomized, so the author of a schema cannot choose collisions. The owner is mixed well,
+ * or it would cancel out with a key that is a nearby address. */
 static uint64_t entry_hash(const struct lookup *t, const struct entry *e)
 {
-    return hash_bytes(hash_u64((uintptr_t)t) ^ (uintptr_t)e->owner, e->key.n ? e->key.p : (const uint8_t *)"",
-                      e->key.n);
+    return hash_bytes(hash_u64(hash_u64((uintptr_t)t) ^ (uintptr_t)e->owner),
+                      e->key.n ? e->key.p : (const uint8_t *)"", e->key.n);
 }
 
 void lookup_fini(struct lookup *t)

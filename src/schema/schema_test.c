@@ -1,6 +1,7 @@
 /* Limits, messages, and the behavior that tests/schemas.test has no foreign answer for. Texts have ' for ".
  */
 #include "base/test.h"
+#include "schema/lookup.h"
 #include "schema/msgpack.h"
 #include "schema/protobuf_raw.h"
 #include "schema/schema.h"
@@ -188,6 +189,11 @@ TEST(work_is_bounded)
     CHECK_STR(decode(BYTES("\x80\x80\x80\x80\x10\0")), "the record expands beyond the size limit");
     parse(SCHEMA_JSON, "{'not':{'pattern':'^(a+)+$'}}");
     CHECK_STR(round_trip(NULL, "'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab'"), TOO_COMPLEX);
+    parse(SCHEMA_JSON, "{'pattern':'[ab]{30000}'}");
+    repeat("a", 60000);
+    built.s[0] = built.s[built.n - 1] = '"';
+    built.s[30000] = '1';
+    CHECK_STR(round_trip(NULL, built.s), TOO_COMPLEX);
 }
 
 TEST(shared_definitions_are_compared_once)
@@ -198,6 +204,17 @@ TEST(shared_definitions_are_compared_once)
     strbuf_add_cstr(&built, "{}]}");
     parse(SCHEMA_JSON, built.s);
     CHECK_STR(evolve(SCHEMA_JSON, built.s), "ok");
+}
+
+TEST(pairs_of_equal_addresses_do_not_collide)
+{
+    struct lookup t = {0};
+    uint64_t differences = 0;
+    for (const char *p = "ab"; *p; p++) lookup_put(&t, p, slice_of(&p, sizeof p), p);
+    for (size_t i = 0; i < t.map.cap; i++)
+        if (t.map.slots[i].value) differences ^= t.map.slots[i].hash;
+    lookup_fini(&t);
+    CHECK(differences);
 }
 
 TEST(messagepack_beyond_json)

@@ -13,12 +13,21 @@ static const char *setting_cb(const void *arg, const char *name)
     return value ? value : properties_get(layers[1], name);
 }
 
+/* Kafka's own formatter and line reader ignore schema.registry.url, and scripts may rely on that. */
+static bool names_confluent_class(const struct cli_option *options, const struct properties *own)
+{
+    return serde_class(cli_value(options, "formatter"), "MessageFormatter", NULL) ||
+           serde_class(cli_value(options, "line-reader"), "MessageReader", NULL) ||
+           serde_class(properties_get(own, "key.deserializer"), "Deserializer", NULL) ||
+           serde_class(properties_get(own, "value.deserializer"), "Deserializer", NULL);
+}
+
 struct remote *serde_registry(const struct cli_option *options, const struct properties *own,
                               const struct properties *client)
 {
     const struct properties *layers[] = {own, client};
-    const char *url = cli_given(options, "registry") ? cli_value(options, "registry")
-                                                     : properties_get(own, "schema.registry.url");
+    const char *url = cli_value(options, "registry");
+    if (!url && names_confluent_class(options, own)) url = properties_get(own, "schema.registry.url");
     struct remote *registry = NULL;
     struct strbuf why = {0};
     if (url && remote_new(NULL, url, setting_cb, layers, &registry, &why)) tool_usage_error("%s", why.s);

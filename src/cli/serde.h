@@ -12,8 +12,8 @@
         .help = "the URL of a schema registry; records with a schema become JSON"                            \
     }
 
-/* The registry of --registry, or of schema.registry.url in own; NULL if neither is given. Other settings come
- * from own, or else from client. Invalid ones end the process. */
+/* The registry of --registry, or of schema.registry.url in own beside one of Confluent's classes; NULL if
+ * neither is given. Other settings come from own, or else from client. Invalid ones end the process. */
 struct remote *serde_registry(const struct cli_option *options, const struct properties *own,
                               const struct properties *client);
 /* Whether this is one of Confluent's classes with that suffix, such as AvroMessageReader. */

@@ -161,7 +161,7 @@ static bool may_lead(const struct plan *x, int32_t id)
  * last has lost the least (KIP-966); anybody else is a matter of unclean.leader.election.enable. */
 static int32_t unclean_leader(const struct plan *x)
 {
-    const struct ids last = {x->p->last_elr, x->p->last_elr_n};
+    const struct ids last = x->last_elr;
     if (x->e->elr && !x->isr.n && !x->elr.n && last.n == 1 && ids_have(x->replicas, last.v[0]) &&
         alive(x, last.v[0]))
         return last.v[0];
@@ -292,6 +292,8 @@ static struct plan plan_of(const struct elect *e, const struct image_topic *t, c
     x.adding = wished(w->adding, p->adding, p->adding_n);
     x.elr = ids_of(p->elr, p->elr_n);
     x.last_elr = ids_of(p->last_elr, p->last_elr_n);
+    /* A broker that has been removed from the replicas comes back empty. */
+    if (!ids_cover(ids_of(p->replicas, p->replicas_n), x.last_elr)) x.last_elr.n = 0;
     elect_end_move(&x);
     elect_eligible(&x, e->elr ? elect_min_isr(e->im, e->now, t, t->parts[0].replicas_n) : 0);
     elect_choose(&x);

@@ -66,6 +66,14 @@ int ctl_alter_partition(const struct elect *e, const struct image_topic *t, int3
 }
 
 /* ---- moves ---- */
+/* The new replicas that no election could need: not in sync, not eligible, and not the last leader. */
+static struct ids dispensable(struct arena *a, const struct image_part *p)
+{
+    struct ids v = ids_minus(a, ids_of(p->adding, p->adding_n), ids_of(p->isr, p->isr_n));
+    v = ids_minus(a, v, ids_of(p->elr, p->elr_n));
+    return ids_minus(a, v, ids_of(p->last_elr, p->last_elr_n));
+}
+
 int ctl_move_replicas(const struct elect *e, const struct image_topic *t, int32_t index, const int32_t *ids,
                       int32_t n, bool resize, struct ctl_records *rs, struct strbuf *why)
 {
@@ -83,10 +91,8 @@ int ctl_move_replicas(const struct elect *e, const struct image_topic *t, int32_
     struct ids before = ids_minus(a, all, ids_of(p->adding, p->adding_n));
     struct elect_wish w = {ELECT_WISH};
     w.adding = ids_sorted(a, ids_minus(a, to, before));
-    /* Who was only about to come, and has nothing that counts yet, need not come: a cancel would keep it. */
-    struct ids useless = ids_minus(a, ids_of(p->adding, p->adding_n), ids_of(p->isr, p->isr_n));
-    useless = ids_minus(a, useless, ids_of(p->elr, p->elr_n));
-    w.removing = ids_sorted(a, ids_minus(a, ids_minus(a, all, to), useless));
+    /* Dispensable replicas go at once; as removing ones, a cancellation would keep them. */
+    w.removing = ids_sorted(a, ids_minus(a, ids_minus(a, all, to), dispensable(a, p)));
     w.replicas = ids_plus(a, to, w.removing);
     (void)elect_put(e, t, index, &w, rs, NULL);
     return 0;
@@ -107,7 +113,9 @@ int ctl_cancel_move(const struct elect *e, const struct image_topic *t, int32_t 
     w.adding = w.removing = ids_of(&none, 0);
     w.replicas = ids_minus(e->arena, ids_of(p->replicas, p->replicas_n), adding);
     w.isr = ids_minus(e->arena, ids_of(p->isr, p->isr_n), adding);
-    if (!w.replicas.n || (!w.isr.n && p->isr_n && !unclean)) { /* only new replicas have all records */
+    bool loses =
+        !w.isr.n && dispensable(e->arena, p).n < adding.n; /* perhaps only new ones have all records */
+    if (!w.replicas.n || (loses && !unclean)) {
         strbuf_printf(why,
                       "Unable to revert partition assignment for %s:%d because it would require an unclean "
                       "leader election.",

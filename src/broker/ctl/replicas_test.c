@@ -149,6 +149,39 @@ TEST(a_move_waits_for_who_comes_and_not_for_who_was_there)
     end(&r, &a);
 }
 
+TEST(a_new_replica_that_led_last_is_never_dropped_and_elected_empty)
+{
+    struct rig r;
+    struct arena a;
+    struct elect e;
+    struct elect_state s;
+    begin(&r, &a, &e);
+    CHECK_INT(move(&r, &e, 4, 5, 3, false), 0);
+    CHECK_INT(propose(&r, &e, &(struct proposal){.from = 1, .isr = {1, 4}}, &s), 0);
+    rig_beat(&r, 1, true, false);
+    rig_beat(&r, 4, true, false);
+    CHECK_INT(ctl_cancel_move(&e, topic(&r), 0, &r.rs, &r.text), ERR_INVALID_REPLICA_ASSIGNMENT);
+    r.now.ms += RIG_SESSION_MS + 1;
+    for (int32_t id = 1; id <= 4; id += 3)
+        CHECK_INT(rig_register(&r, id, 2, NULL, -1), 0); /* after a crash */
+    CHECK(rig_part(&r)->leader < 0 && !rig_part(&r)->elr_n && rig_part(&r)->last_elr_n == 1);
+    CHECK_INT(ctl_cancel_move(&e, topic(&r), 0, &r.rs, &r.text), ERR_INVALID_REPLICA_ASSIGNMENT);
+    CHECK_INT(move(&r, &e, 1, 2, 5, false), 0);
+    CHECK(ids_have(ids_of(rig_part(&r)->replicas, rig_part(&r)->replicas_n), 4));
+
+    /* An earlier version may have dropped it. */
+    static const int32_t old[] = {1, 2, 3};
+    struct elect_wish w = {ELECT_WISH};
+    w.replicas = ids_of(old, 3);
+    w.adding = w.removing = ids_of(old, 0);
+    CHECK(elect_put(&e, topic(&r), 0, &w, &r.rs, NULL));
+    CHECK_INT(rig_apply(&r), 0);
+    CHECK_INT(move(&r, &e, 1, 2, 4, false), 0);
+    rig_beat(&r, 4, false, false);
+    CHECK(elect_active(&r.im, 4) && rig_part(&r)->leader < 0);
+    end(&r, &a);
+}
+
 TEST(a_move_can_be_changed_and_taken_back)
 {
     struct rig r;

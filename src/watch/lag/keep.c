@@ -143,8 +143,9 @@ static bool pace_read(struct in *in, struct pace *p)
         p->base[k] = get_signed(in);
         if (p->base[k] < -1 || p->base[k] > INT64_MAX / 2) return false;
         for (int i = 0; i < rows_n; i++) {
-            steps += get(in);
-            if (steps > UINT32_MAX) return false;
+            uint64_t step = get(in);
+            if (step > UINT32_MAX - steps) return false;
+            steps += step;
             p->steps[(size_t)k * PACE_ROWS + (size_t)i] = (uint32_t)steps;
         }
     }

@@ -81,7 +81,7 @@ struct grp_waiter {
     /* Of GRP_CONSUMER_HEARTBEAT, in the arena: the group has to be told what topics this regular expression
      * fits (GRP_CONSUMER_REGEX). p == NULL: it has not. */
     struct slice wants_regex;
-    /* Of GRP_REQUEST: a handler that a kind of group declares, and its request. */
+    /* GRP_REQUEST only: the handler of a share or streams API, and the decoded request. */
     const struct grp_api *api;
     const void *in;
     struct grp_chores *chores; /* see share_group.h; zero it */
@@ -218,7 +218,7 @@ struct grp_shard {
     struct grp_timer *cleanup;
     struct grp_waiter nobody; /* stands for waiters that were cancelled; what it is told goes nowhere */
     uint64_t token_next, offset_order;
-    struct list ops; /* struct grp_op: appends whose outcome is not known yet */
+    struct list ops;   /* struct grp_op: appends whose outcome is not known yet */
     uint64_t check_in; /* steps until grp_check runs again */
 };
 

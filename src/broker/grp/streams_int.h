@@ -149,7 +149,7 @@ struct streams_group {
     struct streams_topology *topology;
     int32_t epoch, assignment_epoch;
     int64_t assigned_ms; /* 0: the next assignment need not wait */
-    /* What the epoch stands for. */
+    /* A change in any of these starts a new group epoch. */
     int64_t hash;
     int32_t validated_epoch, standbys; /* validated_epoch: of the topology; -1: it was not ready */
     struct slice rack_tags;

@@ -20,7 +20,7 @@ static void batches_add(struct batches *to, struct share_batch b)
     else to->v[to->n++] = b;
 }
 
-/* Of two ascending, disjoint lists: the further state of each offset from `at` on. */
+/* Merges two sorted lists from offset `at` on. Where they overlap, the more advanced state wins. */
 static struct batches batches_overlay(struct batches a, struct batches b, int64_t at)
 {
     struct batches out = {xcalloc(2 * (size_t)(a.n + b.n) + 1, sizeof *out.v), 0};

@@ -32,7 +32,8 @@ BUILDS.update({"wheel.test": [["wheel"]], "quickstart.test": [["dist"]], "deb.te
                "image.test": [["dist"]], "long-testcontainers.test": [["dist"]]})
 # Where none ran before, these are begun first: each takes minutes, and would run alone at the end.
 LONG = ("fuzz", "wheel", "app-family", "compaction", "listeners", "cluster-clients", "spring", "takeover", "app-consumer", "liar", "app-producer",
-        "rights", "exactly-once", "secure", "pages", "library", "experiment", "web-console", "web-console-pages")
+        "rights", "exactly-once", "secure", "pages", "library", "experiment", "web-console", "web-console-pages", "secure-clients", "telegraf",
+        "tokens", "up")
 LAST = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
 # These only compute and have no deadlines, so they run at the lowest priority, on the cycles that the others leave.
 BACKGROUND = ("simulate.test", "lint.test")

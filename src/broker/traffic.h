@@ -1,4 +1,4 @@
-/* What clients have sent to and fetched from each topic, counted on the shard that handles the request. */
+/* Produce and fetch counters for each topic, kept on the shard that handles the request. */
 #ifndef MOLDAU_TRAFFIC_H
 #define MOLDAU_TRAFFIC_H
 

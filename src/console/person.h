@@ -1,4 +1,4 @@
-/* Whoever sent a request, and what that person may do and see. */
+/* The sender of a request, with the roles and masks that apply. */
 #ifndef MOLDAU_PERSON_H
 #define MOLDAU_PERSON_H
 

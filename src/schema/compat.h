@@ -1,4 +1,4 @@
-/* What the three compatibility checks share: reporting, trials, and pairs of types that may be recursive. */
+/* Helpers for the three compatibility checks: reporting, trials, and pairs of recursive types. */
 #ifndef MOLDAU_SCHEMA_COMPAT_H
 #define MOLDAU_SCHEMA_COMPAT_H
 

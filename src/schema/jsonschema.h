@@ -14,7 +14,7 @@ struct jsonschema {
 
 /* A keyword's value; NULL if it is absent, or if the draft does not have the keyword. */
 json_t *jsonschema_get(const struct schema *s, const json_t *node, const char *keyword);
-/* What the node refers to, or NULL. */
+/* The target of the node's reference, or NULL. */
 json_t *jsonschema_target(const struct schema *s, const json_t *node);
 /* The schemas of an array's first items, and the schema of the rest. Either may be NULL. */
 json_t *jsonschema_tuple(const struct schema *s, const json_t *node);

@@ -8,7 +8,6 @@
 
 #include <stdlib.h>
 
-#define WAIT_MS 500
 #define BYTES_MAX (50 << 20)
 #define PARTITION_BYTES (1 << 20)
 
@@ -23,7 +22,7 @@ static void metadata_done(struct client_call *call, int rc)
     struct consumer *c = call->arg;
     const struct kp_metadata_response *m = &c->metadata_resp;
     if (rc || !m->topics_n || m->topics[0].error_code || !m->topics[0].partitions_n) {
-        consumer_go_later(c, 100);
+        consumer_go_later(c, c->conf.retry_ms);
         return;
     }
     client_learn(c->client, m);
@@ -66,7 +65,7 @@ static void lookup_done(struct client_call *call, int rc)
     struct consumer *c = call->arg;
     const struct kp_offset_fetch_response *m = &c->lookup_resp;
     if (rc || !m->groups_n || m->groups[0].error_code) {
-        consumer_go_later(c, 100);
+        consumer_go_later(c, c->conf.retry_ms);
         return;
     }
     for (int32_t t = 0; t < m->groups[0].topics_n; t++)
@@ -169,7 +168,7 @@ static void fetch_done(struct client_call *call, int rc)
         for (; in.n && batch_head_parse(in, &h) == 0; in = slice_of(in.p + h.bytes, in.n - (size_t)h.bytes))
             take_batch(c, p, in.p, &h, &cap);
     }
-    if (wrong) consumer_go_later(c, 100);
+    if (wrong) consumer_go_later(c, c->conf.retry_ms);
     else consumer_go(c);
 }
 static void fetch(struct consumer *c)
@@ -189,10 +188,10 @@ static void fetch(struct consumer *c)
     /* Without partitions the poll just waits. */
     int64_t left = (c->polled_until_ns - os_mono_ns(c->shard->os)) / 1000000;
     if (!t->partitions_n) {
-        consumer_go_later(c, max_i64(min_i64(left, WAIT_MS), 1));
+        consumer_go_later(c, max_i64(min_i64(left, c->conf.fetch_wait_ms), 1));
         return;
     }
-    c->fetch_req.max_wait_ms = (int32_t)max_i64(min_i64(left, WAIT_MS), 0);
+    c->fetch_req.max_wait_ms = (int32_t)max_i64(min_i64(left, c->conf.fetch_wait_ms), 0);
     c->fetch_req.topics = t;
     c->fetch_req.topics_n = 1;
     client_send(c->client, &c->fetch);

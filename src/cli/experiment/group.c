@@ -100,7 +100,7 @@ static void join_rest(struct consumer *c, int code)
     if (code == KERR_UNKNOWN_MEMBER_ID) *c->id = 0;
     if (code == KERR_UNKNOWN_MEMBER_ID || code == KERR_ILLEGAL_GENERATION) c->generation = -1;
     c->rejoin = true;
-    consumer_go_later(c, code == KERR_MEMBER_ID_REQUIRED ? 0 : 100);
+    consumer_go_later(c, code == KERR_MEMBER_ID_REQUIRED ? 0 : c->conf.retry_ms);
 }
 
 void group_join(struct consumer *c)

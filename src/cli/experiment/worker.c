@@ -16,7 +16,7 @@ struct worker {
     char name[32];
     struct consumer *consumer;
     struct sharer *sharer; /* instead of the consumer, with WORKER_SHARE */
-    struct job *jobs; /* of the last poll */
+    struct job *jobs;      /* of the last poll */
     int jobs_n, at;
     int64_t poll_ms; /* when it came */
     int64_t *commit; /* by partition: the next offset; -1: none */
@@ -183,6 +183,8 @@ struct worker *worker_new(struct shard *s, const struct worker_conf *conf, struc
                               .heartbeat_ms = max_i64(3000 / conf->speed, 50),
                               .poll_interval_ms = spring ? 300000 / conf->speed : INT32_MAX - 10000,
                               .poll_timeout_ms = 5000,
+                              .fetch_wait_ms = max_i64(500 / conf->speed, 20),
+                              .retry_ms = max_i64(100 / conf->speed, 10),
                               .poll_records_max = spring ? 500 : 1,
                               .reset = conf->reset,
                               .cooperative = !spring,

@@ -1,9 +1,7 @@
 /* What happens to the machines of a cluster.
  *
- * A record is acknowledged when two replicas have it, in memory at least. A broker that crashed may lead
- * no more before it is in sync, unless all have crashed: then the last leader goes on (KIP-966). So any
- * number of processes may be killed; but where power went, one more crash is all that may come before all
- * replicas are in sync again. */
+ * A record is acknowledged when two replicas have it, in memory at least. So any number of processes may be
+ * killed, but only one machine may lose its page cache before all replicas are in sync again. */
 #include "cluster_int.h"
 #include "work_share.h"
 #include "cluster.h"
@@ -53,11 +51,10 @@ static void watch(void *arg, uint64_t tag)
     for (int i = 0; i < cluster.n; i++) {
         struct peer *n = &cluster.nodes[i];
         if (n->machine->up || n->struck_until_ns > world.now_ns) continue;
-        n->crashed = true;
         rise_within(n, 5 * SIM_S);
     }
     if (check_whole(why))
-        for (int i = 0; i < cluster.n; i++) cluster.nodes[i].crashed = cluster.nodes[i].dark = false;
+        for (int i = 0; i < cluster.n; i++) cluster.nodes[i].dark = false;
     world_at(world.now_ns + 2 * SIM_S, watch, NULL, 0);
 }
 
@@ -74,7 +71,6 @@ static void cut_off(struct peer *n, bool both, int64_t until_ns)
 static void kill_all(void)
 {
     for (int i = 0; i < cluster.n; i++) {
-        cluster.nodes[i].crashed = true;
         machine_kill(cluster.nodes[i].machine, false);
         rise_within(&cluster.nodes[i], 10 * SIM_S);
     }
@@ -85,15 +81,10 @@ static void nothing(void *arg, uint64_t tag)
 }
 static bool may_happen(const struct peer *n, enum doom what)
 {
-    int crashed = 0;
-    bool dark = false;
-    for (int i = 0; i < cluster.n; i++) {
-        crashed += cluster.nodes[i].crashed && &cluster.nodes[i] != n;
-        dark |= cluster.nodes[i].dark;
-    }
-    if (what == POWER || what == SICK) return !crashed;
-    if (what == KILL) return !dark || crashed <= 1;
-    return what != ALL || !dark;
+    if (what != POWER && what != SICK) return true;
+    for (int i = 0; i < cluster.n; i++)
+        if (cluster.nodes[i].dark && &cluster.nodes[i] != n) return false;
+    return true;
 }
 /* What was given up stays so until the next start. */
 static void mend(void *arg, uint64_t tag)
@@ -112,12 +103,11 @@ static void strike(struct peer *n, enum doom what, int64_t until)
     sharing.machine_faults++;
     switch (what) {
     case POWER:
-        n->crashed = n->dark = true;
+        n->dark = true;
         machine_kill(m, true);
         rise_within(n, until - world.now_ns + 1);
         break;
     case KILL:
-        n->crashed = true;
         machine_kill(m, false);
         rise_within(n, until - world.now_ns + 1);
         break;
@@ -142,7 +132,7 @@ static void strike(struct peer *n, enum doom what, int64_t until)
         m->slow_until_ns = until;
         break;
     case SICK:
-        n->crashed = n->dark = true; /* what a failed sync left behind is not on the disk */
+        n->dark = true; /* what a failed sync left behind is not on the disk */
         m->sick_until_ns = until;
         world_at(until, mend, n, 0);
         break;
@@ -191,6 +181,8 @@ static const struct scenario {
     /* The leader is the last in sync when its power goes, and is the first that is back: Kafka before KIP-966
      * made it lead, without what was committed. */
     {"last-standing", {{20, FOLLOWER, KILL, 60}, {21, OTHER_FOLLOWER, KILL, 60}, {50, LEADER, POWER, 1}}},
+    /* Both in-sync replicas crash, and only the follower keeps its page cache. */
+    {"double-crash", {{20, OTHER_FOLLOWER, KILL, 120}, {40, FOLLOWER, KILL, 2}, {40, LEADER, POWER, 2}}},
     /* A leader that hears nobody goes on beside the new one, which dies as the old one is heard again. */
     {"two-leaders", {{20, LEADER, APART, 40}, {55, FOLLOWER, KILL, 20}, {90, LEADER, DEAF, 40}}},
     /* Coordinators that move while they load: clients of Redpanda and Bufstream stood still for ever, or saw

@@ -17,8 +17,7 @@ struct peer {
     bool broker, controller;
     int64_t struck_until_ns; /* a fault has it until then */
     /* Until all replicas are in sync again: */
-    bool crashed; /* the controller cannot know what it still has */
-    bool dark;    /* power went: it lacks what was in memory only */
+    bool dark; /* power went: it lacks what was in memory only */
 };
 struct cluster {
     struct peer nodes[NODES_MAX];

@@ -59,6 +59,8 @@ CLUSTER_MUTANTS = [
     ("snapshot-too-early", "src/broker/controller/controller_snapshot.c", "(!c->kraft || kraft_applied(c->zero) == c->log->end_offset)", "true", 200),
     ("producers-of-no-room", "src/broker/part/replicas.c", "    for (; c->n && c->v[c->n - 1].offset >= p->log->end_offset; c->n--)", "    for (; false; c->n--)", 400),
     ("clean-without-opening", "src/broker/server/life.c", "return all || !sv->conf.is_broker;", "return true;", 400),
+    ("last-leader-elected", "src/broker/ctl/elect.c", "x->replicas.n == 1 || !reports_ends(x, led)", "x->replicas.n", 40, "--scenario=double-crash"),
+    ("crashed-not-awaited", "src/broker/ctl/elect.c", "had_all && reports_ends(x, id)", "had_all && id < 0", 40, "--scenario=double-crash"),
 ]
 
 """The same for runs of a share group."""

@@ -84,7 +84,7 @@ class Field:
     def __init__(self, name, type_name, array, versions, nullable):
         self.name, self.type, self.array, self.versions, self.nullable = name, type_name, array, versions, nullable
         self.json, self.c = camel(name), name + ('_' if name in KEYWORDS else '')
-        self.tag, self.default, self.rigid = None, None, False
+        self.tag, self.default, self.rigid, self.extension = None, None, False, False
         self.struct = self.entity = None  # entity: what kind of name or id it is
 
     @property
@@ -205,6 +205,8 @@ class Schema:
                 f.entity = next(rest)
             elif w == 'rigid':
                 f.rigid = True
+            elif w == 'extension' and f.tag is not None:
+                f.extension = True
             elif w not in ('key', 'ignorable'):
                 raise SchemaError(f'unknown word {w}')
         within.fields.append(f)
@@ -463,7 +465,8 @@ class Codec:
                 elif f.default not in (None, 'null', 'false', '0'):
                     d = {'true': '1'}.get(f.default, self.default(f))
                     parts.append(f'.def = {d}')
-                parts.append(f'.since = {f.versions[0]}, .until = {f.versions[1]}')
+                # A shape describes Kafka's message, which has an extension in no version.
+                parts.append('.since = 1' if f.extension else f'.since = {f.versions[0]}, .until = {f.versions[1]}')
                 if f.nullable:
                     parts.append(f'.null_since = {f.nullable[0]}, .null_until = {f.nullable[1]}')
                 else:

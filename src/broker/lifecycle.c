@@ -1,6 +1,8 @@
 #include "broker/lifecycle.h"
+#include "broker/log_ends.h"
 #include "controller/kraft.h"
 #include "client/client.h"
+#include "ctl/brokers.h"
 #include "ctl/feature.h"
 #include "kp/broker_heartbeat.h"
 #include "kp/broker_registration.h"
@@ -25,6 +27,8 @@ struct lifecycle {
     struct kp_broker_registration_response registered;
     struct kp_broker_heartbeat_request beat;
     struct kp_broker_heartbeat_response beaten;
+    struct log_ends ends;
+    bool collecting;    /* ends, for the next heartbeat */
     struct timer timer; /* the next attempt or heartbeat */
     struct timer enough;
     bool open, serves; /* its partitions, clients */
@@ -138,12 +142,14 @@ static void ask_registration(struct lifecycle *l)
         q->listeners[q->listeners_n++] = (struct kp_broker_registration_request_listener){
             slice_cstr(a->name), slice_cstr(a->host), (uint16_t)a->port, (int16_t)a->security};
     }
-    q->features = arena_zalloc(&l->arena, n + 1, sizeof *q->features);
+    q->features = arena_zalloc(&l->arena, n + 2, sizeof *q->features);
     q->features[q->features_n++] =
         (struct kp_broker_registration_request_feature){slice_cstr("metadata.version"), MV_FIRST, MV_LATEST};
     for (size_t i = 0; i < n; i++)
         q->features[q->features_n++] =
             (struct kp_broker_registration_request_feature){slice_cstr(f[i].name), f[i].min, f[i].max};
+    q->features[q->features_n++] =
+        (struct kp_broker_registration_request_feature){slice_cstr(CTL_LOG_ENDS_FEATURE), 0, 1};
     q->rack = slice_cstr(conf_has(conf, CONF_BROKER_RACK) ? conf_str(conf, CONF_BROKER_RACK) : NULL);
     q->log_dirs = arena_zalloc(&l->arena, (size_t)b->node->dirs_n, sizeof *q->log_dirs);
     for (int i = 0; i < b->node->dirs_n; i++)
@@ -196,15 +202,27 @@ static void beaten(struct client_call *call, int rc)
     timer_set_ms(l->b->shard, &l->timer, soon ? min_i64(100, interval_ms(l)) : interval_ms(l));
 }
 
-static void beat(struct lifecycle *l)
+static void send_beat(struct log_ends *ends)
 {
+    struct lifecycle *l = CONTAINER_OF(ends, struct lifecycle, ends);
     struct kp_broker_heartbeat_request *q = &l->beat;
+    l->collecting = false;
+    if (l->state == GONE) return;
     kp_broker_heartbeat_request_init(q);
     q->broker_id = l->b->node->id;
     q->broker_epoch = l->epoch;
     q->current_metadata_offset = kraft_applied(l->b) - 1;
     q->want_shut_down = l->state == LEAVING;
+    q->log_ends = ends->v;
+    q->log_ends_n = ends->n;
     send(l, KP_API_BROKER_HEARTBEAT, q, &l->beaten, beaten_code, beaten);
+}
+
+static void beat(struct lifecycle *l)
+{
+    if (l->collecting) return;
+    l->collecting = true;
+    log_ends_collect(&l->ends, l->b);
 }
 
 /* ---- states ---- */
@@ -310,17 +328,25 @@ struct lifecycle *lifecycle_new(struct broker *zero, const struct lifecycle_host
     l->b = zero;
     l->host = *host;
     l->timer.fire = due;
+    l->ends.done = send_beat;
     client_call_init(&l->call);
     arena_init(&l->arena);
     return l;
 }
 
-void lifecycle_free(struct lifecycle *l)
+void lifecycle_end(struct lifecycle *l)
 {
     if (!l) return;
+    l->state = GONE;
     client_call_fini(&l->call);
     timer_cancel(l->b->shard, &l->timer);
     timer_cancel(l->b->shard, &l->enough);
+}
+
+void lifecycle_free(struct lifecycle *l)
+{
+    if (!l) return;
+    log_ends_fini(&l->ends);
     arena_fini(&l->arena);
     free(l);
 }

@@ -17,6 +17,9 @@ struct lifecycle_host {
 };
 struct lifecycle;
 struct lifecycle *lifecycle_new(struct broker *zero, const struct lifecycle_host *host);
+/* When the loop of shard 0 ends: nothing more is sent. */
+void lifecycle_end(struct lifecycle *l);
+/* After all loops have ended. */
 void lifecycle_free(struct lifecycle *l);
 /* Metadata has come, or another controller is active. */
 void lifecycle_look(struct lifecycle *l);

@@ -55,7 +55,8 @@ static bool others_have(const struct broker *b, const struct image_part *p)
 {
     int32_t id = b->node->id;
     return p->isr_n + p->elr_n > 0 && !ids_have(ids_of(p->isr, p->isr_n), id) &&
-           !ids_have(ids_of(p->elr, p->elr_n), id) && !ids_have(ids_of(p->last_elr, p->last_elr_n), id);
+           !ids_have(ids_of(p->elr, p->elr_n), id) &&
+           (p->leader >= 0 || !ids_have(ids_of(p->last_elr, p->last_elr_n), id));
 }
 
 static int hashed_dir(const struct node *node, const struct image_topic *t, int32_t index)

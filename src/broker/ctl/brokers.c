@@ -18,8 +18,14 @@ void sessions_init(struct sessions *s, int64_t timeout_ms)
     *s = (struct sessions){.timeout_ms = timeout_ms};
 }
 
+static void forget_all(struct sessions *s)
+{
+    while (s->n) free(s->v[--s->n].ends);
+}
+
 void sessions_fini(struct sessions *s)
 {
+    forget_all(s);
     free(s->v);
 }
 
@@ -33,7 +39,9 @@ static struct session *session_of(const struct sessions *s, int32_t id)
 void sessions_forget(struct sessions *s, int32_t id)
 {
     struct session *x = session_of(s, id);
-    if (x) *x = s->v[--s->n];
+    if (!x) return;
+    free(x->ends);
+    *x = s->v[--s->n];
 }
 
 /* The broker was heard of; what was known of another epoch of it is forgotten. */
@@ -43,10 +51,12 @@ static struct session *session_touch(struct sessions *s, int32_t id, int64_t epo
     if (!x) {
         s->v = grown(s->v, s->n, &s->cap, sizeof *s->v);
         x = &s->v[s->n++];
-        x->epoch = -1;
+        *x = (struct session){.epoch = -1};
     }
-    if (x->epoch != epoch)
+    if (x->epoch != epoch) {
+        free(x->ends);
         *x = (struct session){.id = id, .epoch = epoch, .metadata_offset = -1, .shutdown_offset = -1};
+    }
     x->heard_ms = now_ms;
     x->gone_ms = 0;
     return x;
@@ -75,7 +85,7 @@ void sessions_seen(struct sessions *s, int32_t id)
 
 void sessions_begin(struct sessions *s, const struct image *im, int64_t now_ms)
 {
-    s->n = 0;
+    forget_all(s);
     for (int i = 0; i < im->brokers_n; i++)
         if (!im->brokers[i].fenced)
             session_touch(s, im->brokers[i].id, im->brokers[i].epoch, now_ms)->gone_ms =
@@ -106,6 +116,36 @@ int ctl_broker_epoch_check(const struct image *im, int32_t id, int64_t epoch)
 {
     const struct image_broker *b = image_broker(im, id);
     return b && b->epoch == epoch ? 0 : ERR_STALE_BROKER_EPOCH;
+}
+
+/* ---- log ends ---- */
+typedef struct kp_broker_heartbeat_request_log_end log_end;
+
+static int by_partition(const void *a, const void *b)
+{
+    const log_end *x = a, *y = b;
+    int order = memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
+    return order ? order : ids_cmp(&x->partition, &y->partition);
+}
+
+static void keep_log_ends(struct session *x, const struct kp_broker_heartbeat_request *q)
+{
+    free(x->ends);
+    x->ends = NULL;
+    x->ends_n = (size_t)q->log_ends_n;
+    if (!x->ends_n) return;
+    x->ends = xcalloc(x->ends_n, sizeof *x->ends);
+    memcpy(x->ends, q->log_ends, x->ends_n * sizeof *x->ends);
+    qsort(x->ends, x->ends_n, sizeof *x->ends, by_partition);
+}
+
+const log_end *sessions_log_end(const struct sessions *s, int32_t id, const struct image_topic *t,
+                                int32_t index)
+{
+    const struct session *x = s ? session_of(s, id) : NULL;
+    const log_end key = {.topic_id = t->id, .partition = index};
+    const log_end *end = x && x->ends_n ? bsearch(&key, x->ends, x->ends_n, sizeof key, by_partition) : NULL;
+    return end && end->leader_epoch == t->parts[index].leader_epoch ? end : NULL;
 }
 
 /* ---- registration ---- */
@@ -406,6 +446,7 @@ int ctl_broker_heartbeat(const struct image *im, struct ctl_now *now,
     const struct image_broker *b = image_broker(im, q->broker_id);
     struct session *x = session_touch(now->sessions, b->id, b->epoch, now->ms);
     x->metadata_offset = q->current_metadata_offset;
+    keep_log_ends(x, q);
     enum state was = b->fenced          ? FENCED
                      : b->shutting_down ? SHUTTING_DOWN
                                         : UNFENCED,
@@ -425,7 +466,8 @@ int ctl_broker_heartbeat(const struct image *im, struct ctl_now *now,
     }
     heartbeat_dirs(b, q, &e, &r);
     put_change(&r, rs);
-    if (e.back >= 0 || e.gone >= 0 || e.lost_of >= 0) elect_all(&e, rs);
+    e.reported = x->ends_n > 0;
+    if (e.back >= 0 || e.gone >= 0 || e.lost_of >= 0 || e.reported) elect_all(&e, rs);
     if (is == SHUTTING_DOWN && (was != is || x->shutdown_offset < 0))
         x->shutdown_offset = now->offset + rs->n - 1;
     if (is == MAY_STOP) sessions_forget(now->sessions, b->id); /* it may be started again at once */

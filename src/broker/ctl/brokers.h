@@ -18,6 +18,8 @@ struct session {
     int64_t gone_ms;         /* since then no connection of it is known to stand; 0: one does */
     int64_t metadata_offset; /* the broker has applied records up to here; -1: not heard */
     int64_t shutdown_offset; /* up to here others have to know that it stops; -1: it does not */
+    struct kp_broker_heartbeat_request_log_end *ends; /* from its last heartbeat, sorted */
+    size_t ends_n;
 };
 struct sessions {
     struct session *v;
@@ -38,6 +40,12 @@ void sessions_forget(struct sessions *s, int32_t id);
 /* When the next unfenced broker has been silent for too long, INT64_MAX: never. except: this node, which
  * lives as long as it decides. */
 int64_t sessions_next_ms(const struct sessions *s, const struct image *im, int32_t except);
+
+/* A broker that registers with this feature reports log ends in its heartbeats. It is never finalized. */
+#define CTL_LOG_ENDS_FEATURE "moldau.log.ends"
+/* The log end that a broker has reported in the partition's current leader epoch, or NULL. */
+const struct kp_broker_heartbeat_request_log_end *
+sessions_log_end(const struct sessions *s, int32_t id, const struct image_topic *t, int32_t index);
 
 /* ---- decisions: they look at now->sessions and change them ---- */
 /* Listeners, features and log directories of one broker, each. */

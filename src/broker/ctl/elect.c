@@ -10,10 +10,17 @@
  * 3. Every change of the leader is a new leader epoch; so is the loss of a replica, which makes the others
  *    forget it.
  *
+ * A replica that crashed is not eligible, since it may have lost its page cache. If none is left, Apache
+ * Kafka elects the last leader, and replicas that kept more truncate their logs. Here the crashed replicas
+ * are listed in last_elr, and once all of them have reported their log ends, the longest log leads
+ * (recovery_leader).
+ *
  * Source: KIP-631, KIP-966, and what Apache Kafka 4.4 does. */
 #include "ctl/elect.h"
+#include "ctl/brokers.h"
 #include "ctl/feature.h"
 #include "ctl/placement.h"
+#include "kp/broker_heartbeat.h"
 #include "kp/metadata_records.h"
 
 #include <stdio.h>
@@ -104,6 +111,7 @@ static bool leaves(const struct elect *e, const struct image_part *p, int32_t br
 /* ---- how the partition will be ---- */
 struct plan {
     const struct elect *e;
+    const struct image_topic *t;
     const struct image_part *p;
     const struct elect_wish *w;
     struct ids isr, replicas, removing, adding, elr, last_elr;
@@ -157,17 +165,65 @@ static bool may_lead(const struct plan *x, int32_t id)
     return ids_have(x->isr.n ? x->isr : x->elr, id) && alive(x, id);
 }
 
-/* Who leads although it may lack what was acknowledged; -1: nobody. The only one that is known to have led
- * last has lost the least (KIP-966); anybody else is a matter of unclean.leader.election.enable. */
-static int32_t unclean_leader(const struct plan *x)
+typedef const struct kp_broker_heartbeat_request_log_end log_end;
+
+/* False for Apache Kafka's brokers and for earlier releases. */
+static bool reports_ends(const struct plan *x, int32_t id)
+{
+    const struct image_broker *b = image_broker(x->e->im, id);
+    for (int i = 0; b && i < b->features_n; i++)
+        if (slice_eq_cstr(b->features[i].name, CTL_LOG_ENDS_FEATURE)) return true;
+    return false;
+}
+
+static log_end *end_of(const struct plan *x, int32_t id)
+{
+    if (id == x->e->crashed) return NULL; /* the report is from before the crash */
+    return sessions_log_end(x->e->now->sessions, id, x->t, (int32_t)(x->p - x->t->parts));
+}
+
+/* As in Raft: a log that reaches into a later epoch has everything that was committed before it. */
+static bool longer(log_end *a, log_end *b)
+{
+    if (!a || !b) return false;
+    if (a->last_epoch >= 0 && b->last_epoch >= 0 && a->last_epoch != b->last_epoch)
+        return a->last_epoch > b->last_epoch;
+    return a->end_offset > b->end_offset;
+}
+
+/* The live replica with the longest log; `best` unless another is known to be longer. */
+static int32_t longest(const struct plan *x, int32_t best)
+{
+    for (int32_t i = 0; i < x->replicas.n; i++) {
+        int32_t id = x->replicas.v[i];
+        if (alive(x, id) && longer(end_of(x, id), end_of(x, best))) best = id;
+    }
+    return best;
+}
+
+/* The leader after all eligible replicas have crashed, or -1 while one of them may have more. */
+static int32_t recovery_leader(const struct plan *x)
 {
     const struct ids last = x->last_elr;
-    if (x->e->elr && !x->isr.n && !x->elr.n && last.n == 1 && ids_have(x->replicas, last.v[0]) &&
-        alive(x, last.v[0]))
-        return last.v[0];
-    for (int32_t i = 0; x->w->how == ELECT_UNCLEAN && i < x->replicas.n; i++)
-        if (alive(x, x->replicas.v[i])) return x->replicas.v[i];
-    return -1;
+    if (!x->e->elr || x->p->leader >= 0 || x->isr.n || x->elr.n || !last.n) return -1;
+    int32_t led = last.v[0];
+    if (!ids_have(x->replicas, led) || !alive(x, led)) return -1;
+    if (x->replicas.n == 1 || !reports_ends(x, led)) return led;
+    int32_t best = longest(x, led);
+    for (int32_t i = 0; i < last.n && x->w->how != ELECT_UNCLEAN; i++) {
+        log_end *end = end_of(x, last.v[i]);
+        if (reports_ends(x, last.v[i]) && (!end || longer(end, end_of(x, best)))) return -1;
+    }
+    return best;
+}
+
+/* A leader that may lack acknowledged records, or -1. */
+static int32_t unclean_leader(const struct plan *x)
+{
+    int32_t id = recovery_leader(x);
+    for (int32_t i = 0; id < 0 && x->w->how == ELECT_UNCLEAN && i < x->replicas.n; i++)
+        if (alive(x, x->replicas.v[i])) id = longest(x, x->replicas.v[i]);
+    return id;
 }
 
 static int32_t clean_leader(const struct plan *x)
@@ -192,11 +248,32 @@ static void elect_choose(struct plan *x)
     x->elr = x->unclean ? ids_of(NULL, 0) : ids_minus(x->e->arena, x->elr, x->isr);
 }
 
-/* While nobody leads, the one that led last is kept in mind. */
-static void elect_remember(struct plan *x)
+static void note_crash(struct plan *x)
 {
-    if (!x->e->elr || x->leader >= 0) x->last_elr.n = 0;
-    else if (!x->last_elr.n && x->p->leader >= 0) x->last_elr = ids_one(x->e->arena, x->p->leader);
+    const struct image_part *p = x->p;
+    int32_t id = x->e->crashed;
+    bool had_all = ids_have(ids_of(p->isr, p->isr_n), id) || ids_have(ids_of(p->elr, p->elr_n), id);
+    if (had_all && reports_ends(x, id)) x->last_elr = ids_plus(x->e->arena, x->last_elr, ids_of(&id, 1));
+}
+
+/* last_elr lists the replicas that would be eligible had they not crashed. While there is no leader, the
+ * last leader comes first. */
+static void elect_remember(struct plan *x, int32_t min_isr)
+{
+    const struct elect *e = x->e;
+    const struct image_part *p = x->p;
+    struct ids was = x->last_elr;
+    x->last_elr.n = 0;
+    if (!e->elr || (x->leader >= 0 && x->isr.n >= min_isr) || (x->unclean && x->w->how == ELECT_UNCLEAN))
+        return;
+    if (x->leader < 0 && p->leader >= 0) x->last_elr = ids_one(e->arena, p->leader);
+    else if (x->leader < 0 && was.n) x->last_elr = ids_one(e->arena, was.v[0]);
+    for (int32_t i = 0; i < was.n; i++) {
+        int32_t id = was.v[i];
+        if (ids_have(x->last_elr, id) || ids_have(x->isr, id) || ids_have(x->elr, id)) continue;
+        if (ids_have(x->replicas, id) && reports_ends(x, id))
+            x->last_elr = ids_plus(e->arena, x->last_elr, ids_of(&id, 1));
+    }
 }
 
 /* ---- the record ---- */
@@ -285,7 +362,8 @@ static void keep_last(struct plan *x)
 static struct plan plan_of(const struct elect *e, const struct image_topic *t, const struct image_part *p,
                            const struct elect_wish *w)
 {
-    struct plan x = {.e = e, .p = p, .w = w};
+    struct plan x = {.e = e, .t = t, .p = p, .w = w};
+    int32_t min_isr = e->elr ? elect_min_isr(e->im, e->now, t, t->parts[0].replicas_n) : 0;
     x.isr = wished(w->isr, p->isr, p->isr_n);
     x.replicas = wished(w->replicas, p->replicas, p->replicas_n);
     x.removing = wished(w->removing, p->removing, p->removing_n);
@@ -294,11 +372,12 @@ static struct plan plan_of(const struct elect *e, const struct image_topic *t, c
     x.last_elr = ids_of(p->last_elr, p->last_elr_n);
     /* A broker that has been removed from the replicas comes back empty. */
     if (!ids_cover(ids_of(p->replicas, p->replicas_n), x.last_elr)) x.last_elr.n = 0;
+    note_crash(&x);
     elect_end_move(&x);
-    elect_eligible(&x, e->elr ? elect_min_isr(e->im, e->now, t, t->parts[0].replicas_n) : 0);
+    elect_eligible(&x, min_isr);
     elect_choose(&x);
     if (!x.isr.n && !e->elr) keep_last(&x);
-    elect_remember(&x);
+    elect_remember(&x, min_isr);
     x.recovering = x.unclean || (w->recovering >= 0 ? w->recovering == 1 : p->recovering);
     return x;
 }
@@ -369,8 +448,8 @@ void elect_all(const struct elect *e, struct ctl_records *rs)
         const struct image_part *p = &t->parts[i];
         struct elect_wish w = {ELECT_WISH};
         bool fewer = isr_after(e, p, &w.isr);
-        if (!fewer && !ids_have(ids_of(p->elr, p->elr_n), e->crashed) && (e->back < 0 || p->leader >= 0))
-            continue;
+        bool retry = p->leader < 0 && (e->back >= 0 || (e->reported && !p->isr_n && !p->elr_n));
+        if (!fewer && !retry && !ids_have(ids_of(p->elr, p->elr_n), e->crashed)) continue;
         w.how = elect_unclean(e->im, e->now, t) ? ELECT_UNCLEAN : ELECT_ONLINE;
         (void)elect_put(e, t, i, &w, rs, NULL);
     }

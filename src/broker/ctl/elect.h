@@ -20,6 +20,7 @@ struct elect {
     struct ctl_now *now;
     struct arena *arena;
     bool elr;        /* eligible leader replicas are kept */
+    bool reported;   /* a broker has sent log ends */
     int32_t back;    /* may lead from here on */
     int32_t gone;    /* may not: fenced, shutting down or unregistered */
     int32_t crashed; /* came back without an orderly end: its log may lack what was acknowledged */

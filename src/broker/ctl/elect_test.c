@@ -109,3 +109,83 @@ TEST(leaders_and_isr_follow_what_happens_to_brokers)
         rig_fini(&r);
     }
 }
+
+static void report(struct rig *r, int32_t id, int32_t last_epoch, int64_t end_offset)
+{
+    struct kp_broker_heartbeat_request_log_end end = {.topic_id = image_topic(&r->im, slice_cstr("t"))->id,
+                                                      .leader_epoch = rig_part(r)->leader_epoch,
+                                                      .last_epoch = last_epoch,
+                                                      .end_offset = end_offset};
+    r->end = &end;
+    (void)rig_beat(r, id, false, false);
+}
+
+static void begin_reporting(struct rig *r, uint64_t reporters, const char *what)
+{
+    int32_t ids[3] = {1, 2, 3};
+    rig_init(r, 1, true);
+    r->reporters = reporters;
+    rig_brokers(r, 3);
+    rig_create(r, ids, 3);
+    set(r, "min.insync.replicas", "2");
+    happen(r, what);
+}
+
+TEST(the_longest_log_leads_after_all_have_crashed)
+{
+    static const char *const orders[] = {"-1 -2 -3 *2 *3", "-1 -2 -3 *3 *2", "-1 *2 -3 *3", "-1 *2 *3"};
+    /* Broker 3, the last leader, ends at offset 100 in epoch 1. */
+    static const struct {
+        int32_t epoch, offset, leader;
+    } others[] = {{1, 101, 2}, {1, 100, 3}, {1, 99, 3}, {2, 90, 2}, {0, 200, 3}, {-1, 200, 2}, {-1, -1, 3}};
+    for (size_t i = 0; i < NELEMS(orders); i++)
+        for (size_t k = 0; k < NELEMS(others); k++) {
+            struct rig r;
+            begin_reporting(&r, UINT64_MAX, orders[i]);
+            report(&r, 3, 1, 100);
+            CHECK_STR(rig_state(&r), "leader -1 last 3,2 replicas 1,2,3");
+            report(&r, 2, others[k].epoch, others[k].offset);
+            CHECK(rig_part(&r)->leader == others[k].leader);
+            rig_fini(&r);
+        }
+}
+
+TEST(a_report_counts_neither_after_a_crash_nor_in_another_epoch)
+{
+    struct rig r;
+    begin_reporting(&r, UINT64_MAX, "-1 -2 -3 *2");
+    report(&r, 2, 1, 200);
+    happen(&r, "*2 *3");
+    report(&r, 3, 1, 100);
+    CHECK(rig_part(&r)->leader == -1);
+    report(&r, 2, 1, 50);
+    CHECK_STR(rig_state(&r), "leader 3 isr 3 last 2 replicas 1,2,3 recovering");
+    happen(&r, "*3");
+    report(&r, 3, 1, 60);
+    CHECK(rig_part(&r)->leader == -1);
+    rig_fini(&r);
+}
+
+TEST(the_last_eligible_replica_is_awaited_after_it_registers)
+{
+    struct rig r;
+    begin_reporting(&r, UINT64_MAX, "-1 -2 -3 *3");
+    report(&r, 3, 1, 100);
+    happen(&r, "*2");
+    CHECK(rig_part(&r)->leader == -1);
+    set(&r, "unclean.leader.election.enable", "true");
+    report(&r, 3, 1, 100);
+    CHECK_STR(rig_state(&r), "leader 3 isr 3 replicas 1,2,3 recovering");
+    rig_fini(&r);
+}
+
+TEST(brokers_that_cannot_report_are_not_awaited)
+{
+    for (int32_t id = 2; id <= 3; id++) {
+        struct rig r;
+        begin_reporting(&r, 1u << id, "-1 -2 -3 *2 *3");
+        report(&r, id, 1, 100);
+        CHECK(rig_part(&r)->leader == 3);
+        rig_fini(&r);
+    }
+}

@@ -66,7 +66,7 @@ int ctl_alter_partition(const struct elect *e, const struct image_topic *t, int3
 }
 
 /* ---- moves ---- */
-/* The new replicas that no election could need: not in sync, not eligible, and not the last leader. */
+/* The new replicas that no election could need: not in sync, not eligible, and not in last_elr. */
 static struct ids dispensable(struct arena *a, const struct image_part *p)
 {
     struct ids v = ids_minus(a, ids_of(p->adding, p->adding_n), ids_of(p->isr, p->isr_n));

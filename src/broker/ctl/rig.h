@@ -19,6 +19,9 @@ struct rig {
     struct ctl_now now;
     struct ctl_records rs;
     struct strbuf text;
+    /* Brokers that report log ends, a bit for each id, and the report in the next heartbeat. */
+    uint64_t reporters;
+    struct kp_broker_heartbeat_request_log_end *end;
     char why[IMAGE_WHY_BYTES];
 };
 #define RIG_SESSION_MS 9000
@@ -84,7 +87,7 @@ static inline int rig_register(struct rig *r, int32_t id, int n, const char *rac
     int64_t epoch;
     size_t known;
     const struct feature *k = features_known(&known);
-    ASSERT(known + 1 < NELEMS(f));
+    ASSERT(known + 2 < NELEMS(f));
     for (size_t i = 0; i < known; i++)
         f[i + 1] = (struct kp_broker_registration_request_feature){slice_cstr(k[i].name), k[i].min, k[i].max};
     kp_broker_registration_request_init(&q);
@@ -95,6 +98,9 @@ static inline int rig_register(struct rig *r, int32_t id, int n, const char *rac
     q.log_dirs = &dir;
     q.listeners_n = q.log_dirs_n = 1;
     q.features_n = (int32_t)known + 1;
+    if (id >= 0 && id < 64 && r->reporters >> id & 1)
+        f[q.features_n++] =
+            (struct kp_broker_registration_request_feature){slice_cstr(CTL_LOG_ENDS_FEATURE), 0, 1};
     q.rack = slice_cstr(rack);
     q.previous_broker_epoch = previous_epoch;
     strbuf_reset(&r->text);
@@ -112,6 +118,9 @@ static inline struct ctl_heartbeat rig_beat(struct rig *r, int32_t id, bool fenc
     q.broker_id = id;
     q.broker_epoch = image_broker(&r->im, id)->epoch;
     q.current_metadata_offset = r->now.offset - 1;
+    q.log_ends = r->end;
+    q.log_ends_n = r->end != NULL;
+    r->end = NULL;
     q.want_fence = fence;
     q.want_shut_down = stop;
     int rc = ctl_broker_heartbeat(&r->im, &r->now, &q, &r->rs, &out);

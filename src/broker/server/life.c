@@ -280,8 +280,7 @@ void server_end_shard(struct server *sv, int i)
     struct broker *b = &sv->brokers[i];
     if (i == 0) {
         b->on_metadata = NULL;
-        lifecycle_free(sv->lifecycle);
-        sv->lifecycle = NULL;
+        lifecycle_end(sv->lifecycle);
         introduction_free(sv->introduction);
         sv->introduction = NULL;
         if (b->ctl) controller_leave(b->ctl);
@@ -640,6 +639,7 @@ void server_fini(struct server *sv, struct os *os)
         sasl_rules_put(sv->logins[i]);
         token_keys_free(sv->token_keys[i]);
     }
+    lifecycle_free(sv->lifecycle);
     reload_free(sv->reload);
     limits_fini(&sv->limits);
     checkpoints_fini(&sv->checkpoints);

@@ -73,8 +73,8 @@ def node():
     """A folder whose node_modules has kafkajs and @confluentinc/kafka-javascript."""
     def install(d):
         shutil.copy(HERE + "/js/package.json", d)
-        # The binary is built here: prebuilt ones are not in the registry.
-        sh("npm", "install", "--no-audit", "--no-fund", "--prefix", d, timeout=900, env={"CKJS_LINKING": "dynamic"})
+        # The binary is built here: prebuilt ones are not in the registry. Optimizing it takes longer than the tests that use it.
+        sh("npm", "install", "--no-audit", "--no-fund", "--prefix", d, timeout=900, env={"CKJS_LINKING": "dynamic", "CFLAGS": "-O0 -g0", "CXXFLAGS": "-O0 -g0"})
     return once("js", read("js/package.json"), install)
 
 

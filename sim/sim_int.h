@@ -17,7 +17,8 @@ struct os {
     int64_t due_ns; /* the next timer */
     struct chain out[LOOPS_MAX];
     int out_n;
-    bool cut; /* the turn that runs */
+    bool cut;          /* the turn that runs */
+    uint64_t quiet_at; /* the value of wire_events when none of its sockets was last found ready */
     struct os_msg *inbox, *inbox_tail;
     int64_t (*visit)(void *owner);
     void *visit_owner;

@@ -74,6 +74,12 @@ static struct end *other(const struct end *e)
     return &x->ends[e == &x->ends[ASKED] ? HEARD : ASKED];
 }
 
+static void stir(const struct wire *x)
+{
+    for (int i = 0; i < 2; i++)
+        if (x->ends[i].machine) x->ends[i].machine->wire_events++;
+}
+
 /* The struct stays: packets may point to it, and a run's wires are few. */
 static void wire_reap(struct wire *x)
 {
@@ -100,6 +106,7 @@ static void arrive(void *arg, uint64_t tag)
     struct wire *x = p->wire;
     struct end *e = &x->ends[p->to];
     (void)tag;
+    stir(x);
     e->flying -= p->n;
     if (e->open && e->client.data) {
         if (p->end) {
@@ -129,6 +136,7 @@ static void send_packet(struct end *to, const void *p, size_t n, bool end)
 static void end_join(struct end *e, struct machine *m)
 {
     e->machine = m;
+    m->wire_events++;
     list_push_front(&m->ends, &e->of_machine);
 }
 /* It is closed, by whoever has it or because its process is gone. */
@@ -199,6 +207,7 @@ void wires_cut_clients(struct machine *m)
         if (x->ends[HEARD].machine != m || !x->ends[ASKED].open) continue;
         send_packet(&x->ends[ASKED], NULL, 0, true);
         if (x->ends[HEARD].open) x->ends[HEARD].hup = true;
+        stir(x);
     }
 }
 
@@ -214,6 +223,7 @@ static void told(void *arg, uint64_t tag)
     struct wire *x = arg;
     (void)tag;
     x->standing = true;
+    stir(x);
 }
 /* A simulated address is a machine's name behind an @, so that names go to os_resolve as elsewhere. */
 int os_connect(struct os *os, struct os_sock *s, const char *address, uint16_t port)
@@ -260,7 +270,7 @@ int os_listen(struct os *os, struct os_sock *s, const char *host, uint16_t port,
                            .os = os};
     listeners = l;
     s->fd = fd_new(NULL);
-    s->interest = OS_READABLE;
+    os_sock_interest(os, s, OS_READABLE);
     *port_out = port;
     return 0;
 }
@@ -297,14 +307,14 @@ int os_sock_attach(struct os *os, struct os_sock *s, int fd, unsigned interest)
     struct end *e = end_of_fd(fd);
     if (!e) return ERR_IO;
     s->fd = fd;
-    s->interest = (uint8_t)interest;
+    os_sock_interest(os, s, interest);
     e->sock = s;
     e->os = os;
     return 0;
 }
 void os_sock_interest(struct os *os, struct os_sock *s, unsigned interest)
 {
-    (void)os;
+    os->machine->wire_events++;
     s->interest = (uint8_t)interest;
 }
 ssize_t os_recv(struct os *os, struct os_sock *s, void *p, size_t n)
@@ -380,6 +390,7 @@ static bool waits(const struct listener *l)
 }
 bool wires_ready(struct os *os)
 {
+    if (os->quiet_at == os->machine->wire_events) return false;
     LIST_FOREACH(it, &os->machine->ends)
     {
         const struct end *e = LIST_ENTRY(it, struct end, of_machine);
@@ -387,10 +398,12 @@ bool wires_ready(struct os *os)
     }
     for (struct listener *l = listeners; l; l = l->next)
         if (l->os == os && waits(l)) return true;
+    os->quiet_at = os->machine->wire_events;
     return false;
 }
 void wires_turn(struct os *os, void *owner)
 {
+    if (os->quiet_at == os->machine->wire_events) return;
     /* A handler may close any socket, so the list is walked anew after each. */
     for (int done = 0; done < 256 && !os->cut; done++) {
         struct end *ready = NULL;

@@ -2,8 +2,8 @@
  * could differ between two runs (time, order, entropy, faults) is drawn from one seed, so a run can be had
  * again.
  *
- * The brokers are the real ones: net, api, part, log, grp, ctl, unmodified. Only src/io/os/linux.c is replaced,
- * by sim/os_sim.c (loops, sockets, pool), sim/disk.c (files) and sim/world.c (events). */
+ * The brokers are the real ones: net, api, part, log, grp, ctl, unmodified. Only src/io/os/linux.c is
+ * replaced, by sim/os_sim.c (loops, sockets, pool), sim/disk.c (files) and sim/world.c (events). */
 #ifndef MOLDAU_SIM_WORLD_H
 #define MOLDAU_SIM_WORLD_H
 
@@ -114,6 +114,7 @@ struct machine {
     bool up;                 /* a process runs on it */
     struct server *run;      /* if that is a broker */
     struct list ends;        /* of its connections, open ones: wire.c */
+    uint64_t wire_events;    /* counts the changes that can make one of its sockets ready */
     struct os **loops;
     struct shard **shards; /* one a loop */
     int loops_n;

@@ -88,20 +88,12 @@ void cli_options_free(struct cli_option *o)
     for (; o->name; o++) free(o->values);
 }
 
-char **cli_optional_value(int argc, char **argv, const char *name, const char *otherwise)
+void cli_optional_value(int argc, char **argv, const char *with_default)
 {
-    char **out = xcalloc((size_t)argc + 1, sizeof *out);
-    for (int i = 0; i < argc; i++) {
-        out[i] = argv[i];
-        if (strncmp(argv[i], "--", 2) != 0 || strcmp(argv[i] + 2, name) != 0 ||
-            (i + 1 < argc && argv[i + 1][0] != '-'))
-            continue;
-        struct strbuf b;
-        strbuf_init(&b);
-        strbuf_printf(&b, "--%s=%s", name, otherwise);
-        out[i] = b.s; /* lives as long as the process, as argv does */
-    }
-    return out;
+    struct slice bare = slice_of(with_default, strcspn(with_default, "="));
+    for (int i = 0; i < argc; i++)
+        if (slice_eq_cstr(bare, argv[i]) && (i + 1 == argc || argv[i + 1][0] == '-'))
+            argv[i] = (char *)(uintptr_t)with_default;
 }
 
 const char *cli_bootstrap(const struct cli_option *options)

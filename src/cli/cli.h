@@ -20,9 +20,9 @@ void cli_parse(int argc, char **argv, const char *usage, struct cli_option *opti
                int *rest_n);
 /* Frees what cli_parse put into the table; values lie in argv and stay. */
 void cli_options_free(struct cli_option *options);
-/* argv in which --name without a value got one; for options whose value may be left out. The caller frees the
- * array. */
-char **cli_optional_value(int argc, char **argv, const char *name, const char *otherwise);
+/* For an option whose value may be left out: replaces a bare --name in argv with the literal "--name=value".
+ */
+void cli_optional_value(int argc, char **argv, const char *with_default);
 /* The last value of an option, NULL if it was not given. */
 const char *cli_value(const struct cli_option *options, const char *name);
 bool cli_given(const struct cli_option *options, const char *name);

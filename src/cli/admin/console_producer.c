@@ -484,8 +484,8 @@ int console_producer_main(int argc, char **argv)
         {.name = "producer.config", .takes_value = true, .help = "the older name of --command-config"},
         {0},
     };
-    char **args = cli_optional_value(argc, argv, "compression-codec", "gzip");
-    cli_parse(argc, args, "This tool helps to read data from standard input and publish it to Kafka.", o,
+    cli_optional_value(argc, argv, "--compression-codec=gzip");
+    cli_parse(argc, argv, "This tool helps to read data from standard input and publish it to Kafka.", o,
               NULL, NULL);
     struct console_producer p = {
         .topic = cli_value(o, "topic"), .sync = cli_given(o, "sync"), .prompt = isatty(0)};
@@ -508,6 +508,5 @@ int console_producer_main(int argc, char **argv)
     cli_options_free(o);
     properties_free(&props);
     properties_free(&reader);
-    free(args);
     return rc;
 }

@@ -597,14 +597,12 @@ int consumer_groups_main(int argc, char **argv)
         REPORT_OPTION,
         {0},
     };
-    char **states = cli_optional_value(argc, argv, "state", ""),
-         **args = cli_optional_value(argc, states, "type", "");
-    cli_parse(argc, args,
+    cli_optional_value(argc, argv, "--state=");
+    cli_optional_value(argc, argv, "--type=");
+    cli_parse(argc, argv,
               "This tool helps to list all consumer groups, describe a consumer group, delete consumer group "
               "info, or reset consumer group offsets.",
               o, NULL, NULL);
-    free(states);
-    free(args);
     json_t *json = report_begin(cli_value(o, "output"), cli_given(o, "list") || cli_given(o, "describe"));
     if (cli_given(o, "validate-regex")) return validate_regex(cli_value(o, "validate-regex"));
     int n = 0;

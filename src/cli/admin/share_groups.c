@@ -514,12 +514,11 @@ int share_groups_main(int argc, char **argv)
         REPORT_OPTION,
         {0},
     };
-    char **args = cli_optional_value(argc, argv, "state", "");
-    usage_parse(argc, args,
+    cli_optional_value(argc, argv, "--state=");
+    usage_parse(argc, argv,
                 "usage: moldau share-groups --bootstrap-server HOST:PORT ACTION [OPTION]...\n"
                 "Lists, describes and deletes share groups, and manages their offsets.",
                 o, NULL, NULL);
-    free(args);
     struct tool t = {.o = o, .verbose = cli_given(o, "verbose")};
     int64_t timeout_ms = usage_number(o, "timeout", 0, 1, INT32_MAX);
     options_check(o);

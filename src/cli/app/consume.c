@@ -371,8 +371,8 @@ int consume_main(int argc, char **argv)
         RK_CONFIG_OPTION,
         {0},
     };
-    char **args = cli_optional_value(argc, argv, "print-metrics", "java");
-    cli_parse(argc, args,
+    cli_optional_value(argc, argv, "--print-metrics=java");
+    cli_parse(argc, argv,
               "usage: moldau app consume [OPTION]...\n"
               "Prints the values of a topic's records and commits them as selected by --commit.",
               o, NULL, NULL);
@@ -412,7 +412,6 @@ int consume_main(int argc, char **argv)
     properties_free(&user);
     spring_settings_free(&s);
     plan_free(&c.plan);
-    free(args);
     lines_fini(&c.shared.lines);
     return rc;
 }

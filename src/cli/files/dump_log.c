@@ -282,12 +282,11 @@ int dump_log_main(int argc, char **argv)
         {"share-group-state-decoder", false, "records of __share_group_state", NULL, 0},
         {NULL, false, NULL, NULL, 0},
     };
-    static const char string_decoder[] = "org.apache.kafka.tools.api.StringDecoder";
-    char **keyed = cli_optional_value(argc, argv, "key-decoder-class", string_decoder);
-    char **both = cli_optional_value(argc, keyed, "value-decoder-class", string_decoder);
+    cli_optional_value(argc, argv, "--key-decoder-class=org.apache.kafka.tools.api.StringDecoder");
+    cli_optional_value(argc, argv, "--value-decoder-class=org.apache.kafka.tools.api.StringDecoder");
     char **rest;
     int rest_n, rc = 0;
-    cli_parse(argc, both, "moldau dump-log: print the files of a log", o, &rest, &rest_n);
+    cli_parse(argc, argv, "moldau dump-log: print the files of a log", o, &rest, &rest_n);
     const char *files = cli_value(o, "files");
     if (!files) tool_usage_error("Missing required argument \"[files]\"");
     struct dump d;
@@ -321,12 +320,6 @@ int dump_log_main(int argc, char **argv)
     dump_fini(&d);
     free(list);
     free(rest);
-    for (int i = 0; i < argc; i++) { /* what cli_optional_value made */
-        if (both[i] != keyed[i]) free(both[i]);
-        if (keyed[i] != argv[i]) free(keyed[i]);
-    }
-    free(both);
-    free(keyed);
-    for (int i = 0; o[i].name; i++) free(o[i].values);
+    cli_options_free(o);
     return rc ? 1 : 0;
 }

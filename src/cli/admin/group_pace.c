@@ -1,79 +1,31 @@
 #include "admin/group_pace.h"
+#include "admin/share_state.h"
 #include "admin/streams_state.h"
-#include "kp/describe_share_group_offsets.h"
 #include "kp/fetch.h"
-#include "kp/share_group_describe.h"
 #include "monitor/tail.h"
 #include "os/blocking.h"
 
 #include <stdlib.h>
 
 /* ---- share groups ---- */
-static struct group_member share_member(struct admin *a,
-                                        const struct kp_share_group_describe_response_member *in)
-{
-    const struct kp_share_group_describe_response_topic_partitions *t = in->assignment.topic_partitions;
-    struct group_member m = {.id = in->member_id, .host = in->client_host, .client_id = in->client_id};
-    size_t n = 0;
-    for (int32_t i = 0; i < in->assignment.topic_partitions_n; i++) n += (size_t)t[i].partitions_n;
-    m.parts = arena_zalloc(&a->c.arena, n + 1, sizeof *m.parts);
-    for (int32_t i = 0; i < in->assignment.topic_partitions_n; i++)
-        for (int32_t k = 0; k < t[i].partitions_n; k++)
-            m.parts[m.parts_n++] = (struct topic_part){t[i].topic_name, t[i].partitions[k]};
-    return m;
-}
 
 /* Describes a group of any type. */
 static int pace_describe(struct admin *a, struct slice id, struct group_pace *p)
 {
-    const struct kp_share_group_describe_request req = {.group_ids = &id, .group_ids_n = 1};
-    struct kp_share_group_describe_response resp;
-    struct group_state *g = &p->group;
-    int rc = streams_or_group_describe(a, id, g);
+    int rc = streams_or_group_describe(a, id, &p->group);
     p->share = rc == ERR_GROUP_ID_NOT_FOUND;
     if (!p->share) return rc;
     struct slice why = arena_slice_dup(&a->c.arena, strbuf_slice(&a->why));
-    rc = group_call(a, g->coordinator, KP_API_SHARE_GROUP_DESCRIBE, -1, &req, &resp);
-    if (rc && rc != ERR_UNSUPPORTED_VERSION) return rc;
-    if (rc || resp.groups_n != 1 || resp.groups[0].error_code)
-        return admin_fail_code(a, KERR_GROUP_ID_NOT_FOUND, why);
-    g->state = resp.groups[0].group_state;
-    g->members_n = resp.groups[0].members_n;
-    g->members = arena_zalloc(&a->c.arena, (size_t)g->members_n + 1, sizeof *g->members);
-    for (int32_t i = 0; i < g->members_n; i++) g->members[i] = share_member(a, &resp.groups[0].members[i]);
-    return 0;
-}
-
-/* Start offsets as `committed` and lags as `answer`, by topic and partition. */
-static int share_lags(struct admin *a, const struct group_state *g, struct group_offsets *out)
-{
-    struct kp_describe_share_group_offsets_request_group group = {.group_id = g->id, .topics_n = -1};
-    const struct kp_describe_share_group_offsets_request req = {&group, 1};
-    struct kp_describe_share_group_offsets_response resp;
-    *out = (struct group_offsets){0};
-    int rc = group_call(a, g->coordinator, KP_API_DESCRIBE_SHARE_GROUP_OFFSETS, -1, &req, &resp);
-    if (rc || resp.groups_n != 1) return rc;
-    if (resp.groups[0].error_code)
-        return admin_fail_code(a, resp.groups[0].error_code, resp.groups[0].error_message);
-    for (int32_t i = 0; i < resp.groups[0].topics_n; i++) {
-        const struct kp_describe_share_group_offsets_response_topic *t = &resp.groups[0].topics[i];
-        for (int32_t k = 0; k < t->partitions_n; k++) {
-            struct group_offset *o = group_offset_add(
-                a, out, (struct topic_part){t->topic_name, t->partitions[k].partition_index});
-            if (t->partitions[k].error_code) continue;
-            o->committed = t->partitions[k].start_offset;
-            o->answer = t->partitions[k].lag;
-        }
-    }
-    if (out->n) qsort(out->v, (size_t)out->n, sizeof *out->v, topic_part_cmp);
-    return 0;
+    rc = share_state_get(a, id, &p->group);
+    bool missing = rc == ERR_GROUP_ID_NOT_FOUND || rc == ERR_UNSUPPORTED_VERSION;
+    return missing ? admin_fail_code(a, KERR_GROUP_ID_NOT_FOUND, why) : rc;
 }
 
 /* Reads the lags after the log ends, so that records arriving in between do not count as finished. */
 static int share_positions(struct admin *a, const struct group_state *g, struct pace_look *l)
 {
     struct group_offsets lags;
-    int rc = share_lags(a, g, &lags);
+    int rc = share_starts_get(a, g, &lags);
     for (int32_t i = 0; rc == 0 && i < l->at.n; i++) {
         const struct group_offset *o = group_offset_find(&lags, l->at.v[i].tp);
         if (o && o->answer >= 0) l->at.v[i].committed = max_i64(l->at.v[i].committed, l->end[i] - o->answer);
@@ -88,7 +40,8 @@ static int look(struct admin *a, const struct group_pace *p, struct slice topic,
     const struct group_state *g = &p->group;
     struct group_offsets committed;
     out->ms = os_now_mono_ms();
-    int rc = p->share ? share_lags(a, g, &committed) : group_committed(a, g->id, g->coordinator, &committed);
+    int rc =
+        p->share ? share_starts_get(a, g, &committed) : group_committed(a, g->id, g->coordinator, &committed);
     if (rc) return rc;
     for (int32_t i = 0; !p->share && i < g->members_n; i++)
         for (int32_t k = 0; k < g->members[i].parts_n; k++)

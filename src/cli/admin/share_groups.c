@@ -1,18 +1,14 @@
 /* moldau share-groups: kafka-share-groups.sh of Apache Kafka 4.4. Unlike Kafka's tool, it exits with 1 after
  * any failure. */
 #include "admin/group_reset.h"
-#include "base/text.h"
+#include "admin/group_tool.h"
+#include "admin/share_state.h"
 #include "cli/commands.h"
-#include "cli/report.h"
-#include "cli/usage.h"
 #include "kp/alter_share_group_offsets.h"
 #include "kp/delete_share_group_offsets.h"
-#include "kp/describe_share_group_offsets.h"
-#include "kp/share_group_describe.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #define COLUMN 15
 
@@ -46,107 +42,7 @@ static struct slice *tool_values(struct tool *t, const char *name, int32_t *n)
     return v;
 }
 
-/* Kafka's sentence, unless the broker has more to say than the code does. */
-static struct slice error_text(int16_t code, struct slice message)
-{
-    return message.n && !slice_eq_cstr(message, kafka_error_text(code)) ? message
-                                                                        : slice_cstr(group_error_text(code));
-}
-
-static int tool_check(struct tool *t, int16_t code, struct slice message)
-{
-    return code ? admin_fail_code(&t->a, code, error_text(code, message)) : 0;
-}
-
-static int wider(int width, struct slice s)
-{
-    return (int)max_size((size_t)width, s.n);
-}
-
-/* ---- asking ---- */
-
-static int coordinator_find(struct tool *t, struct slice id, int32_t *node)
-{
-    strbuf_reset(&t->a.why);
-    int rc = caller_group_coordinator(&t->a.c, id, node, &t->a.why);
-    if (rc) exception_of(err_kafka(rc), t->a.exception);
-    return rc;
-}
-
-static struct group_member member_of(struct tool *t, const struct kp_share_group_describe_response_member *in)
-{
-    const struct kp_share_group_describe_response_topic_partitions *v = in->assignment.topic_partitions;
-    struct group_member m = {
-        .id = in->member_id, .host = in->client_host, .client_id = in->client_id, .epoch = in->member_epoch};
-    for (int32_t i = 0; i < in->assignment.topic_partitions_n; i++) m.parts_n += v[i].partitions_n;
-    m.parts = tool_array(t, m.parts_n, sizeof *m.parts);
-    for (int32_t i = 0, at = 0; i < in->assignment.topic_partitions_n; i++)
-        for (int32_t k = 0; k < v[i].partitions_n; k++)
-            m.parts[at++] = (struct topic_part){v[i].topic_name, v[i].partitions[k]};
-    qsort(m.parts, (size_t)m.parts_n, sizeof *m.parts, topic_part_cmp);
-    return m;
-}
-
-static int state_get(struct tool *t, struct slice id, struct group_state *g)
-{
-    const struct kp_share_group_describe_request req = {.group_ids = &id, .group_ids_n = 1};
-    struct kp_share_group_describe_response resp;
-    *g = (struct group_state){.id = id};
-    int rc = coordinator_find(t, id, &g->coordinator);
-    if (rc == 0) rc = group_call(&t->a, g->coordinator, KP_API_SHARE_GROUP_DESCRIBE, -1, &req, &resp);
-    if (rc) return rc;
-    if (resp.groups_n != 1) return tool_check(t, KERR_UNKNOWN_SERVER_ERROR, KP_EMPTY);
-    g->state = resp.groups->group_state;
-    g->assignor = resp.groups->assignor_name;
-    g->epoch = resp.groups->group_epoch;
-    g->target_epoch = resp.groups->assignment_epoch;
-    g->members_n = resp.groups->members_n;
-    g->members = tool_array(t, g->members_n, sizeof *g->members);
-    for (int32_t i = 0; i < g->members_n; i++) g->members[i] = member_of(t, &resp.groups->members[i]);
-    qsort(g->members, (size_t)g->members_n, sizeof *g->members, slice_qsort_cmp);
-    return tool_check(t, resp.groups->error_code, resp.groups->error_message);
-}
-
-/* Each partition's start offset in `committed` and its lag in `answer`, sorted. */
-static int starts_get(struct tool *t, const struct group_state *g, struct group_offsets *out)
-{
-    struct kp_describe_share_group_offsets_request_group all = {.group_id = g->id, .topics_n = -1};
-    const struct kp_describe_share_group_offsets_request req = {&all, 1};
-    struct kp_describe_share_group_offsets_response resp;
-    int rc = group_call(&t->a, g->coordinator, KP_API_DESCRIBE_SHARE_GROUP_OFFSETS, -1, &req, &resp);
-    if (rc) return rc;
-    if (resp.groups_n != 1) return tool_check(t, KERR_UNKNOWN_SERVER_ERROR, KP_EMPTY);
-    for (int32_t i = 0; i < resp.groups->topics_n; i++)
-        for (int32_t k = 0; k < resp.groups->topics[i].partitions_n; k++) {
-            const struct kp_describe_share_group_offsets_response_partition *p =
-                &resp.groups->topics[i].partitions[k];
-            struct group_offset *x = group_offset_add(
-                &t->a, out, (struct topic_part){resp.groups->topics[i].topic_name, p->partition_index});
-            bool known = !p->error_code && p->start_offset >= 0;
-            x->error = p->error_code;
-            x->committed = known ? p->start_offset : -1;
-            x->leader_epoch = known ? p->leader_epoch : -1;
-            x->answer = known ? p->lag : -1;
-        }
-    if (out->n) qsort(out->v, (size_t)out->n, sizeof *out->v, topic_part_cmp);
-    return tool_check(t, resp.groups->error_code, resp.groups->error_message);
-}
-
 /* ---- list and describe ---- */
-
-static void print_list(struct tool *t, const struct group_listed *v, int32_t n)
-{
-    int width = COLUMN;
-    bool states = cli_given(t->o, "state");
-    for (int32_t i = 0; i < n; i++) width = wider(width, v[i].id);
-    if (states && !t->json) printf("%-*s STATE\n", width, "GROUP");
-    for (int32_t i = 0; i < n; i++)
-        if (t->json)
-            report_add(t->json, "{s:o, s:o}", "group", report_text(v[i].id), "state",
-                       report_text(v[i].state));
-        else if (states) printf("%-*.*s %.*s\n", width, SHOWN(v[i].id), SHOWN(v[i].state));
-        else printf("%.*s\n", SHOWN(v[i].id));
-}
 
 static void print_members(const struct tool *t, const struct group_state *g)
 {
@@ -172,10 +68,7 @@ static void print_members(const struct tool *t, const struct group_state *g)
 
 static void print_state(struct tool *t, const struct group_state *g)
 {
-    int port = 0;
-    const char *host = caller_node_host(&t->a.c, g->coordinator, &port);
-    struct slice node =
-        slice_cstr(arena_printf(&t->a.c.arena, "%s:%d  (%d)", host ? host : "-", port, g->coordinator));
+    struct slice node = group_tool_node(&t->a, g->coordinator, "  ");
     int group_w = wider(COLUMN, g->id), node_w = wider(25, node);
     printf("\n%-*s %-*s %-15s %s#MEMBERS\n", group_w, "GROUP", node_w, "COORDINATOR (ID)", "STATE",
            t->verbose ? "GROUP-EPOCH  ASSIGNMENT-EPOCH  " : "");
@@ -235,8 +128,8 @@ static int groups_describe(struct tool *t)
     for (int32_t i = 0; i < t->groups_n; i++) {
         struct group_state g;
         struct group_offsets starts = {0};
-        int rc = state_get(t, t->groups[i], &g);
-        if (rc == 0 && offsets) rc = starts_get(t, &g, &starts);
+        int rc = share_state_get(&t->a, t->groups[i], &g);
+        if (rc == 0 && offsets) rc = share_starts_get(&t->a, &g, &starts);
         if (rc) return rc;
         if (!t->json && !offsets && !g.members_n)
             fprintf(stderr, "\nShare group '%.*s' has no active members.\n", SHOWN(g.id));
@@ -253,7 +146,7 @@ static int groups_describe(struct tool *t)
 static int delete_group(struct tool *t, struct slice id)
 {
     struct group_state g;
-    int rc = state_get(t, id, &g);
+    int rc = share_state_get(&t->a, id, &g);
     if (rc == ERR_GROUP_ID_NOT_FOUND)
         return admin_fail(&t->a, "org.apache.kafka.common.errors.GroupIdNotFoundException",
                           "Group '%.*s' is not a share group.", SHOWN(id));
@@ -261,7 +154,7 @@ static int delete_group(struct tool *t, struct slice id)
     if (g.members_n)
         return admin_fail(&t->a, "org.apache.kafka.common.errors.GroupNotEmptyException",
                           "Share group '%.*s' is not EMPTY.", SHOWN(id));
-    return tool_check(t, group_delete(&t->a, id), KP_EMPTY);
+    return share_check(&t->a, group_delete(&t->a, id), KP_EMPTY);
 }
 
 static void groups_delete(struct tool *t)
@@ -289,14 +182,14 @@ static int offsets_delete(struct tool *t)
         t->groups[0], tool_array(t, t->topics_n, sizeof *req.topics), t->topics_n};
     struct kp_delete_share_group_offsets_response resp;
     int32_t node;
-    int width = COLUMN, rc = coordinator_find(t, req.group_id, &node);
+    int width = COLUMN, rc = share_coordinator(&t->a, req.group_id, &node);
     for (int32_t i = 0; i < t->topics_n; i++) {
         req.topics[i].topic_name = t->topics[i];
         width = wider(width, t->topics[i]);
     }
     if (rc == 0) rc = group_call(&t->a, node, KP_API_DELETE_SHARE_GROUP_OFFSETS, -1, &req, &resp);
     if (rc) return rc;
-    struct slice why = error_text(resp.error_code, resp.error_message);
+    struct slice why = share_error_text(resp.error_code, resp.error_message);
     t->refused = resp.error_code != 0;
     if (resp.error_code) printf("\nError: %.*s\n", SHOWN(why));
     printf("\n%-*s STATUS\n", width, "TOPIC");
@@ -306,7 +199,7 @@ static int offsets_delete(struct tool *t)
     qsort(resp.responses, (size_t)resp.responses_n, sizeof *resp.responses, slice_qsort_cmp);
     for (int32_t i = 0; i < resp.responses_n; i++) {
         const struct kp_delete_share_group_offsets_response_topic *x = &resp.responses[i];
-        why = x->error_code ? error_text(x->error_code, x->error_message) : KP_EMPTY;
+        why = x->error_code ? share_error_text(x->error_code, x->error_message) : KP_EMPTY;
         printf("%-*.*s %s%.*s\n", width, SHOWN(x->topic_name), x->error_code ? "Error: " : "Successful",
                SHOWN(why));
         t->refused |= x->error_code != 0;
@@ -321,7 +214,7 @@ static int plan_adopt(struct tool *t, struct slice from, struct group_offsets *p
 {
     struct group_offsets committed;
     int32_t node, kept = 0;
-    int rc = coordinator_find(t, from, &node);
+    int rc = share_coordinator(&t->a, from, &node);
     if (rc == 0) rc = group_committed(&t->a, from, node, &committed);
     if (rc) return rc;
     for (int32_t i = 0; i < plan->n; i++) {
@@ -348,9 +241,9 @@ static int plan_make(struct tool *t, const struct group_state *g, bool exists, s
     group_offsets_merge(plan, &twice);
     if (cli_given(t->o, "from-consumer-group"))
         return plan_adopt(t, slice_cstr(cli_value(t->o, "from-consumer-group")), plan);
-    if (exists) rc = starts_get(t, g, &starts);
+    if (exists) rc = share_starts_get(&t->a, g, &starts);
     for (int32_t i = 0; rc == 0 && i < starts.n; i++) {
-        if (cli_given(t->o, "to-current")) rc = tool_check(t, starts.v[i].error, KP_EMPTY);
+        if (cli_given(t->o, "to-current")) rc = share_check(&t->a, starts.v[i].error, KP_EMPTY);
         if (!t->topics_n) group_offset_add(&t->a, plan, starts.v[i].tp);
         if (starts.v[i].committed >= 0) *group_offset_add(&t->a, &known, starts.v[i].tp) = starts.v[i];
     }
@@ -372,11 +265,11 @@ static int plan_apply(struct tool *t, const struct group_state *g, struct group_
         parts[i] = (struct kp_alter_share_group_offsets_request_partition){x->tp.part, x->committed};
     }
     int rc = group_call(&t->a, g->coordinator, KP_API_ALTER_SHARE_GROUP_OFFSETS, -1, &req, &resp);
-    if (rc == 0) rc = tool_check(t, resp.error_code, resp.error_message);
+    if (rc == 0) rc = share_check(&t->a, resp.error_code, resp.error_message);
     for (int32_t i = 0; rc == 0 && i < resp.responses_n; i++)
         for (int32_t k = 0; rc == 0 && k < resp.responses[i].partitions_n; k++)
-            rc = tool_check(t, resp.responses[i].partitions[k].error_code,
-                            resp.responses[i].partitions[k].error_message);
+            rc = share_check(&t->a, resp.responses[i].partitions[k].error_code,
+                             resp.responses[i].partitions[k].error_message);
     return rc;
 }
 
@@ -384,7 +277,7 @@ static int offsets_reset(struct tool *t)
 {
     struct group_state g;
     struct group_offsets plan = {0};
-    int rc = state_get(t, t->groups[0], &g);
+    int rc = share_state_get(&t->a, t->groups[0], &g);
     if (rc && rc != ERR_GROUP_ID_NOT_FOUND) return rc;
     if (g.members_n) {
         fprintf(stderr, "Share group '%.*s' is not empty.\n", SHOWN(g.id));
@@ -404,58 +297,19 @@ static int offsets_reset(struct tool *t)
 
 /* ---- options ---- */
 
-static void options_states(struct tool *t)
-{
-    bool chosen[NELEMS(state_names)] = {0};
-    for (struct slice list = slice_cstr(usage_value(t->o, "state", "")), name;
-         text_take_name(&list, &name);) {
-        size_t k = 0;
-        while (k < NELEMS(chosen) && (strlen(state_names[k]) != name.n ||
-                                      strncasecmp(state_names[k], (const char *)name.p, name.n) != 0))
-            k++;
-        if (k == NELEMS(chosen))
-            usage_error("Invalid state list '%s'. Valid states are: Stable, Dead, Empty",
-                        cli_value(t->o, "state"));
-        if (!chosen[k]) t->states[t->states_n++] = slice_cstr(state_names[k]);
-        chosen[k] = true;
-    }
-    if (t->states_n && !cli_given(t->o, "list"))
-        usage_error("Option [describe] does not take a value for [state]");
-}
-
 static void options_check(const struct cli_option *o)
 {
-    static const char *const needs[][3] = {
-        /* an option, and one or two of which it needs one */
-        {"members", "describe"},
-        {"offsets", "describe"},
-        {"verbose", "describe"},
-        {"state", "describe", "list"},
-        {"dry-run", "reset-offsets"},
-        {"all-topics", "reset-offsets"},
-        {"topic", "reset-offsets", "delete-offsets"},
-        {"delete-offsets", "topic"},
-        {"delete-offsets", "group"},
-        {"reset-offsets", "group"},
+    static const struct option_need needs[] = {
+        {"all-topics", "reset-offsets", NULL}, {"topic", "reset-offsets", "delete-offsets"},
+        {"delete-offsets", "topic", NULL},     {"delete-offsets", "group", NULL},
+        {"reset-offsets", "group", NULL},
     };
-    usage_required(o, "bootstrap-server");
-    USAGE_EXACTLY_ONE(o, "list", "describe", "delete", "reset-offsets", "delete-offsets");
-    USAGE_AT_MOST_ONE(o, "members", "offsets", "state");
-    USAGE_AT_MOST_ONE(o, "list", "group");
-    for (size_t i = 0; i < NELEMS(needs); i++) {
-        const char *const *n = needs[i];
-        if (cli_given(o, n[0]) && !cli_given(o, n[1]) && !(n[2] && cli_given(o, n[2])))
-            usage_error("--%s needs --%s%s%s", n[0], n[1], n[2] ? " or --" : "", n[2] ? n[2] : "");
-    }
-    if (!cli_given(o, "list")) USAGE_EXACTLY_ONE(o, "group", "all-groups");
+    group_tool_check(o, needs, NELEMS(needs));
     if (!cli_given(o, "reset-offsets")) return;
-    USAGE_EXACTLY_ONE(o, "dry-run", "execute");
     USAGE_EXACTLY_ONE(o, "to-earliest", "to-latest", "to-current", "to-offset", "to-datetime", "by-duration",
                       "shift-by", "from-file", "from-consumer-group");
     usage_choice(o, !cli_given(o, "from-consumer-group"),
                  (const char *const[]){"topic", "all-topics", "from-file", NULL});
-    usage_number(o, "to-offset", 0, INT64_MIN, INT64_MAX);
-    usage_number(o, "shift-by", 0, INT64_MIN / 2, INT64_MAX / 2);
 }
 
 static int tool_run(struct tool *t)
@@ -471,7 +325,7 @@ static int tool_run(struct tool *t)
         struct group_listed *v;
         int rc = group_list(&t->a, t->states, t->states_n, &type, 1, &v, &t->groups_n);
         if (rc) return rc;
-        if (cli_given(t->o, "list")) print_list(t, v, t->groups_n);
+        if (cli_given(t->o, "list")) group_tool_print_list(t->o, t->json, v, t->groups_n);
         t->groups = tool_array(t, t->groups_n, sizeof *t->groups);
         for (int32_t i = 0; i < t->groups_n; i++) t->groups[i] = v[i].id;
         qsort(t->groups, (size_t)t->groups_n, sizeof *t->groups, slice_qsort_cmp);
@@ -483,9 +337,7 @@ static int tool_run(struct tool *t)
 int share_groups_main(int argc, char **argv)
 {
     struct cli_option o[] = {
-        USAGE_VALUE("bootstrap-server", "REQUIRED: the servers to connect to"),
-        USAGE_VALUE("command-config", "a file of client properties"),
-        USAGE_VALUE("timeout", "milliseconds to wait for a response (default: 30000)"),
+        GROUP_TOOL_CONNECTION_OPTIONS,
         USAGE_FLAG("list", "list the share groups"),
         USAGE_FLAG("describe", "show the start offsets and lag of groups, or their --members or --state"),
         USAGE_FLAG("delete", "delete groups that have no members"),
@@ -499,17 +351,7 @@ int share_groups_main(int argc, char **argv)
         USAGE_FLAG("offsets", "with --describe: start offsets and lag (the default)"),
         USAGE_VALUE("state", "with --describe: the state; with --list: states to show, stable,empty,dead"),
         USAGE_FLAG("verbose", "with --describe: also epochs"),
-        USAGE_FLAG("dry-run", "with --reset-offsets: only show the plan"),
-        USAGE_FLAG("execute", "with --reset-offsets: apply the plan"),
-        USAGE_FLAG("export", "with --reset-offsets: print the plan as CSV"),
-        USAGE_FLAG("to-earliest", "to the earliest offset"),
-        USAGE_FLAG("to-latest", "to the latest offset"),
-        USAGE_FLAG("to-current", "to the current start offset"),
-        USAGE_VALUE("to-offset", "to this offset"),
-        USAGE_VALUE("to-datetime", "to the first record since YYYY-MM-DDThh:mm:ss.sss"),
-        USAGE_VALUE("by-duration", "to the first record of the last PnDTnHnMnS"),
-        USAGE_VALUE("shift-by", "by this many records; negative moves back"),
-        USAGE_VALUE("from-file", "to the offsets in a CSV file: topic,partition,offset"),
+        GROUP_TOOL_RESET_OPTIONS("current start offset"),
         USAGE_VALUE("from-consumer-group", "to the offsets that this consumer group has committed"),
         REPORT_OPTION,
         {0},
@@ -522,7 +364,7 @@ int share_groups_main(int argc, char **argv)
     struct tool t = {.o = o, .verbose = cli_given(o, "verbose")};
     int64_t timeout_ms = usage_number(o, "timeout", 0, 1, INT32_MAX);
     options_check(o);
-    options_states(&t);
+    t.states_n = group_tool_states(o, state_names, NELEMS(state_names), t.states);
     t.json = report_begin(cli_value(o, "output"), cli_given(o, "list") || cli_given(o, "describe"));
     int rc = admin_open(&t.a, o, cli_value(o, "bootstrap-server"), NULL);
     if (timeout_ms) t.a.c.timeout_ms = timeout_ms;

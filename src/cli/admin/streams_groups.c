@@ -1,17 +1,14 @@
 /* moldau streams-groups: kafka-streams-groups.sh of Apache Kafka 4.4. Unlike Kafka's tool, it exits with 1
  * whenever a change was refused, and keeps the internal topics if the offsets could not be reset. */
 #include "admin/group_reset.h"
+#include "admin/group_tool.h"
 #include "admin/streams_state.h"
 #include "base/grow.h"
-#include "base/text.h"
 #include "cli/commands.h"
-#include "cli/report.h"
-#include "cli/usage.h"
 #include "kp/delete_topics.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #define DESCRIPTION_ERROR 2
 
@@ -19,6 +16,8 @@ typedef struct kp_streams_group_describe_response_member described_member;
 typedef struct kp_streams_group_describe_response_assignment described_assignment;
 typedef struct kp_streams_group_describe_response_task_ids described_ids;
 typedef struct kp_streams_group_describe_response_subtopology described_sub;
+
+static const char *const state_names[] = {"Empty", "NotReady", "Stable", "Assigning", "Reconciling", "Dead"};
 
 struct names {
     struct slice *v;
@@ -28,7 +27,9 @@ struct tool {
     struct admin a;
     const struct cli_option *o;
     json_t *json;
-    struct names groups, states;
+    struct names groups;
+    struct slice states[NELEMS(state_names)];
+    int32_t states_n;
     bool verbose, refused;
 };
 
@@ -65,35 +66,21 @@ static void names_add_option(struct names *l, const struct cli_option *o)
     for (int i = 0; i < o->n; i++) names_add(l, slice_cstr(o->values[i]));
 }
 
-static int wider(int width, struct slice s)
-{
-    return (int)max_size((size_t)width, s.n);
-}
-
 /* ---- list ---- */
 
 static int groups_find(struct tool *t, struct group_listed **v, int32_t *n)
 {
     const struct slice type = slice_cstr("streams");
-    return group_list(&t->a, t->states.v, t->states.n, &type, 1, v, n);
+    return group_list(&t->a, t->states, t->states_n, &type, 1, v, n);
 }
 
 static int groups_print(struct tool *t)
 {
     struct group_listed *v;
     int32_t n;
-    int width = 15, rc = groups_find(t, &v, &n);
-    bool states = cli_given(t->o, "state");
-    if (rc) return rc;
-    for (int32_t i = 0; i < n; i++) width = wider(width, v[i].id);
-    if (states && !t->json) printf("%-*s STATE\n", width, "GROUP");
-    for (int32_t i = 0; i < n; i++)
-        if (t->json)
-            report_add(t->json, "{s:o, s:o}", "group", report_text(v[i].id), "state",
-                       report_text(v[i].state));
-        else if (states) printf("%-*.*s %.*s\n", width, SHOWN(v[i].id), SHOWN(v[i].state));
-        else printf("%.*s\n", SHOWN(v[i].id));
-    return 0;
+    int rc = groups_find(t, &v, &n);
+    if (rc == 0) group_tool_print_list(t->o, t->json, v, n);
+    return rc;
 }
 
 /* ---- describe ---- */
@@ -142,10 +129,7 @@ static void print_members(const struct tool *t, const struct streams_state *s)
 
 static void print_state(struct tool *t, const struct group_state *g)
 {
-    int port = 0;
-    const char *host = caller_node_host(&t->a.c, g->coordinator, &port);
-    struct slice node =
-        slice_cstr(arena_printf(&t->a.c.arena, "%s:%d (%d)", host ? host : "-", port, g->coordinator));
+    struct slice node = group_tool_node(&t->a, g->coordinator, " ");
     int group_w = wider(15, g->id), node_w = wider(25, node), assignor_w = wider(15, g->assignor);
     if (!g->members_n) printf("\nError: Streams group '%.*s' has no active members.\n", SHOWN(g->id));
     printf("%-*s %-*s %-*s %-25s %s#MEMBERS\n", group_w, "GROUP", node_w, "COORDINATOR (ID)", assignor_w,
@@ -480,64 +464,26 @@ static int offsets_reset(struct tool *t)
 
 /* ---- options ---- */
 
-static void options_states(struct tool *t)
-{
-    static const char *const known[] = {"Empty", "NotReady", "Stable", "Assigning", "Reconciling", "Dead"};
-    for (struct slice list = slice_cstr(usage_value(t->o, "state", "")), name;
-         text_take_name(&list, &name);) {
-        size_t k = 0;
-        while (k < NELEMS(known) &&
-               (strlen(known[k]) != name.n || strncasecmp(known[k], (const char *)name.p, name.n) != 0))
-            k++;
-        if (k == NELEMS(known))
-            usage_error("Invalid state list '%s'. Valid states are: Empty, NotReady, Stable, Assigning, "
-                        "Reconciling, Dead",
-                        cli_value(t->o, "state"));
-        names_add(&t->states, slice_cstr(known[k]));
-    }
-    if (t->states.n && !cli_given(t->o, "list"))
-        usage_error("Option [describe] does not take a value for [state]");
-}
-
 static void options_check(struct tool *t)
 {
-    static const char *const needs[][3] = {
-        /* an option, and one or two of which it needs one */
-        {"members", "describe"},
-        {"offsets", "describe"},
-        {"topology", "describe"},
-        {"verbose", "describe"},
-        {"state", "describe", "list"},
-        {"dry-run", "reset-offsets"},
-        {"execute", "reset-offsets"},
+    static const struct option_need needs[] = {
+        {"topology", "describe", NULL},
+        {"execute", "reset-offsets", NULL},
         {"input-topic", "reset-offsets", "delete-offsets"},
         {"all-input-topics", "reset-offsets", "delete-offsets"},
-        {"delete-internal-topic", "execute"},
+        {"delete-internal-topic", "execute", NULL},
         {"delete-all-internal-topics", "execute", "delete"},
     };
     const struct cli_option *o = t->o;
-    usage_required(o, "bootstrap-server");
-    USAGE_EXACTLY_ONE(o, "list", "describe", "delete", "reset-offsets", "delete-offsets");
-    USAGE_AT_MOST_ONE(o, "members", "offsets", "state", "topology");
-    USAGE_AT_MOST_ONE(o, "list", "group");
-    for (size_t i = 0; i < NELEMS(needs); i++) {
-        const char *const *n = needs[i];
-        if (cli_given(o, n[0]) && !cli_given(o, n[1]) && !(n[2] && cli_given(o, n[2])))
-            usage_error("--%s needs --%s%s%s", n[0], n[1], n[2] ? " or --" : "", n[2] ? n[2] : "");
-    }
-    if (!cli_given(o, "list")) USAGE_EXACTLY_ONE(o, "group", "all-groups");
-    if (cli_given(o, "reset-offsets")) {
-        USAGE_EXACTLY_ONE(o, "dry-run", "execute");
+    group_tool_check(o, needs, NELEMS(needs));
+    if (cli_given(o, "reset-offsets"))
         USAGE_EXACTLY_ONE(o, "to-earliest", "to-latest", "to-current", "to-offset", "to-datetime",
                           "by-duration", "shift-by", "from-file");
-    }
     if (cli_given(o, "delete-offsets") || (cli_given(o, "reset-offsets") && !cli_given(o, "from-file")))
         USAGE_EXACTLY_ONE(o, "input-topic", "all-input-topics");
     if (cli_given(o, "delete-offsets") && tool_option(t, "group")->n != 1)
         usage_error("--delete-offsets needs exactly one --group");
-    usage_number(o, "to-offset", 0, INT64_MIN, INT64_MAX);
-    usage_number(o, "shift-by", 0, INT64_MIN / 2, INT64_MAX / 2);
-    options_states(t);
+    t->states_n = group_tool_states(o, state_names, NELEMS(state_names), t->states);
 }
 
 static int tool_run(struct tool *t)
@@ -559,9 +505,7 @@ static int tool_run(struct tool *t)
 int streams_groups_main(int argc, char **argv)
 {
     struct cli_option o[] = {
-        USAGE_VALUE("bootstrap-server", "REQUIRED: the servers to connect to"),
-        USAGE_VALUE("command-config", "a file of client properties"),
-        USAGE_VALUE("timeout", "milliseconds to wait for a response (default: 30000)"),
+        GROUP_TOOL_CONNECTION_OPTIONS,
         USAGE_FLAG("list", "list the streams groups"),
         USAGE_FLAG("describe", "show the lag of groups, or their --members or --state"),
         USAGE_FLAG("delete", "delete groups that have no members"),
@@ -576,17 +520,7 @@ int streams_groups_main(int argc, char **argv)
         USAGE_FLAG("topology", "with --describe: whether the broker has a description of the topology"),
         USAGE_VALUE("state", "with --describe: the state; with --list: states to show, stable,empty,..."),
         USAGE_FLAG("verbose", "with --describe: also epochs, offsets and target tasks"),
-        USAGE_FLAG("dry-run", "with --reset-offsets: only show the plan"),
-        USAGE_FLAG("execute", "with --reset-offsets: apply the plan"),
-        USAGE_FLAG("export", "with --reset-offsets: print the plan as CSV"),
-        USAGE_FLAG("to-earliest", "to the earliest offset"),
-        USAGE_FLAG("to-latest", "to the latest offset"),
-        USAGE_FLAG("to-current", "to the committed offset"),
-        USAGE_VALUE("to-offset", "to this offset"),
-        USAGE_VALUE("to-datetime", "to the first record since YYYY-MM-DDThh:mm:ss.sss"),
-        USAGE_VALUE("by-duration", "to the first record of the last PnDTnHnMnS"),
-        USAGE_VALUE("shift-by", "by this many records; negative moves back"),
-        USAGE_VALUE("from-file", "to the offsets in a CSV file: topic,partition,offset"),
+        GROUP_TOOL_RESET_OPTIONS("committed offset"),
         USAGE_VALUE("delete-internal-topic", "with --execute: also delete this topic"),
         USAGE_FLAG("delete-all-internal-topics",
                    "with --execute or --delete: also delete the internal topics"),
@@ -614,6 +548,5 @@ int streams_groups_main(int argc, char **argv)
     admin_close(&t.a);
     cli_options_free(o);
     free(t.groups.v);
-    free(t.states.v);
     return rc || t.refused;
 }

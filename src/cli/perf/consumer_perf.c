@@ -1,5 +1,5 @@
 /* moldau consumer-perf-test: kafka-consumer-perf-test.sh of Apache Kafka 4.4. */
-#include "perf/perf.h"
+#include "perf/perf_plan.h"
 #include "cli/java_date.h"
 #include "listen/ahead.h"
 #include "os/blocking.h"
@@ -12,9 +12,7 @@ struct consumed {
 };
 struct consumer_perf {
     struct perf_client client;
-    int64_t records_n, timeout_ms, report_ms;
-    const char *date_format;
-    bool detailed;
+    struct perf_plan plan;
     struct consumed now;
     int64_t joining_since_ms;
 };
@@ -34,10 +32,10 @@ static void consumer_perf_print(const struct consumer_perf *p, const struct cons
             wall_ms = os_now_wall_ms();
     double mb = (double)(p->now.bytes - since->bytes) / PERF_MB,
            records = (double)(p->now.records - since->records);
-    java_date_print(p->date_format, p->detailed ? wall_ms : wall_ms - ms);
+    java_date_print(p->plan.date_format, p->plan.detailed ? wall_ms : wall_ms - ms);
     printf(", ");
-    if (p->detailed) printf("0"); /* the thread id */
-    else java_date_print(p->date_format, wall_ms);
+    if (p->plan.detailed) printf("0"); /* the thread id */
+    else java_date_print(p->plan.date_format, wall_ms);
     printf(", %.4f, %.4f, %lld, %.4f, %lld, %lld, %.4f, %.4f\n", (double)p->now.bytes / PERF_MB,
            perf_rate(mb, ms), (long long)p->now.records, perf_rate(records, ms), (long long)join_ms,
            (long long)(ms - join_ms), perf_rate(mb, ms - join_ms), perf_rate(records, ms - join_ms));
@@ -52,7 +50,8 @@ static void consumer_perf_run(struct consumer_perf *p)
     ahead_init(&ahead, rd_kafka_conf(c->rk));
     p->now = start;
     p->joining_since_ms = start.at_ms;
-    while (perf_running(c) && p->now.records < p->records_n && p->now.at_ms - received_ms <= p->timeout_ms) {
+    while (perf_running(c) && p->now.records < p->plan.records_n &&
+           p->now.at_ms - received_ms <= p->plan.timeout_ms) {
         rd_kafka_message_t *m = perf_poll(c, 0); /* cheaper, since it reads no clock */
         if (!m) m = perf_poll(c, PERF_POLL_MS);
         p->now.at_ms = os_now_mono_rough_ms();
@@ -62,39 +61,23 @@ static void consumer_perf_run(struct consumer_perf *p)
         p->now.bytes += (int64_t)(m->len + m->key_len);
         ahead_polled(&ahead, c->rk, m);
         rd_kafka_message_destroy(m);
-        if (p->now.at_ms - reported.at_ms < p->report_ms) continue;
-        if (p->detailed) consumer_perf_print(p, &reported);
+        if (p->now.at_ms - reported.at_ms < p->plan.report_ms) continue;
+        if (p->plan.detailed) consumer_perf_print(p, &reported);
         reported = p->now;
         rd_kafka_poll(c->rk, 0);
     }
     p->now.at_ms = os_now_mono_ms();
-    if (perf_running(c) && p->now.records < p->records_n)
-        printf("WARNING: Exiting before consuming the expected number of records: timeout (%lld ms) "
-               "exceeded. You can use the --timeout option to increase the timeout.\n",
-               (long long)p->timeout_ms);
-    if (!p->detailed) consumer_perf_print(p, &start);
+    if (perf_running(c) && p->now.records < p->plan.records_n) perf_plan_timed_out(&p->plan);
+    if (!p->plan.detailed) consumer_perf_print(p, &start);
     if (c->keeps_metrics) perf_print_metrics(c, p->now.at_ms - start.at_ms);
 }
 
 static void consumer_perf_options(struct consumer_perf *p, const struct cli_option *o)
 {
-    struct strbuf date = {0};
     (void)USAGE_EXACTLY_ONE(o, "topic", "include");
-    (void)USAGE_AT_MOST_ONE(o, "consumer.config", "command-config");
-    (void)usage_number(o, "fetch-size", 0, 0, INT32_MAX);
     (void)usage_number(o, "socket-buffer-size", 0, -1, INT32_MAX);
-    p->records_n = usage_number(o, USAGE_EXACTLY_ONE(o, "messages", "num-records"), 0, 0, INT64_MAX);
-    p->timeout_ms = usage_number(o, "timeout", 10000, 0, INT64_MAX);
-    p->report_ms = usage_number(o, "reporting-interval", 5000, 1, INT64_MAX);
-    p->detailed = cli_given(o, "show-detailed-stats");
     p->client.keeps_metrics = cli_given(o, "print-metrics");
-    p->date_format = usage_value(o, "date-format", "yyyy-MM-dd HH:mm:ss:SSS");
-    if (!java_date_add(&date, p->date_format, 0))
-        usage_error("The date format '%s' is not supported.", p->date_format);
-    strbuf_fini(&date);
-    if (cli_given(o, "messages")) printf("Warning: --messages is deprecated. Use --num-records instead.\n");
-    if (cli_given(o, "consumer.config"))
-        printf("Warning: --consumer.config is deprecated. Use --command-config instead.\n");
+    perf_plan_read(&p->plan, &p->client, o);
 }
 
 static void consumer_perf_properties(struct perf_client *c, const struct cli_option *o)
@@ -103,10 +86,6 @@ static void consumer_perf_properties(struct perf_client *c, const struct cli_opt
     uint32_t unique;
     os_entropy(NULL, &unique, sizeof unique);
     snprintf(group, sizeof group, "perf-consumer-%u", unique);
-    perf_load_file(c, o, "consumer.config");
-    perf_load_file(c, o, "command-config");
-    perf_load_values(c, o, "command-property");
-    properties_set(&c->props, "bootstrap.servers", perf_bootstrap(o));
     properties_set(&c->props, "group.id", usage_value(o, "group", group));
     properties_set(&c->props, "receive.buffer.bytes", usage_value(o, "socket-buffer-size", "2097152"));
     properties_set(&c->props, "max.partition.fetch.bytes", usage_value(o, "fetch-size", "1048576"));
@@ -123,19 +102,12 @@ int consumer_perf_main(int argc, char **argv)
         PERF_BOOTSTRAP_OPTIONS,
         USAGE_VALUE("topic", "the topic to consume from"),
         USAGE_VALUE("include", "a regular expression of topics to consume from"),
-        USAGE_VALUE("num-records", "REQUIRED: the number of records"),
-        USAGE_VALUE("messages", "the older name of --num-records"),
+        PERF_PLAN_OPTIONS,
         USAGE_VALUE("group", "the consumer group (default: a new one)"),
         USAGE_FLAG("from-latest", "start at the end if the group has no offset yet"),
         USAGE_VALUE("fetch-size", "maximum bytes per partition and request (default: 1048576)"),
         USAGE_VALUE("socket-buffer-size", "the socket's receive buffer (default: 2097152)"),
-        USAGE_VALUE("timeout", "stop if no record arrives for this many milliseconds (default: 10000)"),
-        USAGE_VALUE("command-property", "a consumer property, as name=value"),
-        USAGE_VALUE("consumer.config", "the older name of --command-config"),
         USAGE_FLAG("show-detailed-stats", "print a line for each interval instead of a summary"),
-        USAGE_VALUE("reporting-interval", "that interval in milliseconds (default: 5000)"),
-        USAGE_VALUE("date-format", "a SimpleDateFormat pattern (default: yyyy-MM-dd HH:mm:ss:SSS)"),
-        USAGE_FLAG("hide-header", "omit the column names"),
         USAGE_FLAG("print-metrics", "print the client's metrics at the end"),
         USAGE_VALUE("threads", "accepted but ignored, as in Kafka 3"),
         USAGE_VALUE("num-fetch-threads", "accepted but ignored, as in Kafka 3"),
@@ -150,7 +122,7 @@ int consumer_perf_main(int argc, char **argv)
     if (!cli_given(o, "hide-header"))
         printf("%s, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, "
                "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec\n",
-               p.detailed ? "time, threadId" : "start.time, end.time");
+               p.plan.detailed ? "time, threadId" : "start.time, end.time");
     strbuf_printf(&pattern, "^(%s)$", usage_value(o, "include", ""));
     perf_subscribe(&p.client, usage_value(o, "topic", pattern.s));
     consumer_perf_run(&p);

@@ -1,5 +1,5 @@
 /* moldau share-consumer-perf-test: kafka-share-consumer-perf-test.sh of Apache Kafka 4.4. */
-#include "perf/perf.h"
+#include "perf/perf_plan.h"
 #include "cli/java_date.h"
 #include "cli/share_tool.h"
 #include "os/blocking.h"
@@ -11,9 +11,7 @@ struct tally {
     int64_t at_ms, records, bytes;
 };
 struct share_perf {
-    int64_t records_n, timeout_ms, report_ms;
-    const char *date_format;
-    bool detailed;
+    struct perf_plan plan;
     struct tally start;
     _Atomic int64_t records;
 };
@@ -28,9 +26,9 @@ struct share_reader {
 static void tally_print(const struct share_perf *p, const struct tally *since, const struct tally *now)
 {
     int64_t ms = now->at_ms - since->at_ms, shift_ms = os_now_wall_ms() - os_now_mono_ms();
-    java_date_print(p->date_format, since->at_ms + shift_ms);
+    java_date_print(p->plan.date_format, since->at_ms + shift_ms);
     printf(", ");
-    java_date_print(p->date_format, now->at_ms + shift_ms);
+    java_date_print(p->plan.date_format, now->at_ms + shift_ms);
     printf(", %.4f, %.4f, %.4f, %lld, %lld", (double)now->bytes / PERF_MB,
            perf_rate((double)(now->bytes - since->bytes) / PERF_MB, ms),
            perf_rate((double)(now->records - since->records), ms), (long long)now->records, (long long)ms);
@@ -43,8 +41,8 @@ static void reader_run(void *arg)
     struct tally reported = p->start;
     x->now = p->start;
     share_tool_start(&x->tool);
-    for (int64_t received_ms = p->start.at_ms; p->records < p->records_n &&
-                                               x->now.at_ms - received_ms <= p->timeout_ms &&
+    for (int64_t received_ms = p->start.at_ms; p->records < p->plan.records_n &&
+                                               x->now.at_ms - received_ms <= p->plan.timeout_ms &&
                                                share_tool_turn(&x->tool, INT32_MAX, PERF_POLL_MS);) {
         int64_t n = 0;
         for (struct share_record *r; (r = share_consumer_next(x->tool.consumer)) != NULL; n++) {
@@ -52,12 +50,12 @@ static void reader_run(void *arg)
             share_consumer_settle(x->tool.consumer, r, VERDICT_ACCEPT);
         }
         /* The run ends with its last record, not when the idle threads notice. */
-        if (n || p->records < p->records_n) x->now.at_ms = os_now_mono_ms();
+        if (n || p->records < p->plan.records_n) x->now.at_ms = os_now_mono_ms();
         if (!n) continue;
         received_ms = x->now.at_ms;
         x->now.records += n;
         p->records += n;
-        if (!p->detailed || received_ms - reported.at_ms < p->report_ms) continue;
+        if (!p->plan.detailed || received_ms - reported.at_ms < p->plan.report_ms) continue;
         flockfile(stdout);
         tally_print(p, &reported, &x->now);
         printf(" for share consumer %d\n", x->number);
@@ -104,10 +102,7 @@ static int share_perf_run(struct share_perf *p, const struct cli_option *o, stru
         tally_print(p, &p->start, &v[i].now);
         putchar('\n');
     }
-    if (!code && all.records < p->records_n)
-        printf("WARNING: Exiting before consuming the expected number of records: timeout (%lld ms) "
-               "exceeded. You can use the --timeout option to increase the timeout.\n",
-               (long long)p->timeout_ms);
+    if (!code && all.records < p->plan.records_n) perf_plan_timed_out(&p->plan);
     tally_print(p, &p->start, &all);
     putchar('\n');
     for (int i = 0; i < n && cli_given(o, "print-metrics"); i++) reader_print_metrics(&v[i]);
@@ -116,24 +111,7 @@ static int share_perf_run(struct share_perf *p, const struct cli_option *o, stru
 
 static void share_perf_options(struct share_perf *p, struct perf_client *c, const struct cli_option *o)
 {
-    struct strbuf date = {0};
-    (void)USAGE_AT_MOST_ONE(o, "consumer.config", "command-config");
-    (void)usage_number(o, "fetch-size", 0, 0, INT32_MAX);
-    p->records_n = usage_number(o, USAGE_EXACTLY_ONE(o, "messages", "num-records"), 0, 0, INT64_MAX);
-    p->timeout_ms = usage_number(o, "timeout", 10000, 0, INT64_MAX);
-    p->report_ms = usage_number(o, "reporting-interval", 5000, 1, INT64_MAX);
-    p->detailed = cli_given(o, "show-detailed-stats");
-    p->date_format = usage_value(o, "date-format", "yyyy-MM-dd HH:mm:ss:SSS");
-    if (!java_date_add(&date, p->date_format, 0))
-        usage_error("The date format '%s' is not supported.", p->date_format);
-    strbuf_fini(&date);
-    if (cli_given(o, "messages")) printf("Warning: --messages is deprecated. Use --num-records instead.\n");
-    if (cli_given(o, "consumer.config"))
-        printf("Warning: --consumer.config is deprecated. Use --command-config instead.\n");
-    perf_load_file(c, o, "consumer.config");
-    perf_load_file(c, o, "command-config");
-    perf_load_values(c, o, "command-property");
-    properties_set(&c->props, "bootstrap.servers", perf_bootstrap(o));
+    perf_plan_read(&p->plan, c, o);
     properties_set(&c->props, "group.id", usage_value(o, "group", "perf-share-consumer"));
     properties_set(&c->props, "fetch.max.bytes", usage_value(o, "fetch-size", "1048576"));
     properties_set(&c->props, "check.crcs", "false");
@@ -145,20 +123,13 @@ int share_perf_main(int argc, char **argv)
     struct cli_option o[] = {
         PERF_BOOTSTRAP_OPTIONS,
         USAGE_VALUE("topic", "REQUIRED: the topic to consume from"),
-        USAGE_VALUE("num-records", "REQUIRED: the number of records"),
-        USAGE_VALUE("messages", "the older name of --num-records"),
+        PERF_PLAN_OPTIONS,
         USAGE_VALUE("group", "the share group (default: perf-share-consumer)"),
         USAGE_VALUE("threads", "the number of consumers (default: 1)"),
         USAGE_VALUE("fetch-size", "maximum bytes per request (default: 1048576)"),
         USAGE_VALUE("socket-buffer-size", "accepted but ignored: the kernel sizes the buffer"),
-        USAGE_VALUE("timeout", "stop if no record arrives for this many milliseconds (default: 10000)"),
-        USAGE_VALUE("command-property", "a consumer property, as name=value"),
-        USAGE_VALUE("consumer.config", "the older name of --command-config"),
         USAGE_FLAG("show-consumer-stats", "also print a summary for each consumer"),
         USAGE_FLAG("show-detailed-stats", "also print a line for each consumer and interval"),
-        USAGE_VALUE("reporting-interval", "that interval in milliseconds (default: 5000)"),
-        USAGE_VALUE("date-format", "a SimpleDateFormat pattern (default: yyyy-MM-dd HH:mm:ss:SSS)"),
-        USAGE_FLAG("hide-header", "omit the column names"),
         USAGE_FLAG("print-metrics", "print the consumers' metrics at the end"),
         {0},
     };

@@ -131,6 +131,10 @@ class Consumers extends Differential {
         top(api, "of an old epoch", "{groupId:'c5',memberId:'a',generationIdOrMemberEpoch:1" + part);
         top(api, "of nobody", "{groupId:'c5',memberId:'b',generationIdOrMemberEpoch:2" + part);
         top(api, "of an administrator", "{groupId:'c5',memberId:'',generationIdOrMemberEpoch:-1" + part);
+        for (String member : new String[] {"a", "b", ""})
+            for (int epoch : new int[] {-1, 1, 2, 3})
+                one(api, 8, "too old, of '" + member + "' in epoch " + epoch,
+                    "{groupId:'c5',memberId:'" + member + "',generationIdOrMemberEpoch:" + epoch + part.replace("topicId:'$id:", "name:'"));
         String fetch = "topics:[{topicId:'$id:kip',partitionIndexes:[0,1]}]}]}";
         top("OffsetFetch", "of a member", "{groups:[{groupId:'c5',memberId:'a',memberEpoch:2," + fetch);
         top("OffsetFetch", "of another epoch", "{groups:[{groupId:'c5',memberId:'a',memberEpoch:4," + fetch);
@@ -188,6 +192,8 @@ class Consumers extends Differential {
         describe("both kinds", "c6");
         String part = ",topics:[{topicId:'$id:kip',partitions:[{partitionIndex:0,committedOffset:5,committedMetadata:'m'}]}]}";
         top("OffsetCommit", "of a classic member", generation("c6", "$m", "'$g'").replace("generationId", "generationIdOrMemberEpoch") + part);
+        one("OffsetCommit", 7, "of an old classic member",
+            generation("c6", "$m", "'$g'").replace("generationId", "generationIdOrMemberEpoch") + part.replace("topicId:'$id:", "name:'"));
         top("OffsetCommit", "of a classic member's past", generation("c6", "$m", "1").replace("generationId", "generationIdOrMemberEpoch") + part);
         beat("leaves them to themselves", who("c6", "a", -1));
         describe("downgraded", "c6");

@@ -45,7 +45,8 @@ class Member:
         until("tasks", lambda: equal(self.beat()["error_code"], 0) or self.tasks["active_tasks"])
         return self
 
-    def commit(self, topic, partition, offset=1, epoch=None):
-        r = self.w.call(8, 9, group_id=self.always["group_id"], member_id=self.always["member_id"], generation_id_or_member_epoch=epoch or self.epoch,
+    def commit(self, topic, partition, offset=1, epoch=None, version=9):
+        r = self.w.call(8, version, group_id=self.always["group_id"], member_id=self.always["member_id"],
+                        generation_id_or_member_epoch=epoch or self.epoch,
                         topics=[{"name": topic, "partitions": [{"partition_index": partition, "committed_offset": offset}]}])
         return r["topics"][0]["partitions"][0]["error_code"]

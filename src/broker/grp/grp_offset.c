@@ -7,6 +7,7 @@
  * topics that a stable consumer group no longer reads. */
 #include "grp/grp_int.h"
 #include "base/hash.h"
+#include "grp/grp_consumer.h"
 #include "grp/grp_kind.h"
 #include <stdlib.h>
 
@@ -278,6 +279,15 @@ static bool had_all_txn(const struct grp_ctx *c, const struct grp_group *g,
     return true;
 }
 
+/* Whether the sender is a member with an epoch of its own, which OffsetCommit carries from version 9 on. */
+static bool has_member_epoch(const struct grp_group *g, struct slice member_id, int error)
+{
+    if (error && !is_behind(g, error)) return false;
+    if (g->kind) return g->kind->members(g) > 0; /* only an empty group accepts an outsider */
+    const struct grp_reader *m = g->consumer ? grp_reader_find(g, member_id) : NULL;
+    return m && !m->classic;
+}
+
 void grp_on_offset_commit(struct grp_ctx *c)
 {
     const struct kp_offset_commit_request *q = c->ev->offset_commit;
@@ -293,6 +303,7 @@ void grp_on_offset_commit(struct grp_ctx *c)
     /* A consumer without group management, or an administrator: the group is only a name for offsets. */
     if (!g) g = grp_create(c, q->group_id);
     int error = commit_error(g, q->member_id, q->group_instance_id, generation, false);
+    if (w->version < 9 && has_member_epoch(g, q->member_id, error)) error = KERR_UNSUPPORTED_VERSION;
     if (is_behind(g, error) && had_all(c, g, q)) error = KERR_NONE;
     if (error) {
         grp_note(c, GRP_COMMIT_REFUSED, q->group_id, grp_member_find(g, q->member_id), error, 1);

@@ -29,7 +29,7 @@ static struct cli_option options[] = {
     {.name = "watch", .help = "show a live table instead of serving HTTP"},
     {.name = "record",
      .takes_value = true,
-     .help = "append the output of consumer-groups --describe for this group to "
+     .help = "append the offsets and lag of this consumer, share or streams group to "
              "GROUP_consumer_group_offset.log every 10 s"},
     {.name = "seconds",
      .takes_value = true,

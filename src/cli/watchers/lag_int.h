@@ -7,7 +7,7 @@
 
 /* Each gives the exit code. */
 int lag_explain(const struct cli_option *options, const char *group);
-/* Appends the time, the text of consumer-groups --describe and an empty line to
+/* Appends the time, the group's offsets and lag, and an empty line to
  * GROUP_consumer_group_offset.log, again and again, until it is told to stop. */
 int lag_record(const struct cli_option *options, const char *group);
 /* A table in the terminal that goes on. */

@@ -1,4 +1,6 @@
 #include "watchers/lag_int.h"
+#include "admin/share_state.h"
+#include "admin/streams_state.h"
 #include "os/blocking.h"
 #include "os/child.h"
 #include "cli/rk_tool.h"
@@ -11,12 +13,36 @@
 #define PAGE_BYTES_MAX (64 << 20)
 extern char **environ;
 
-/* What the same program prints for consumer-groups --describe. */
-static int describe(const struct cli_option *options, const char *group, struct strbuf *out)
+static bool is_other_type(int rc)
+{
+    return rc == ERR_GROUP_ID_NOT_FOUND || rc == ERR_UNSUPPORTED_VERSION;
+}
+
+/* The command that describes a group of this one's type, or `otherwise` if the cluster does not say. */
+static const char *group_tool(const struct cli_option *options, struct slice group, const char *otherwise)
+{
+    struct admin a;
+    struct group_state share;
+    struct streams_state streams;
+    const char *tool = "share-groups";
+    int rc = admin_open(&a, options, cli_bootstrap(options), NULL);
+    a.c.timeout_ms = EVERY_MS;
+    if (rc == 0) rc = share_state_get(&a, group, &share);
+    if (is_other_type(rc)) {
+        rc = streams_state_get(&a, group, false, &streams);
+        tool = "streams-groups";
+    }
+    admin_close(&a);
+    if (is_other_type(rc)) return "consumer-groups";
+    return rc ? otherwise : tool;
+}
+
+/* Collects the output of `moldau TOOL --describe`. */
+static int describe(const struct cli_option *options, const char *tool, const char *group, struct strbuf *out)
 {
     const char *server = cli_bootstrap(options), *config = cli_value(options, "command-config");
     char *argv[] = {"/proc/self/exe",
-                    "consumer-groups",
+                    (char *)(uintptr_t)tool,
                     "--bootstrap-server",
                     (char *)(uintptr_t)server,
                     "--describe",
@@ -45,15 +71,18 @@ int lag_record(const struct cli_option *options, const char *group)
     for (char *p = path; (p = strchr(p, '/')) != NULL;)
         *p = '_'; /* a group may be called so, a file may not */
     int64_t every = tool_number(options, "seconds", EVERY_MS / 1000, 1, 86400) * 1000;
+    const char *tool = "consumer-groups";
     rk_catch_signals();
     while (!rk_signal) {
+        tool = group_tool(options, slice_cstr(group), tool);
+        if (rk_signal) break;
         struct strbuf text;
         time_t now = (time_t)(os_now_wall_ms() / 1000);
         struct tm tm;
         strbuf_init(&text);
         localtime_r(&now, &tm);
         strftime(stamp, sizeof stamp, "%Y-%m-%d %H:%M:%S", &tm);
-        describe(options, group, &text); /* a failure stands in the file, or on our error stream */
+        describe(options, tool, group, &text); /* a failure stands in the file, or on our error stream */
         FILE *f = fopen(path, "a");
         if (!f || fprintf(f, "%s\n%s\n", stamp, strbuf_cstr(&text)) < 0 || fclose(f)) {
             fprintf(stderr, "moldau lag: %s cannot be written: %s\n", path, os_why());

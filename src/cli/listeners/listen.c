@@ -303,6 +303,48 @@ static int topics_of(const struct cli_option *o, const struct spring_settings *s
     return n || !spring_use(s, default_topic) ? n : add_topics(s->default_topic, out, n);
 }
 
+/* Takes the clients' configurations in r, whether or not it succeeds. */
+static int listener_open(struct listener *l, const struct runtime_options *r, const char *once,
+                         const struct spring_settings *s, struct strbuf *why)
+{
+    if (once) os_make_private(once);
+    if (once && !(l->once = once_open(once, why))) {
+        if (r->consumer) rd_kafka_conf_destroy(r->consumer);
+        if (r->producer) rd_kafka_conf_destroy(r->producer);
+        return ERR_IO;
+    }
+    /* Polling continues while handlers run, so their duration does not matter to the group. */
+    if (r->consumer)
+        (void)advice_give(&(struct advice){.conf = r->consumer,
+                                           .topics = r->topics,
+                                           .topics_n = r->topics_n,
+                                           .group = r->group,
+                                           .group_written = spring_group_written(s, r->group),
+                                           .consumers_n = 1,
+                                           .warn = rk_warn});
+    return runtime_new(r, &l->runtime, why);
+}
+
+/* Returns the exit code. */
+static int listener_run(struct listener *l, const struct runtime_options *r, const struct cli_option *o,
+                        const struct spring_settings *s, const struct properties *given)
+{
+    struct strbuf why = {0};
+    int code = 1;
+    if (cli_given(o, "share")) l->share = listen_share_new(o, given, r);
+    if (listener_open(l, r, cli_value(o, "once-file"), s, &why) == 0) {
+        l->state = l->handlers->open(l);
+        code = serve(l);
+        runtime_free(l->runtime);
+        l->handlers->close(l->state);
+    } else {
+        rk_say("ERROR", "%s", strbuf_cstr(&why));
+        if (l->share) listen_share_free(l->share);
+    }
+    strbuf_fini(&why);
+    return code;
+}
+
 int listen_main(int argc, char **argv)
 {
     struct cli_option o[] = {
@@ -433,36 +475,12 @@ int listen_main(int argc, char **argv)
     r.returned = listen_share_returned;
     r.say = listener_say;
     r.arg = &l;
-    struct strbuf why;
-    strbuf_init(&why);
-    const char *once = cli_value(o, "once-file");
     l.once_by = cli_value(o, "once-by");
-    if (!once != !l.once_by) tool_usage_error("--once-file and --once-by must be used together");
+    if (cli_given(o, "once-file") != cli_given(o, "once-by"))
+        tool_usage_error("--once-file and --once-by must be used together");
     rk_catch_signals();
-    if (once) os_make_private(once);
-    if (once && !(l.once = once_open(once, &why))) {
-        rk_say("ERROR", "%s", strbuf_cstr(&why));
-        return 1;
-    }
-    if (share) l.share = listen_share_new(o, &given, &r);
+    int rc = listener_run(&l, &r, o, &s, &given);
     properties_free(&given);
-    /* Polls go on while handlers run, so how long they take is no matter to the group. */
-    if (!share)
-        (void)advice_give(&(struct advice){.conf = r.consumer,
-                                           .topics = r.topics,
-                                           .topics_n = r.topics_n,
-                                           .group = group,
-                                           .group_written = spring_group_written(&s, group),
-                                           .consumers_n = 1,
-                                           .warn = rk_warn});
-    if (runtime_new(&r, &l.runtime, &why)) {
-        rk_say("ERROR", "%s", strbuf_cstr(&why));
-        return 1;
-    }
-    l.state = l.handlers->open(&l);
-    int rc = serve(&l);
-    runtime_free(l.runtime);
-    l.handlers->close(l.state);
     free(l.fds);
     once_close(l.once);
     free(l.deferred);
@@ -471,6 +489,5 @@ int listen_main(int argc, char **argv)
     free(topics);
     cli_options_free(o);
     spring_settings_free(&s);
-    strbuf_fini(&why);
     return rc;
 }

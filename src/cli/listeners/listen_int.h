@@ -70,6 +70,8 @@ int listen_share_fd(const struct listen_share *s, int64_t *wait_ms);
 /* Both return false if the consumer has failed. Close it after runtime_stopped. */
 bool listen_share_step(struct listener *l);
 bool listen_share_close(struct listener *l);
+/* The same when no record is held. */
+bool listen_share_free(struct listen_share *s);
 
 /* listen_decode.c. Decodes a task's record and passes it to the handlers, fails it, or holds it back. */
 void listen_decode(struct listener *l, struct task *t);

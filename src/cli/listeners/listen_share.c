@@ -140,9 +140,14 @@ bool listen_share_close(struct listener *l)
     }
     runtime_flush(l->runtime);
     LIST_FOREACH(it, &s->fed) runtime_withdraw(LIST_ENTRY(it, struct fed_record, link)->task);
+    l->share = NULL;
+    return listen_share_free(s);
+}
+
+bool listen_share_free(struct listen_share *s)
+{
     bool ok = share_tool_fini(&s->tool) != 1;
     properties_free(&s->props);
     free(s);
-    l->share = NULL;
     return ok;
 }

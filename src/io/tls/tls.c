@@ -140,28 +140,32 @@ void tls_rest(struct tls *t)
 }
 
 /* ---- the handshake ---- */
-static void explain(const struct tls *t, struct strbuf *why)
+int tls_explain(const struct tls *t, struct strbuf *why)
 {
     long verified = t->o->SSL_get_verify_result(t->ssl);
     unsigned long e = t->o->ERR_get_error();
     const char *reason = e ? t->o->ERR_reason_error_string(e) : NULL;
     if (verified != X509_V_OK) strbuf_add_cstr(why, t->o->X509_verify_cert_error_string(verified));
-    else if (t->eof || !reason) strbuf_add_cstr(why, "the peer closed the connection");
-    else strbuf_add_cstr(why, reason);
+    else if (reason && !t->eof) strbuf_add_cstr(why, reason);
+    else {
+        strbuf_add_cstr(why, "the peer closed the connection");
+        return ERR_EOF;
+    }
+    return ERR_IO;
 }
 int tls_handshake(struct tls *t, struct os *os, struct os_sock *s, struct strbuf *why)
 {
     begin(t, os, s);
     int rc = t->o->SSL_do_handshake(t->ssl), wants = rc == 1 ? 0 : t->o->SSL_get_error(t->ssl, rc);
     if (wants && wants != SSL_ERROR_WANT_READ) {
-        explain(t, why);
+        rc = tls_explain(t, why);
         (void)!tls_flush(t, os, s); /* an alert */
-        return ERR_IO;
+        return rc;
     }
     int out = tls_flush(t, os, s);
     if (out && out != ERR_BUSY) {
         strbuf_add_cstr(why, "the peer closed the connection");
-        return ERR_IO;
+        return ERR_EOF;
     }
     return wants ? ERR_BUSY : 0;
 }

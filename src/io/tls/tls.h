@@ -41,8 +41,10 @@ struct tls;
 struct tls *tls_new(struct tls_context *c, const char *host);
 void tls_free(struct tls *t);
 
-/* 0: the connection is safe to use; ERR_BUSY: go on when the socket is ready; ERR_IO with why. */
+/* 0: the connection is safe to use; ERR_BUSY: go on when the socket is ready; otherwise as tls_explain. */
 int tls_handshake(struct tls *t, struct os *os, struct os_sock *s, struct strbuf *why) MUST_USE;
+/* Says why the call just made has failed. Returns ERR_EOF if the connection was merely lost, else ERR_IO. */
+int tls_explain(const struct tls *t, struct strbuf *why) MUST_USE;
 /* Whether it has answered the other side, which takes most of a handshake's work. */
 bool tls_spoke(const struct tls *t);
 /* While it is on, the library has little memory for what comes, and wipes it once it was given: for

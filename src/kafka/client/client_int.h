@@ -87,6 +87,7 @@ struct coordinator {
 struct client {
     struct shard *shard;
     struct client_conf conf;
+    bool served; /* a server has answered more than a greeting or a login */
     bool taught; /* nobody is asked who the nodes are */
     struct list peers;
     struct list waiting; /* calls without a peer: for a route, or for their next attempt */

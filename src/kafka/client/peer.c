@@ -283,7 +283,9 @@ static void login_answered(struct client_peer *p)
     strbuf_init(&why);
     if (p->login_call.key == KP_API_SASL_HANDSHAKE) {
         const struct kp_sasl_handshake_response *r = &p->login_resp.handshake;
-        if (r->error_code) {
+        if (r->error_code && !r->mechanisms_n)
+            strbuf_add_cstr(&why, "the listener does not use SASL; check security.protocol");
+        else if (r->error_code) {
             strbuf_printf(&why, "it does not offer %s, only",
                           sasl_mechanism_name(p->client->conf.security->login.mechanism));
             for (int32_t i = 0; i < r->mechanisms_n; i++)
@@ -427,6 +429,7 @@ static void answer(struct client_peer *p)
     bool own = call == &p->hello || call == &p->login_call;
     call->peer = own ? p : NULL;
     call->answered_by = p->id;
+    p->client->served |= !own && call->key != KP_API_API_VERSIONS;
     if (call == &p->hello) greeted(p);
     else if (own) login_answered(p);
     else call_answered(call);
@@ -449,6 +452,38 @@ static bool answer_begins(struct client_peer *p)
     return true;
 }
 
+/* A listener with another security protocol closes or resets the connection without saying why. */
+static void peer_lost(struct client_peer *p, int rc, const char *why)
+{
+    struct strbuf text = {0};
+    strbuf_add_cstr(&text, why);
+    bool suspect = p->client->conf.impatient && !p->client->served;
+    if (suspect) strbuf_add_cstr(&text, " (check that security.protocol matches the listener)");
+    peer_break(p, suspect ? ERR_EOF : rc, strbuf_cstr(&text));
+    strbuf_fini(&text);
+}
+
+/* rc: of tls_explain. A lost connection is not a refusal: the broker may be restarting. In TLS 1.3, a
+ * client's certificate is refused only after the handshake, in place of the first response. */
+static void peer_tls_failed(struct client_peer *p, int rc, const char *reason)
+{
+    struct strbuf why = {0};
+    strbuf_printf(&why, "TLS failed: %s", reason);
+    if (rc == ERR_EOF) peer_lost(p, ERR_IO, why.s);
+    else peer_break(p, p->state == PEER_READY ? ERR_IO : ERR_SASL_AUTHENTICATION_FAILED, why.s);
+    strbuf_fini(&why);
+}
+
+static void peer_read_failed(struct client_peer *p)
+{
+    struct strbuf why = {0};
+    if (p->tls) {
+        int rc = tls_explain(p->tls, &why);
+        peer_tls_failed(p, rc, strbuf_cstr(&why));
+    } else peer_lost(p, ERR_IO, os_why());
+    strbuf_fini(&why);
+}
+
 static void peer_read(struct client_peer *p)
 {
     struct os *os = p->client->shard->os;
@@ -465,7 +500,8 @@ static void peer_read(struct client_peer *p)
         ssize_t n = p->tls ? tls_recv(p->tls, os, &p->sock, to, left) : os_recv(os, &p->sock, to, left);
         if (n == ERR_BUSY) return;
         if (n <= 0) {
-            peer_break(p, n ? ERR_IO : ERR_EOF, n ? os_why() : "it closed the connection");
+            if (n) peer_read_failed(p);
+            else peer_lost(p, ERR_EOF, "it closed the connection");
             return;
         }
         if (head) p->head_n += (size_t)n;
@@ -477,22 +513,16 @@ static void peer_read(struct client_peer *p)
 static void shake_hands(struct client_peer *p)
 {
     struct os *os = p->client->shard->os;
-    struct strbuf why, what;
-    strbuf_init(&why);
-    strbuf_init(&what);
-    int rc = tls_handshake(p->tls, os, &p->sock, &what);
+    struct strbuf why = {0};
+    int rc = tls_handshake(p->tls, os, &p->sock, &why);
     if (rc == 0) {
         p->state = PEER_GREETING;
         greet(p, GREETING_VERSION);
     } else if (rc == ERR_BUSY) {
         bool full = tls_flush(p->tls, os, &p->sock) == ERR_BUSY;
         os_sock_interest(os, &p->sock, full ? OS_READABLE | OS_WRITABLE : OS_READABLE);
-    } else {
-        strbuf_printf(&why, "TLS failed: %s", strbuf_cstr(&what));
-        peer_break(p, ERR_SASL_AUTHENTICATION_FAILED, strbuf_cstr(&why));
-    }
+    } else peer_tls_failed(p, rc, strbuf_cstr(&why));
     strbuf_fini(&why);
-    strbuf_fini(&what);
 }
 
 static void peer_ready(struct os_sock *s, unsigned events, void *owner)

@@ -98,11 +98,12 @@ int client_security_new(struct os *os, client_setting_cb *cb, const void *arg, s
 {
     const struct settings s = {os, cb, arg, why};
     const char *protocol = get(&s, "security.protocol");
-    bool ssl = protocol && strstr(protocol, "SSL"), has_sasl = protocol && strncmp(protocol, "SASL_", 5) == 0;
+    bool ssl = protocol && strcasestr(protocol, "SSL"),
+         has_sasl = protocol && strncasecmp(protocol, "SASL_", 5) == 0;
     *out = NULL;
-    if (!protocol || strcmp(protocol, "PLAINTEXT") == 0) return 0;
-    if (strcmp(protocol, "SSL") != 0 && strcmp(protocol, "SASL_SSL") != 0 &&
-        strcmp(protocol, "SASL_PLAINTEXT") != 0) {
+    if (!protocol || strcasecmp(protocol, "PLAINTEXT") == 0) return 0;
+    if (strcasecmp(protocol, "SSL") != 0 && strcasecmp(protocol, "SASL_SSL") != 0 &&
+        strcasecmp(protocol, "SASL_PLAINTEXT") != 0) {
         strbuf_printf(why, "security.protocol=%s: it must be one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL",
                       protocol);
         return ERR_INVALID_CONFIG;

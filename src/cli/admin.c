@@ -137,7 +137,7 @@ void exception_of(int16_t code, char out[128])
         }
     const char *s = kafka_error_name(code);
     size_t len = strlen(s);
-    if (len > 7 && strcmp(s + len - 7, "_FAILED") == 0 && strstr(s, "AUTHORIZATION")) len -= 7;
+    if (len > 7 && strcmp(s + len - 7, "_FAILED") == 0 && strstr(s, "AUTH")) len -= 7;
     for (size_t i = 0; i < len && at < sizeof name - 1; i++) {
         char c = s[i];
         if (c != '_') name[at++] = (char)(upper || c < 'A' || c > 'Z' ? c : c + 32);

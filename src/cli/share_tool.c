@@ -132,9 +132,12 @@ void share_tool_set_start(struct share_tool *t, const char *where)
 {
     struct strbuf why = {0};
     bool warned = false;
+    int64_t until_ms = 0;
     for (int rc; !rk_signal && (rc = start_try(t, where, &why)) != 0; strbuf_reset(&why)) {
         bool refused = rc > ERR_IO && !kafka_error_retriable(err_kafka(rc));
-        if (refused)
+        if (rc == ERR_GROUP_AUTHORIZATION_FAILED)
+            strbuf_add_cstr(&why, " (it needs the DescribeConfigs and AlterConfigs permissions)");
+        if (refused || share_hang_ups_persist(&until_ms, rc, os_now_mono_ms(), t->conf.client.timeout_ms))
             cli_die("Cannot set " START_SETTING "=%s for group %s: %s", where, t->conf.group,
                     strbuf_cstr(&why));
         if (why.n && !warned) rk_say("WARN", "%s; retrying", why.s);
@@ -186,7 +189,7 @@ int share_tool_fini(struct share_tool *t)
         share_tool_turn(t, 0, RETRY_MS);
     int rc = share_consumer_failure(t->consumer, &why);
     if (rc) {
-        exception_of(err_kafka(rc), exception);
+        exception_of(err_kafka(rc == ERR_EOF ? ERR_REQUEST_TIMED_OUT : rc), exception);
         rk_say("ERROR", "%s: %s", exception, why);
     }
     share_consumer_free(t->consumer);

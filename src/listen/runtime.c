@@ -525,9 +525,14 @@ bool runtime_away(int err)
 static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
 {
     struct runtime *r = opaque;
-    (void)rk;
-    if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION || err == RD_KAFKA_RESP_ERR__FATAL ||
-        err == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID)
+    char detail[256];
+    /* A broker gives a producer ID only to a principal that may write to some topic. */
+    if (rk == r->producer &&
+        rd_kafka_fatal_error(rk, detail, sizeof detail) == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED)
+        fatal(r, "not authorized to write dead letters; grant the Write permission on the dead-letter topic, "
+                 "or turn dead letters off");
+    else if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION || err == RD_KAFKA_RESP_ERR__FATAL ||
+             err == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID)
         fatal(r, reason);
     else if (runtime_away(err)) { /* librdkafka tells each attempt */
         if (os_now_mono_ms() < r->away_ms) return;

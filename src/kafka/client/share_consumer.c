@@ -15,13 +15,28 @@ static void consumer_fail(struct share_consumer *c, int err, struct slice why)
 {
     if (c->failure) return;
     c->failure = err;
-    strbuf_add_slice(&c->why, why.n ? why : slice_cstr(err_text(err)));
+    if (err == ERR_GROUP_AUTHORIZATION_FAILED)
+        strbuf_printf(&c->why, "not authorized to read group %s", c->conf.group);
+    else if (err == ERR_TOPIC_AUTHORIZATION_FAILED && !why.n) {
+        strbuf_add_cstr(&c->why, "not authorized to read topic");
+        for (int i = 0; i < c->conf.topics_n; i++)
+            strbuf_printf(&c->why, "%s %s", i ? " or" : "", c->conf.topics[i]);
+    } else strbuf_add_slice(&c->why, why.n ? why : slice_cstr(err_text(err)));
+}
+
+bool share_hang_ups_persist(int64_t *until_ms, int err, int64_t now_ms, int64_t timeout_ms)
+{
+    if (err != ERR_EOF) return false;
+    if (!*until_ms) *until_ms = now_ms + timeout_ms;
+    return now_ms >= *until_ms;
 }
 
 void share_consumer_trouble(struct share_consumer *c, int err, struct slice why)
 {
     int64_t now_ms = os_mono_ms(c->shard->os);
-    if (err == ERR_SASL_AUTHENTICATION_FAILED || err == ERR_GROUP_AUTHORIZATION_FAILED ||
+    bool shut_out = !c->control->served &&
+                    share_hang_ups_persist(&c->hang_ups_until_ms, err, now_ms, c->control->conf.timeout_ms);
+    if (shut_out || err == ERR_SASL_AUTHENTICATION_FAILED || err == ERR_GROUP_AUTHORIZATION_FAILED ||
         err == ERR_TOPIC_AUTHORIZATION_FAILED || err == ERR_UNSUPPORTED_VERSION ||
         err == ERR_INVALID_TOPIC_EXCEPTION)
         consumer_fail(c, err, why);
@@ -31,6 +46,20 @@ void share_consumer_trouble(struct share_consumer *c, int err, struct slice why)
         c->conf.warn_cb(c->conf.arg, text);
         free(text);
     }
+}
+
+void share_topic_trouble(struct share_consumer *c, struct slice topic, int16_t code, struct slice message)
+{
+    struct strbuf why = {0};
+    bool denied = code == KERR_TOPIC_AUTHORIZATION_FAILED;
+    strbuf_add_cstr(&why, denied ? "not authorized to read topic " : "topic ");
+    strbuf_add_slice(&why, topic);
+    if (!denied) {
+        strbuf_add_cstr(&why, ": ");
+        strbuf_add_slice(&why, message.n ? message : slice_cstr(kafka_error_text(code)));
+    } else if (c->conf.creates_topics) strbuf_add_cstr(&why, ", or to create it if it is missing");
+    share_consumer_trouble(c, err_of_kafka(code), strbuf_slice(&why));
+    strbuf_fini(&why);
 }
 
 /* ---- partitions ---- */
@@ -64,10 +93,7 @@ static struct share_source *source_of(struct share_consumer *c, struct uuid id, 
 static void sources_learn(struct share_consumer *c, const struct kp_metadata_response_topic *t)
 {
     if (t->error_code && !(c->conf.creates_topics && kafka_error_retriable(t->error_code)))
-        share_consumer_trouble(
-            c, err_of_kafka(t->error_code),
-            slice_cstr(arena_printf(&c->metadata.arena, "topic %.*s: %s", (int)t->name.n,
-                                    (const char *)t->name.p, kafka_error_text(t->error_code))));
+        share_topic_trouble(c, t->name, t->error_code, KP_EMPTY);
     for (int32_t i = 0; t->name.n && i < t->partitions_n; i++) {
         struct share_source *p = source_of(c, t->topic_id, t->partitions[i].partition_index);
         int32_t node = t->partitions[i].leader_id;
@@ -148,7 +174,8 @@ static void beat_answered(struct client_call *call, int rc)
              (code == KERR_GROUP_ID_NOT_FOUND && c->beat_req.member_epoch)) {
         c->beat_req.member_epoch = 0;
         beat_assign(c, NULL);
-    } else if (!kafka_error_retriable(code)) consumer_fail(c, err_of_kafka(code), c->beat_resp.error_message);
+    } else if (code == KERR_TOPIC_AUTHORIZATION_FAILED) consumer_fail(c, err_of_kafka(code), KP_EMPTY);
+    else if (!kafka_error_retriable(code)) consumer_fail(c, err_of_kafka(code), c->beat_resp.error_message);
     timer_set_ms(c->shard, &c->beat_timer, delay_ms);
     share_consumer_wake(c);
 }

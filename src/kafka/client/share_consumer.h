@@ -68,5 +68,9 @@ void share_consumer_close(struct share_consumer *c);
 bool share_consumer_closed(const struct share_consumer *c);
 /* An error that retries cannot cure, or 0. The consumer fetches no more and should be closed. */
 int share_consumer_failure(const struct share_consumer *c, const char **why);
+/* Whether to give up on servers that have never answered, because they have been closing connections for
+ * timeout_ms. That points to a wrong security protocol; a proxy does it only until its broker has started.
+ * Call it with each error. *until_ms starts at 0. */
+bool share_hang_ups_persist(int64_t *until_ms, int err, int64_t now_ms, int64_t timeout_ms);
 
 #endif

@@ -63,12 +63,15 @@ struct share_consumer {
     int failure;
     struct strbuf why;
     int64_t quiet_until_ms;
+    int64_t hang_ups_until_ms; /* see share_hang_ups_persist */
 };
 
 /* Makes the consumer look for requests to send at the end of this turn. */
 void share_consumer_wake(struct share_consumer *c);
 /* Fails the consumer if the error is permanent, and otherwise warns now and then. */
 void share_consumer_trouble(struct share_consumer *c, int err, struct slice why);
+/* The same for an error of one topic. The broker's message may be empty. */
+void share_topic_trouble(struct share_consumer *c, struct slice topic, int16_t code, struct slice message);
 struct share_source *share_source_find(const struct share_consumer *c, struct uuid id, int32_t index);
 
 struct share_leader *share_leader_of(struct share_consumer *c, int32_t node);

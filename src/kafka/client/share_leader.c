@@ -244,7 +244,7 @@ static void fetched_read(struct share_leader *l)
             if (!d->error_code && d->acquired_records_n > 0) intake_partition(l, p, d);
             if (d->error_code && p->leader == l) p->leader = NULL;
             if (d->error_code && !kafka_error_retriable(d->error_code))
-                share_consumer_trouble(l->consumer, err_of_kafka(d->error_code), d->error_message);
+                share_topic_trouble(l->consumer, slice_cstr(p->topic), d->error_code, d->error_message);
         }
 }
 

@@ -3,16 +3,34 @@
 #include "base/percent.h"
 #include "base/text.h"
 
+#include <endian.h>
+
+#define SHORT_STRING_WORDS 6
+
 static const uint8_t *space_end(const uint8_t *p, const uint8_t *end)
 {
     while (p < end && (*p == ' ' || *p == '\n' || *p == '\r' || *p == '\t')) p++;
     return p;
 }
 
-static const uint8_t *string_end(const uint8_t *p, const uint8_t *end)
+/* Most strings end within a few words, sooner than a call of memchr pays off. */
+static inline const uint8_t *quote_find(const uint8_t *p, const uint8_t *end)
+{
+    const uint64_t ones = UINT64_MAX / 0xff;
+    for (int i = 0; i < SHORT_STRING_WORDS && end - p >= 8; i++, p += 8) {
+        uint64_t word;
+        memcpy(&word, p, sizeof word);
+        word = le64toh(word) ^ ones * '"';
+        uint64_t zeros = (word - ones) & ~word & ones * 0x80; /* its lowest bit is in the first zero byte */
+        if (zeros) return p + __builtin_ctzll(zeros) / 8;
+    }
+    return memchr(p, '"', (size_t)(end - p));
+}
+
+static inline const uint8_t *string_end(const uint8_t *p, const uint8_t *end)
 {
     if (p == end || *p != '"') return NULL;
-    while ((p = memchr(p + 1, '"', (size_t)(end - p - 1)))) {
+    while ((p = quote_find(p + 1, end))) {
         const uint8_t *escapes = p;
         while (escapes[-1] == '\\') escapes--;
         if ((p - escapes) % 2 == 0) return p + 1;
@@ -40,7 +58,7 @@ static const uint8_t *scalar_end(const uint8_t *p, const uint8_t *end)
 {
     /* Python writes the last three. */
     static const char *const words[] = {"true", "false", "null", "NaN", "Infinity", "-Infinity"};
-    const uint8_t *after = *p == '"' ? string_end(p, end) : number_end(p, end);
+    const uint8_t *after = number_end(p, end);
     for (size_t i = 0; !after && i < NELEMS(words); i++) {
         size_t n = strlen(words[i]);
         if ((size_t)(end - p) >= n && memcmp(p, words[i], n) == 0) after = p + n;
@@ -55,10 +73,17 @@ static const uint8_t *name_end(const uint8_t *p, const uint8_t *end)
     return p && p < end && *p == ':' ? space_end(p + 1, end) : NULL;
 }
 
-static const uint8_t *value_end(const uint8_t *p, const uint8_t *end, int depth)
+static const uint8_t *collection_end(const uint8_t *p, const uint8_t *end, int depth);
+
+static inline const uint8_t *value_end(const uint8_t *p, const uint8_t *end, int depth)
 {
     if (!p || p == end || depth > JSON_TEXT_DEPTH_MAX) return NULL;
-    if (*p != '{' && *p != '[') return scalar_end(p, end);
+    if (*p == '"') return string_end(p, end);
+    return *p == '{' || *p == '[' ? collection_end(p, end, depth) : scalar_end(p, end);
+}
+
+static const uint8_t *collection_end(const uint8_t *p, const uint8_t *end, int depth)
+{
     uint8_t close = *p == '{' ? '}' : ']';
     p = space_end(p + 1, end);
     if (p < end && *p == close) return p + 1;

@@ -171,6 +171,13 @@ TEST(decimal_multiples_are_multiples)
     CHECK_STR(round_trip(NULL, "19.995"), "the value does not satisfy 'multipleOf': 0.01");
 }
 
+TEST(a_hyphen_after_a_class_of_characters_is_no_range)
+{
+    CHECK_STR(parse(SCHEMA_JSON, "{'pattern':'^[\\\\w-.]+@\\\\d-[\\\\\\\\d-f]$'}"), "ok");
+    CHECK_STR(round_trip(NULL, "'a-b.c@1-e'"), "'a-b.c@1-e'");
+    CHECK(strstr(round_trip(NULL, "'a,b@1-e'"), "does not satisfy"));
+}
+
 TEST(depth_is_bounded)
 {
     CHECK(strstr(parse(SCHEMA_PROTOBUF, repeat("message M {", 10000)), "the limit is 32 levels"));

@@ -20,9 +20,15 @@ static struct page page_begin(const struct rest *q)
     return p;
 }
 
+/* Counts the next item, and returns whether it is on the page. */
+static bool page_admit(struct page *p)
+{
+    return p->skip-- <= 0 && p->room-- > 0;
+}
+
 static void page_take(struct page *p, json_t *item)
 {
-    if (p->skip-- <= 0 && p->room-- > 0) json_array_append(p->items, item);
+    if (page_admit(p)) json_array_append(p->items, item);
     json_decref(item);
 }
 
@@ -169,8 +175,8 @@ json_t *rest_get_schemas(struct rest *q)
         for (size_t k = 0; latest && k < s->versions_n; k++) {
             const struct version *v = s->versions[k];
             if ((latest_only ? v == latest : deleted || !v->deleted) &&
-                (!*rule_type || has_rule(v, rule_type)))
-                page_take(&p, rest_describe_version(q, v));
+                (!*rule_type || has_rule(v, rule_type)) && page_admit(&p))
+                json_array_append_new(p.items, rest_describe_version(q, v));
         }
     }
     return p.items;

@@ -289,7 +289,7 @@ json_t *rest_test(struct rest *q)
     if (!candidate_read(q, &c)) return NULL;
     const char *why = candidate_parse(q, &c, q->name);
     if (!why) why = rest_flaw(q, q->name, c.content);
-    if (why && !verbose) return rest_fail(q, REST_BAD_SCHEMA, "%s", why);
+    if (why && !verbose) rest_fail(q, REST_BAD_SCHEMA, "%s", why);
     candidate_inherit(q, &c, q->subject);
     if (why) strbuf_add_cstr(&reasons, why);
     else check_compatibility(q, &c, only, &reasons);

@@ -6,8 +6,10 @@
  * Schemas are cached by the path of their request. A full cache is emptied. */
 #include "registry/remote.h"
 #include "base/grow.h"
+#include "base/hash.h"
 #include "base/percent.h"
 #include "os/blocking.h"
+#include "registry/catalog.h"
 #include "registry/remote_http.h"
 #include "schema/jsondoc.h"
 #include "schema/octets.h"
@@ -27,6 +29,7 @@ struct cached {
     int rc;
     struct strbuf why;
     size_t text_bytes;
+    uint64_t text_hash; /* includes its references */
     int64_t expires_ms;
     struct cached *next;
 };
@@ -45,6 +48,7 @@ struct sources {
     json_t *responses; /* by name; they own the texts */
     struct schema_source *v;
     size_t n, cap, bytes;
+    uint64_t hash;
 };
 
 int remote_new(struct os *os, const char *url, client_setting_cb *get, const void *arg, struct remote **out,
@@ -96,6 +100,22 @@ static void path_of_subject(struct remote *r, const char *subject)
     percent_add(&r->path, slice_cstr(subject));
 }
 
+static size_t context_length(const char *subject)
+{
+    return subject ? catalog_context_length(subject) : 0;
+}
+
+/* A referenced subject without a context lies in that of its referrer. */
+static void path_of_reference(struct remote *r, const char *referrer, const json_t *reference)
+{
+    const char *subject = jsondoc_text(reference, "subject");
+    path_of_subject(r, "");
+    if (!context_length(subject)) percent_add(&r->path, slice_of(referrer, context_length(referrer)));
+    percent_add(&r->path, slice_cstr(subject));
+    strbuf_printf(&r->path, "/versions/%lld?deleted=true",
+                  json_integer_value(json_object_get(reference, "version")));
+}
+
 static void path_of_id(struct remote *r, int32_t id)
 {
     strbuf_reset(&r->path);
@@ -139,7 +159,9 @@ static int json_call(struct remote *r, const char *request, json_t **out, struct
 static int references_load(struct remote *r, const json_t *response, struct sources *s, struct strbuf *why)
 {
     const json_t *references = json_object_get(response, "references");
-    s->bytes += json_string_length(json_object_get(response, "schema"));
+    struct slice text = jsondoc_slice(json_object_get(response, "schema"));
+    s->bytes += text.n;
+    s->hash = hash_bytes(s->hash, text.p, text.n);
     if (s->bytes > SCHEMA_TEXT_BYTES_MAX || json_object_size(s->responses) > REFERENCES_MAX) {
         strbuf_add_cstr(why, "the schema exceeds 1,000 references or 8 MiB");
         return ERR_FORMAT;
@@ -150,9 +172,7 @@ static int references_load(struct remote *r, const json_t *response, struct sour
         json_t *referenced;
         if (!name) return response_refuse(why);
         if (json_object_get(s->responses, name)) continue;
-        path_of_subject(r, jsondoc_text(reference, "subject"));
-        strbuf_printf(&r->path, "/versions/%lld?deleted=true",
-                      json_integer_value(json_object_get(reference, "version")));
+        path_of_reference(r, jsondoc_text(response, "subject"), reference);
         int rc = json_call(r, NULL, &referenced, why);
         json_object_set_new(s->responses, name, referenced);
         if (rc == 0) rc = references_load(r, referenced, s, why);
@@ -181,6 +201,7 @@ static int cached_load(struct remote *r, struct cached *e)
     if (rc == 0 && r->keep_field_names) schema_keep_field_names(e->schema);
     if (rc == 0) r->text_bytes += e->text_bytes = s.bytes;
     e->id = id_of(response);
+    e->text_hash = s.hash;
     json_decref(response);
     json_decref(s.responses);
     free(s.v);
@@ -250,6 +271,10 @@ static const struct cached *writer_get(struct remote *r, const char *subject, in
         path_of_subject(r, subject);
         strbuf_add_cstr(&r->path, "/versions/latest");
     }
+    if (*id >= 0 && context_length(subject)) {
+        strbuf_add_cstr(&r->path, "?subject=");
+        percent_add(&r->path, slice_cstr(subject));
+    }
     const struct cached *e = cache_get(r, *id < 0, why);
     if (e->rc == 0 && *id < 0) *id = e->id;
     return e;
@@ -257,7 +282,17 @@ static const struct cached *writer_get(struct remote *r, const char *subject, in
 
 int remote_resolve(struct remote *r, const char *subject, int32_t *id, struct strbuf *why)
 {
-    return writer_get(r, subject, id, why)->rc;
+    const struct cached *e = writer_get(r, subject, id, why);
+    if (e->rc) return e->rc;
+    /* Each context has its own IDs. */
+    uint64_t wanted = e->text_hash;
+    size_t start = why->n;
+    e = writer_get(r, NULL, id, why);
+    if (e->rc == ERR_IO || (e->rc == 0 && e->text_hash == wanted)) return e->rc;
+    octets_truncate(why, start);
+    strbuf_printf(why, "the subject %s is in another context; add /contexts/NAME to the registry's URL",
+                  subject);
+    return ERR_FORMAT;
 }
 
 int remote_encode_message(struct remote *r, const char *subject, int32_t id, const char *message,

@@ -32,7 +32,8 @@ int remote_encode(struct remote *r, const char *subject, int32_t id, struct slic
 /* The same with the name of a Protobuf message; NULL means the first. */
 int remote_encode_message(struct remote *r, const char *subject, int32_t id, const char *message,
                           struct slice json, struct strbuf *framed, struct strbuf *why) MUST_USE;
-/* Loads the schema that remote_encode would use, and sets *id to its ID. */
+/* Loads the schema that remote_encode would use, and sets *id to its ID. Fails unless that ID alone names the
+ * same schema. */
 int remote_resolve(struct remote *r, const char *subject, int32_t *id, struct strbuf *why) MUST_USE;
 /* Registers a schema, or only looks it up unless create is set. request is the JSON that the API takes. */
 int remote_register(struct remote *r, const char *subject, const char *request, bool create, bool normalize,

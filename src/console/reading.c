@@ -4,6 +4,7 @@
 
 #define TOPICS_MAX 50
 #define SLICE_MS 300
+#define ROUND_MS_MAX 1000
 #define RECORDS_MAX 200
 #define LISTED_BYTES 2048      /* of each key and value in a list */
 #define OPENED_BYTES (1 << 20) /* of a single record's */
@@ -124,6 +125,7 @@ bool reading_open(struct reading *r, struct ask *a, enum role role, bool forward
     topics_read(r, role);
     options_read(r, forward);
     r->lens.registry = link_registry(a);
+    r->scan.round_ms_max = ROUND_MS_MAX;
     r->scan.caller = link_caller(a);
     int64_t began_ms = os_now_mono_ms();
     if (a->status || !ask_ok(a, scan_open(&r->scan, &a->why))) return false;
@@ -146,7 +148,9 @@ static void progress_put(struct reading *r)
     json_t *problems = json_array();
     bool more = false;
     int unreadable = 0;
+    int64_t undecided = sieve_undecided(r->sieve);
     for (const struct scan_lane *l = s->lanes; l < s->lanes + s->lanes_n; l++) {
+        undecided -= l->unsettled; /* the next request counts them again */
         more |= !l->problem && l->first < l->end;
         if (l->problem && unreadable++ < PROBLEMS_MAX)
             json_array_append_new(
@@ -157,7 +161,7 @@ static void progress_put(struct reading *r)
             unreadable, "problems", problems);
     ask_put(r->ask, "{s:o, s:o, s:o}", "looked", json_of_count(reading_looked(r)), "remaining",
             json_of_count(scan_remaining(s)), "reached_ms", json_of_count(scan_reached_ms(s)));
-    ask_put(r->ask, "{s:o, s:o, s:o}", "undecided", json_of_count(sieve_undecided(r->sieve)), "withheld",
+    ask_put(r->ask, "{s:o, s:o, s:o}", "undecided", json_of_count(undecided), "withheld",
             json_of_count(s->withheld), "expired", json_of_count(r->expired));
 }
 

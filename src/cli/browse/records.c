@@ -109,6 +109,7 @@ static int letters_send(struct tool *t, struct strbuf *why)
         else printf("%lld to %s\n", (long long)x->count, x->topic);
         t->incomplete |= x->problem != NULL;
     }
+    t->incomplete |= sieve_undecided(t->sieve) > 0;
     if (t->back.execute) printf("Records written: %lld\n", (long long)t->back.written);
     else printf("Nothing was written; add --execute to send them.\n");
     send_back_fini(&t->back);

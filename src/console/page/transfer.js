@@ -75,7 +75,7 @@ async function writeAll(task, total, step) {
     const confirmed = written + (error.written ?? 0);
     throw new Error(`${error.message} Confirmed as written: ${count(confirmed)}.${confirmed ? " Trying again writes those again." : ""}`, { cause: error });
   }
-  return result.more ? `Stopped after ${plural(written, "record")}.` : `Wrote ${plural(written, "record")}.`;
+  return result.more ? `Stopped after ${plural(written, "record")}.` : `Wrote ${plural(written, "record")}${written < total ? ` of the ${count(total)} in the preview` : ""}.`;
 }
 
 export function uploadDialog(page, topic) {
@@ -104,6 +104,8 @@ export function uploadDialog(page, topic) {
   });
 }
 
+const leftOut = (undecided) => `This leaves out ${plural(undecided, "record")} that could not be decoded or fully searched.`;
+
 /** Yields the responses of a whole scan. */
 async function* scan(page, call, body, task) {
   let result;
@@ -118,8 +120,9 @@ async function* scan(page, call, body, task) {
 export function downloadDialog(page, query) {
   async function act(values, task) {
     const pieces = [];
-    let total = 0;
-    for await (const { data } of scan(page, "download", query, task)) {
+    let total = 0, unsure = 0;
+    for await (const { data, undecided } of scan(page, "download", query, task)) {
+      unsure += undecided;
       pieces.push(new Blob(data.map((record) => JSON.stringify(record) + "\n")));
       total += data.length;
       if (sum(pieces, (piece) => piece.size) > 4 * FILE_BYTES_MAX) throw new Error("The console downloads up to 1 GB. Use the command line.");
@@ -127,7 +130,7 @@ export function downloadDialog(page, query) {
     const href = URL.createObjectURL(new Blob(pieces, { type: "application/jsonl" }));
     h("a", { href, download: `${query.topics.length > 1 ? "records" : query.topics[0]}.jsonl` }).click();
     setTimeout(() => URL.revokeObjectURL(href), 60000);
-    return `Downloaded ${plural(total, "record")}.`;
+    return `Downloaded ${plural(total, "record")}.${unsure ? ` ${leftOut(unsure)}` : ""}`;
   }
   async function preview(values, task) {
     const { command, remaining } = await page.call("download", { ...query, preview: true }, task.signal);
@@ -142,16 +145,18 @@ export function sendBackDialog(page, query, selected) {
   const body = ({ which, to }) => ({ topics: query.topics, to: to.trim(), ...{ selected: { records: selected, uncommitted: query.uncommitted }, found: query }[which] });
   async function preview(values, task) {
     const targets = new Map();
-    let first;
+    let first, unsure = 0;
     for await (const result of scan(page, "send-back", { ...body(values), preview: true }, task)) {
       first ??= result;
+      unsure += result.undecided;
       for (const t of result.targets) targets.set(t.topic || t.problem, { ...t, count: t.count + (targets.get(t.topic || t.problem)?.count ?? 0) });
     }
     const rows = [...targets.values()], total = sum(rows, (t) => (t.problem ? 0 : t.count));
     const columns = [["To", (t) => t.topic || quiet("unknown"), "name"], ["Records", (t) => count(t.count), "number"],
       ["Result", (t) => (t.problem ? [badge("Skipped", "warn"), ` ${t.problem}`] : badge("Ready", "good")), "name"]];
     const summary = notice(`${plural(total, "record")} will be sent back. The dead letters stay in ${query.topics[0]}, so doing this twice sends them twice.`);
-    return { command: first.command, content: [rows.length > 0 && table("destinations", columns, rows), summary], blocked: !total, plan: first.plan, total };
+    const content = [rows.length > 0 && table("destinations", columns, rows), summary, unsure > 0 && notice(leftOut(unsure), "warn")];
+    return { command: first.command, content, blocked: !total, plan: first.plan, total };
   }
   actionDialog(page, {
     title: "Send dead letters back",

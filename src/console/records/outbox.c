@@ -58,6 +58,14 @@ static const struct kp_produce_response_partition_produce *outcome_of(const stru
                : &none;
 }
 
+static int outcome_unknown(const struct outbox *o, int32_t partition, int32_t count, int rc,
+                           const char *reason, struct strbuf *why)
+{
+    strbuf_printf(why, "%d records for %s-%d may or may not have been written: %s", count, o->topic,
+                  partition, reason);
+    return rc;
+}
+
 static int batch_send(struct outbox *o, int32_t partition, struct slice batch, int32_t count,
                       struct strbuf *why)
 {
@@ -75,12 +83,12 @@ static int batch_send(struct outbox *o, int32_t partition, struct slice batch, i
     call->once = true;
     caller_wait(o->caller);
     int rc = caller_result(call);
-    if (rc) {
-        strbuf_printf(why, "%d records for %s-%d may or may not have been written: %s", count, o->topic,
-                      partition, strbuf_cstr(&call->why));
-        return rc;
-    }
+    if (rc) return outcome_unknown(o, partition, count, rc, strbuf_cstr(&call->why), why);
     const struct kp_produce_response_partition_produce *x = outcome_of(call);
+    if (x->error_code == KERR_REQUEST_TIMED_OUT || x->error_code == KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND ||
+        x->error_code == KERR_NOT_LEADER_OR_FOLLOWER)
+        return outcome_unknown(o, partition, count, err_of_kafka(x->error_code),
+                               kafka_error_text(x->error_code), why);
     if (x->error_code) {
         struct slice said =
             x->record_errors_n > 0 ? x->record_errors[0].batch_index_error_message : x->error_message;

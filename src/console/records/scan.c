@@ -1,5 +1,6 @@
 #include "records/scan_int.h"
 #include "kp/fetch.h"
+#include "os/blocking.h"
 
 #include <stdlib.h>
 
@@ -9,6 +10,7 @@
 #define WINDOW_RECORDS_MIN 16
 #define WINDOWS_BYTES (64 << 20) /* of all lanes together */
 #define STARVED_MAX 20
+#define VISITS_PER_CLOCK 64
 
 static bool is_backward(const struct scan *s)
 {
@@ -34,14 +36,22 @@ static void lane_advance(const struct scan *s, struct scan_lane *l, int64_t to)
     l->at = min_i64(max_i64(l->at, to), l->window_end);
     if (!is_backward(s)) l->first = l->at;
     else if (l->at == l->window_end) {
+        l->unsettled = 0;
         l->end = max_i64(l->window_first, l->left_end);
         if (l->window_ms != INT64_MIN) l->reached_ms = l->ceiling_ms = l->window_ms;
     }
 }
 
+/* An unfinished backward window is read again, so the smallest must finish for the scan to advance. */
+static bool lane_is_cut_off(const struct scan *s, const struct scan_lane *l)
+{
+    return s->overdue && (!is_backward(s) || l->window_end - l->window_first > WINDOW_RECORDS_MIN);
+}
+
 static bool lane_is_due(const struct scan *s, struct scan_lane *l)
 {
-    bool rests = s->ending && l->served;
+    bool rests = s->overdue || (s->ending && l->served);
+    if (lane_is_cut_off(s, l)) return false;
     if (l->at < l->window_end) return is_backward(s) || !rests;
     if (rests || l->closed || l->first >= l->end) return false;
     window_begin(s, l);
@@ -90,6 +100,14 @@ struct visitor {
     void *arg;
 };
 
+/* A regular expression or the registry may take milliseconds for each of a round's many thousand records. */
+static void visit_count(struct scan *s)
+{
+    if (!s->round_ms_max || ++s->visits % VISITS_PER_CLOCK) return;
+    if (s->visits == VISITS_PER_CLOCK) s->visiting_since_ms = os_now_mono_ms();
+    else s->overdue |= os_now_mono_ms() - s->visiting_since_ms > s->round_ms_max;
+}
+
 static int batch_visit(struct scan *s, struct scan_lane *l, const uint8_t *batch, const struct batch_head *h,
                        struct visitor to)
 {
@@ -104,10 +122,16 @@ static int batch_visit(struct scan *s, struct scan_lane *l, const uint8_t *batch
     record_iter_init(&it, h, body);
     while (l->at < l->window_end && record_next(&it, &r) && r.offset < l->window_end) {
         if (r.offset < l->at) continue;
+        if (lane_is_cut_off(s, l)) {
+            if (!is_backward(s)) l->first = r.offset;
+            l->at = l->window_end;
+            break;
+        }
         l->order_ms = min_i64(max_i64(l->order_ms, r.time_ms), l->ceiling_ms);
         if (l->window_ms == INT64_MIN) l->window_ms = l->order_ms;
         if (!is_backward(s)) l->reached_ms = l->order_ms;
         to.visit(to.arg, l, &r);
+        visit_count(s);
     }
     return it.err;
 }
@@ -192,6 +216,7 @@ bool scan_round(struct scan *s, scan_visit_cb *visit, void *arg)
     arena_init(&a);
     const struct scan_party *parties = scan_ask(s, &a, lane_is_due, fetch_ask, FETCH_BYTES);
     bool any = parties != NULL;
+    s->visits = 0;
     for (const struct scan_party *p = parties; p; p = p->next) party_read(s, p, (struct visitor){visit, arg});
     caller_forget(s->caller);
     arena_fini(&a);

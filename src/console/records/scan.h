@@ -31,7 +31,8 @@ struct scan_lane {
     const char *problem;        /* why it cannot be read; NULL: it can */
     int64_t order_ms;           /* of the record that is being visited */
     int64_t reached_ms;         /* the time up to which, or back to which, it has been read; -1: none */
-    /* ---- private ---- */
+    int64_t unsettled; /* undecided records in the unfinished backward window; the visitor counts them */
+                       /* ---- private ---- */
     bool closed;
     int64_t at, window_first, window_end, window_bytes, window_ms, ceiling_ms, left_end;
     int64_t listed;
@@ -45,17 +46,19 @@ struct scan {
     struct caller *caller;
     struct scan_topic *topics;
     size_t topics_n;
-    int32_t partition;   /* -1: all */
-    enum scan_from from; /* only SCAN_NEWEST reads backwards */
-    int64_t position;    /* the offset or time */
-    bool uncommitted;    /* include open and aborted transactions */
+    int32_t partition;    /* -1: all */
+    enum scan_from from;  /* only SCAN_NEWEST reads backwards */
+    int64_t position;     /* the offset or time */
+    bool uncommitted;     /* include open and aborted transactions */
+    int64_t round_ms_max; /* the scan ends early if the visits of one round take longer; 0: no limit */
     /* ---- the scan's ---- */
     struct arena arena;
     struct scan_lane *lanes;
     size_t lanes_n;
     int64_t withheld; /* records behind open transactions */
     int64_t batch_bytes;
-    bool ending;
+    int64_t visits, visiting_since_ms; /* in this round */
+    bool ending, overdue;
     struct kp_writer scratch;
 };
 

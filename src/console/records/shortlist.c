@@ -20,7 +20,11 @@ void shortlist_visit(void *shortlist, struct scan_lane *lane, const struct recor
         return;
     }
     lens_set(l->lens, lane->topic->name, lane->partition, r, lane->topic->mask);
-    if (!sieve_passes(l->sieve, l->lens)) return;
+    int64_t undecided = sieve_undecided(l->sieve);
+    if (!sieve_passes(l->sieve, l->lens)) {
+        if (l->scan->from == SCAN_NEWEST) lane->unsettled += sieve_undecided(l->sieve) - undecided;
+        return;
+    }
     if (l->n == l->limit) {
         struct shortlisted *last = &l->v[--l->n];
         scan_leave(l->scan, last->lane, last->offset);

@@ -22,7 +22,8 @@ struct shortlist {
     size_t n, cap;
 };
 void shortlist_visit(void *shortlist, struct scan_lane *lane, const struct record *r);
-/* After the last round: drops the records that the next scan will visit again because their lane failed. */
+/* After the last round: drops the records that the next scan will visit again because their lane failed or
+ * was cut off. */
 void shortlist_end(struct shortlist *l);
 void shortlist_fini(struct shortlist *l);
 

@@ -23,7 +23,7 @@ static bool pattern_in(struct sieve *s, const struct term *t, struct slice text)
 {
     int rc =
         text.p ? pcre2_match(t->pattern, text.p, text.n, 0, 0, s->match, s->limits) : PCRE2_ERROR_NOMATCH;
-    s->gave_up |= rc < PCRE2_ERROR_NOMATCH;
+    s->unsure |= rc < PCRE2_ERROR_NOMATCH;
     return rc >= 0;
 }
 
@@ -78,7 +78,7 @@ static bool part_passes(struct sieve *s, const struct term *t, const struct path
 {
     struct slice text = p->text;
     if (path) {
-        text = text_skip_mark(text);
+        text = text_skip_mark(p->format == LENS_HEX ? p->bytes : text); /* JSON in Latin-1, for example */
         while (text.n && text.p[0] <= ' ') text = slice_of(text.p + 1, text.n - 1);
         return json_passes(s, t, path, text, p->format == LENS_AVRO);
     }
@@ -86,6 +86,13 @@ static bool part_passes(struct sieve *s, const struct term *t, const struct path
     if (!t->pattern) return scalar_passes(s, t, text, p->format == LENS_TEXT || p->format == LENS_HEX);
     bool guessed = p->schema_id < 0 && p->bytes.p != text.p;
     return pattern_in_json(s, t, text) || (guessed && pattern_in(s, t, p->bytes));
+}
+
+static bool content_passes(struct sieve *s, const struct term *t, struct lens *v, enum lens_which which)
+{
+    const struct lens_part *p = lens_part(v, which);
+    s->unsure |= p->problem.n && (t->path || !t->null);
+    return part_passes(s, t, t->path, p);
 }
 
 static bool headers_pass(struct sieve *s, const struct term *t, struct lens *v)
@@ -106,16 +113,13 @@ static bool whole_passes(struct sieve *s, const struct term *t, int64_t x)
     return scalar_passes(s, t, slice_cstr(text), false);
 }
 
-static bool term_passes(struct sieve *s, const struct term *t, struct lens *v)
+static bool comparison_passes(struct sieve *s, const struct term *t, struct lens *v)
 {
-    if (t->op == OP_NOT) return !term_passes(s, t->left, v);
-    if (t->op == OP_AND) return term_passes(s, t->left, v) && term_passes(s, t->right, v);
-    if (t->op == OP_OR) return term_passes(s, t->left, v) || term_passes(s, t->right, v);
     switch (t->field) {
     case ON_KEY:
-        return part_passes(s, t, t->path, lens_part(v, LENS_KEY));
+        return content_passes(s, t, v, LENS_KEY);
     case ON_VALUE:
-        return part_passes(s, t, t->path, lens_part(v, LENS_VALUE));
+        return content_passes(s, t, v, LENS_VALUE);
     case ON_HEADER:
         return headers_pass(s, t, v);
     case ON_TOPIC:
@@ -131,16 +135,31 @@ static bool term_passes(struct sieve *s, const struct term *t, struct lens *v)
     case ON_ALL:
         break;
     }
-    return part_passes(s, t, NULL, lens_part(v, LENS_VALUE)) ||
-           part_passes(s, t, NULL, lens_part(v, LENS_KEY)) || headers_pass(s, t, v);
+    return content_passes(s, t, v, LENS_VALUE) || content_passes(s, t, v, LENS_KEY) || headers_pass(s, t, v);
+}
+
+/* As in SQL, the negation of an unknown result is unknown. */
+enum verdict { NO, UNKNOWN, YES };
+
+static enum verdict term_judge(struct sieve *s, const struct term *t, struct lens *v)
+{
+    if (t->op < OP_NOT) {
+        s->unsure = false;
+        if (comparison_passes(s, t, v)) return YES;
+        return s->unsure ? UNKNOWN : NO;
+    }
+    enum verdict left = term_judge(s, t->left, v), decisive = t->op == OP_OR ? YES : NO;
+    if (t->op == OP_NOT) return (enum verdict)(YES - left);
+    if (left == decisive) return left;
+    enum verdict right = term_judge(s, t->right, v);
+    return left == UNKNOWN && right != decisive ? UNKNOWN : right;
 }
 
 bool sieve_passes(struct sieve *s, struct lens *v)
 {
-    s->gave_up = false;
-    if (!s->root || term_passes(s, s->root, v)) return true;
-    s->undecided += s->gave_up || v->undecoded;
-    return false;
+    enum verdict verdict = s->root ? term_judge(s, s->root, v) : YES;
+    s->undecided += verdict == UNKNOWN;
+    return verdict == YES;
 }
 
 int64_t sieve_undecided(const struct sieve *s)

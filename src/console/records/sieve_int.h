@@ -45,7 +45,7 @@ struct sieve {
     pcre2_match_data *match;
     pcre2_match_context *limits;
     struct strbuf scratch;
-    bool gave_up;
+    bool unsure; /* the current comparison could not see all that it needed */
     int64_t undecided;
 };
 

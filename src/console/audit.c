@@ -70,6 +70,10 @@ void audit_read(struct ask *a)
     }
     char *text = arena_zalloc(&a->arena, TAIL_BYTES + 1, 1);
     int fd = os_open(NULL, s->audit_log, OS_READ);
+    if (fd == ERR_NOENT) { /* it has been rotated */
+        ask_put(a, "{s:[]}", "entries");
+        return;
+    }
     if (fd < 0 || os_fstat(NULL, fd, &st) ||
         os_pread(NULL, fd, text, TAIL_BYTES, max_i64(st.size - TAIL_BYTES, 0)) < 0)
         ask_fail(a, 500, "the audit log cannot be read: %s", os_why());

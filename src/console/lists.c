@@ -192,7 +192,8 @@ void lists_summary(struct ask *a)
         rate += topic_facts(c, t).rate;
     }
     for (size_t i = 0; i < c->groups.n; i++) groups += ask_role(a, c->groups.v[i].name) != ROLE_NONE;
-    ask_put(a, "{s:O?, s:O, s:I, s:I, s:I, s:f}", "id", c->id, "brokers", c->brokers, "topics", topics,
-            "partitions", partitions, "groups", groups, "rate", rate);
+    if (ask_role(a, "")) ask_put(a, "{s:O?, s:O}", "id", c->id, "brokers", c->brokers);
+    ask_put(a, "{s:I, s:I, s:I, s:I, s:f}", "broker_count", (json_int_t)json_array_size(c->brokers), "topics",
+            topics, "partitions", partitions, "groups", groups, "rate", rate);
     lists_freshness(a);
 }

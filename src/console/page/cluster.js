@@ -13,7 +13,7 @@ export function overviewPage(page) {
       page.live(() => page.call(section, { sort, descending: true, limit: 6 }), (r) => r.age_ms !== null && show(r.rows)));
   };
   const summary = (s) => s.age_ms !== null &&
-    tiles({ Brokers: count(s.brokers.length), Topics: count(s.topics), Partitions: count(s.partitions), Groups: count(s.groups), "Records/s": rate(s.rate) });
+    tiles({ Brokers: count(s.broker_count), Topics: count(s.topics), Partitions: count(s.partitions), Groups: count(s.groups), "Records/s": rate(s.rate) });
   const health = ({ problems }) => problems.length
     ? [...problems.slice(0, 20).map((text) => notice(text, "warn")), problems.length > 20 && quiet(`moldau doctor lists ${problems.length - 20} more.`)]
     : notice("All is well.", "good");
@@ -49,7 +49,7 @@ export function brokersPage(page, broker) {
   });
   return [
     heading("Brokers", page.may("administer") && button("Elect preferred leaders", elect)),
-    card(null, page.live(() => page.call("summary"), (s) => [facts({ "Cluster ID": s.id ?? "unknown" }), brokers(s.brokers.sort((a, b) => a.id - b.id))])),
+    card(null, page.live(() => page.call("summary"), (s) => [facts({ "Cluster ID": s.id ?? "unknown" }), brokers((s.brokers ?? []).sort((a, b) => a.id - b.id))])),
     listCard(page, "Controller quorum", "quorum", "nodes", [
       ["Node", (n) => n.id],
       ["Role", (n) => badge(n.status, /leader/i.test(n.status) ? "good" : "")],

@@ -88,6 +88,18 @@ static bool part_decode_as(struct lens_part *p, enum lens_format format)
     return ok || format == LENS_HEX;
 }
 
+static bool part_decode_remotely(struct lens *v, struct lens_part *p, struct slice id_header,
+                                 enum schema_type *type)
+{
+    int rc = remote_decode(v->registry, p->bytes, id_header, type, &p->schema_id, &p->decoded, &p->problem);
+    if (rc && rc != ERR_IO && v->mask) { /* the reason may quote the record */
+        strbuf_reset(&p->problem);
+        strbuf_add_cstr(&p->problem, rc == ERR_NOENT ? "the registry does not have its schema"
+                                                     : "it does not fit its schema");
+    }
+    return rc == 0;
+}
+
 static bool part_decode_by_schema(struct lens *v, struct lens_part *p, struct slice id_header)
 {
     enum schema_type type;
@@ -97,8 +109,7 @@ static bool part_decode_by_schema(struct lens *v, struct lens_part *p, struct sl
     if (!v->registry)
         strbuf_add_cstr(&p->problem, "it seems to name a schema, but no schema registry is configured");
     else if (p->size > LENS_DECODE_BYTES_MAX) strbuf_add_cstr(&p->problem, "it is larger than 8 MB");
-    else if (remote_decode(v->registry, p->bytes, id_header, &type, &p->schema_id, &p->decoded,
-                           &p->problem) == 0) {
+    else if (part_decode_remotely(v, p, id_header, &type)) {
         p->format = type == SCHEMA_AVRO ? LENS_AVRO : type == SCHEMA_PROTOBUF ? LENS_PROTOBUF : LENS_JSON;
         p->text = strbuf_slice(&p->decoded);
         return true;
@@ -140,7 +151,22 @@ static void part_decode(struct lens *v, struct lens_part *p, struct slice bytes,
         strbuf_printf(&p->problem, "it cannot be read as %s", format_names[wanted]);
 }
 
-/* A value is shown only if it is an object or array. Keys and headers may also be text or numbers. */
+/* An object, or a list of objects. MessagePack's libraries often identify fields by position or number
+ * instead. */
+static bool has_named_fields(struct slice json, bool msgpack)
+{
+    struct slice name, value;
+    if (json_text_is(json, '[')) {
+        while (json_text_next(&json, &name, &value))
+            if (!json_text_is(value, '{') || !has_named_fields(value, msgpack)) return false;
+        return true;
+    }
+    while (msgpack && json_text_next(&json, &name, &value))
+        if (name.n > 2 && name.p[1] >= '0' && name.p[1] <= '9') return false;
+    return true;
+}
+
+/* A value is shown only if its fields have names. Keys and headers may also be text, numbers or lists. */
 static void part_mask(struct lens_part *p, const struct mask *m, enum lens_which which, bool whole)
 {
     struct slice json;
@@ -148,6 +174,7 @@ static void part_mask(struct lens_part *p, const struct mask *m, enum lens_which
     p->bytes = slice_of(NULL, 0);
     bool nameless = p->format == LENS_HEX || (p->format == LENS_PROTOBUF && p->schema_id < 0);
     bool fields = json_text_valid(p->text, &json) && (json_text_is(json, '{') || json_text_is(json, '['));
+    nameless |= fields && which == LENS_VALUE && !has_named_fields(json, p->format == LENS_MSGPACK);
     if (fields && !whole && !nameless) {
         strbuf_reset(&p->masked);
         mask_json(m, json, &p->masked);
@@ -175,7 +202,7 @@ void lens_set(struct lens *v, const char *topic, int32_t partition, const struct
     v->partition = partition;
     v->record = r;
     v->mask = mask;
-    v->undecoded = v->parts[LENS_KEY].ready = v->parts[LENS_VALUE].ready = false;
+    v->parts[LENS_KEY].ready = v->parts[LENS_VALUE].ready = false;
 }
 
 struct slice lens_header_bytes(const struct record *r, const char *name)
@@ -194,7 +221,6 @@ const struct lens_part *lens_part(struct lens *v, enum lens_which which)
     part_decode(v, p, key ? v->record->key : v->record->value,
                 lens_header_bytes(v->record, key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER));
     if (v->mask) part_mask(p, v->mask, which, key && v->mask->key);
-    v->undecoded |= p->problem.n > 0;
     p->ready = true;
     return p;
 }

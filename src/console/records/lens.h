@@ -47,7 +47,6 @@ struct lens {
     int32_t partition;
     const struct record *record;
     const struct mask *mask; /* may be NULL */
-    bool undecoded;          /* the key or value was needed, and could not be decoded */
 };
 void lens_fini(struct lens *v);
 void lens_set(struct lens *v, const char *topic, int32_t partition, const struct record *r,

@@ -3,6 +3,8 @@
 
 #include <ctype.h>
 
+#define ESCAPE_LEVELS_MAX 8
+
 /* Protobuf's card_number is cardNumber in JSON. */
 static bool names_alike(struct slice name, const char *field)
 {
@@ -22,7 +24,7 @@ bool mask_names(const struct mask *m, struct slice name)
     return false;
 }
 
-bool mask_quoted_in(const struct mask *m, struct slice text)
+static bool name_quoted_in(const struct mask *m, struct slice text)
 {
     for (size_t at = 0; at < text.n; at++) {
         if (text.p[at] != '"') continue;
@@ -31,6 +33,23 @@ bool mask_quoted_in(const struct mask *m, struct slice text)
         if (mask_names(m, slice_of(text.p + at + 1, end - at - 1))) return true;
     }
     return false;
+}
+
+/* Letters outside ASCII may be escaped, and again for each string that the JSON was put into. */
+bool mask_quoted_in(const struct mask *m, struct slice text)
+{
+    struct strbuf held = {0};
+    bool found = name_quoted_in(m, text);
+    for (int i = 0; !found && i < ESCAPE_LEVELS_MAX && text.n && memmem(text.p, text.n, "\\u", 2); i++) {
+        struct strbuf plainer = {0};
+        json_text_unescape(&plainer, text);
+        strbuf_fini(&held);
+        held = plainer;
+        text = strbuf_slice(&held);
+        found = name_quoted_in(m, text);
+    }
+    strbuf_fini(&held);
+    return found;
 }
 
 void mask_json(const struct mask *m, struct slice json, struct strbuf *out)

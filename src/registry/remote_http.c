@@ -12,7 +12,7 @@
 
 #define URLS_MAX 16
 #define BODY_BYTES_MAX ((size_t)32 << 20)
-#define CONNECT_MS 3000L
+#define CONNECT_MS 3000L /* if there is another address to try */
 #define REQUEST_MS 10000L
 
 struct remote_http {
@@ -121,7 +121,7 @@ static int handle_open(struct remote_http *h, struct strbuf *why)
         return setting_refuse(why, "libcurl cannot be initialized");
     h->headers = c->slist_append(NULL, "Content-Type: application/vnd.schemaregistry.v1+json");
     h->headers = c->slist_append(h->headers, "Expect:");
-    c->easy_setopt(h->easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+    c->easy_setopt(h->easy, CURLOPT_CONNECTTIMEOUT_MS, h->urls_n > 1 ? CONNECT_MS : REQUEST_MS);
     c->easy_setopt(h->easy, CURLOPT_TIMEOUT_MS, REQUEST_MS);
     c->easy_setopt(h->easy, CURLOPT_NOSIGNAL, 1L);
     c->easy_setopt(h->easy, CURLOPT_PATH_AS_IS, 1L);

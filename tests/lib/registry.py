@@ -7,6 +7,8 @@ import tempfile
 
 from broker import MOLDAU, MOLDAU_ASAN, equal, sh
 
+PATIENT = "--timeout-ms", "100000"
+
 
 def ask(url, line, body=None, headers=None):
     """Sends "METHOD /path". Returns the status and the response, parsed if it is JSON."""
@@ -39,12 +41,12 @@ def create_topic(bootstrap, *settings, partitions=1):
 
 def read_topic(bootstrap):
     """A list of [key, value]. A tombstone's value is empty."""
-    text = sh("kcat", "-b", bootstrap, "-C", "-t", "_schemas", "-e", "-q", "-K", "\t", "-X", "fetch.wait.max.ms=10")
+    text = sh("kcat", "-m", "100", "-b", bootstrap, "-C", "-t", "_schemas", "-e", "-q", "-K", "\t", "-X", "fetch.wait.max.ms=10")
     return [line.split("\t") for line in text.splitlines()]
 
 
 def write_topic(bootstrap, records):
-    sh("kcat", "-b", bootstrap, "-P", "-t", "_schemas", "-Z", "-K", "\t", "-z", "lz4", stdin="".join(f"{k}\t{v}\n" for k, v in records))
+    sh("kcat", "-m", "100", "-b", bootstrap, "-P", "-t", "_schemas", "-Z", "-K", "\t", "-z", "lz4", stdin="".join(f"{k}\t{v}\n" for k, v in records))
 
 
 def race(bootstrap, registries, n, meanwhile=lambda i: None):
@@ -62,6 +64,8 @@ def race(bootstrap, registries, n, meanwhile=lambda i: None):
 
 class Registry:
     def __init__(self, bootstrap, *args, binary=MOLDAU_ASAN):
+        if not any(a.startswith("--timeout-ms") for a in args):
+            args += PATIENT
         self.log = tempfile.TemporaryFile("a+")
         self.process = subprocess.Popen([binary, "registry", "--bootstrap-server", bootstrap, "--listen", "127.0.0.1:0", *args],
                                         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=self.log, text=True)
@@ -79,6 +83,10 @@ class Registry:
 
     def register(self, subject, body):
         return self.ok(f"POST /subjects/{subject}/versions", body)["id"]
+
+    def catch_up(self):
+        """If the cluster is slow, lists come from memory. A lookup that finds nothing always waits for it."""
+        equal(self.ask("GET /subjects/no-such-subject/versions")[0], 404)
 
     def log_text(self):
         self.log.seek(0)

@@ -11,6 +11,7 @@ import time
 
 from broker import MOLDAU_ASAN, equal, sh, until
 from messages import Asker
+from registry import PATIENT
 from share import coordinator
 from wire import batch, crc32c
 
@@ -47,6 +48,10 @@ class Service:
         return r
 
 
+def registry_service(bootstrap, **more):
+    return Service("registry", "--bootstrap-server", bootstrap, *PATIENT, **more)
+
+
 class Console(Service):
     def __init__(self, *args, **more):
         super().__init__("console", *args, **more)
@@ -73,7 +78,10 @@ class Console(Service):
 
     def create(self, topic, partitions=1, **more):
         self.run("create-topic", topic=topic, partitions=partitions, **more)
-        until(topic, lambda: self.ask("records", topics=[topic])[1].get("unreadable") == 0)
+        self.wait_for(topic)
+
+    def wait_for(self, topic, **more):
+        until(topic, lambda: self.ask("records", topics=[topic], **more)[1].get("unreadable") == 0)
 
     def put(self, topic, *records):
         equal(self("upload", topic=topic, lines=lines(records), keep_partitions=True, keep_timestamps=True)["written"], len(records))

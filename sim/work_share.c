@@ -33,6 +33,7 @@ static struct {
     int brokers_n;
     const char *topic;
     bool *made;
+    bool assigned; /* a member has partitions, so the internal topics exist */
     const bool *quiet;
     uint64_t recklessness; /* a member fails once in so many steps */
     struct fate {
@@ -61,7 +62,7 @@ static void records_each(struct slice s, void *arg, void (*cb)(void *arg, int64_
 /* ---- the writer, which also sets everything up ---- */
 static struct {
     struct caller caller;
-    enum { MAKE_DEAD, CONFIGURE, MAKE_TOPIC, WRITE } step;
+    enum { MAKE_DEAD, MAKE_TOPIC, WRITE_EARLY, CONFIGURE, WRITE } step;
     size_t first; /* of the batch under way */
     bool all;
 } writer;
@@ -77,9 +78,11 @@ static void writer_answered(struct probe *c, const void *resp)
     else if (resp)
         err = ((const struct kp_incremental_alter_configs_response *)resp)->responses[0].error_code;
     if (err && err != KERR_TOPIC_ALREADY_EXISTS) caller_forget(&writer.caller);
-    else if (writer.step < WRITE) *the.made = ++writer.step == WRITE;
-    else
+    else {
         for (size_t i = writer.first; i < the.n; i++) the.fates[i].written = writer.all;
+        if (writer.step < WRITE && (writer.step != WRITE_EARLY || the.assigned))
+            *the.made = ++writer.step > MAKE_TOPIC;
+    }
     world_at(world.now_ns + (int64_t)world_below(world_below(30) ? 400 * SIM_MS : 20 * SIM_S), writer_go,
              NULL, 0);
 }
@@ -93,6 +96,9 @@ static void writer_configure(struct probe *to)
     struct kp_incremental_alter_configs_request_alter_configs_resource group = {32, slice_cstr(GROUP), v,
                                                                                 NELEMS(v)};
     const struct kp_incremental_alter_configs_request q = {.resources = &group, .resources_n = 1};
+    /* One broker learns of the setting late, and must not skip the records that are already there. */
+    struct machine *slow = writer.caller.to[world_below((uint64_t)the.brokers_n)].machine;
+    slow->slow_until_ns = max_i64(slow->slow_until_ns, world.now_ns + 5 * SIM_S);
     probe_call(to, KP_API_INCREMENTAL_ALTER_CONFIGS, 1, &q, writer_answered);
 }
 
@@ -125,7 +131,7 @@ static void writer_go(void *arg, uint64_t tag)
     else if (writer.step == CONFIGURE) writer_configure(any);
     else if (writer.step == MAKE_TOPIC)
         ask_create_topic(any, the.topic, PARTS, replicas, NULL, 0, writer_answered);
-    else if (!*the.quiet) writer_write();
+    else if (writer.step == WRITE_EARLY || !*the.quiet) writer_write();
 }
 
 /* ---- members ---- */
@@ -174,6 +180,7 @@ static void member_heard(struct probe *c, const void *resp)
     const struct kp_share_group_heartbeat_response_topic_partitions *t = r->assignment->topic_partitions;
     m->assigned_n = r->assignment->topic_partitions_n ? t->partitions_n : 0;
     for (int32_t i = 0; i < m->assigned_n; i++) m->assigned[i] = t->partitions[i];
+    the.assigned |= m->assigned_n > 0;
     if (m->assigned_n) m->topic = t->topic_id;
 }
 
@@ -307,7 +314,7 @@ static void member_go(void *arg, uint64_t tag)
     if (*the.made && world.now_ns >= m->beat_ns) member_beat(m);
     else if (m->held_n && !*the.quiet && world_below(the.recklessness) == 0) member_fail(m);
     else if (m->held_n) member_fetch(m, -1);
-    else if (!m->assigned_n) member_soon(m, SIM_S);
+    else if (!m->assigned_n || writer.step < WRITE) member_soon(m, SIM_S);
     else if (m == &members[MEMBERS - 1] && world_below(4) == 0)
         member_soon(m, 20 * SIM_S); /* it misses changes of leader */
     else {
@@ -368,7 +375,7 @@ static void auditor_go(void *arg, uint64_t tag)
     struct kp_describe_share_group_offsets_request_group group = {slice_cstr(GROUP), NULL, -1};
     const struct kp_describe_share_group_offsets_request q = {&group, 1};
     (void)arg, (void)tag;
-    if (caller_busy(&writer.caller)) {
+    if (caller_busy(&writer.caller) || writer.step < WRITE) {
         auditor_again();
         return;
     }

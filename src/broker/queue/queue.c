@@ -1,5 +1,5 @@
 /*   IDLE --queue_fetch--> LOADING --progress_read--> ACTIVE <--progress_saved-- STARTING
- *    ^                       \--no start offset yet--> PLACING --queue_place------^
+ *    ^                       \--no start--> AT_BARRIER --> PLACING --queue_place--^
  *    +-- queue_reset: from any state, after a failure or under another leader epoch
  *
  * Invariants
@@ -10,8 +10,11 @@
  * 4. Events only change the queue and poke it. queue_settle, from the loop, starts all work and frees it.
  * 5. A leader that was replaced without knowing it never delivers what its successor has confirmed. A
  * replicated queue delivers only within LEASE_MS of sending a write that succeeded. The successor's read
- * makes all further writes fail, and it confirms nothing until that lease is over. */
+ * makes all further writes fail, and it confirms nothing until that lease is over.
+ * 6. The start offset follows a share.auto.offset.reset that was confirmed before the first fetch, however
+ * late this broker learns of it. */
 #include "queue/queue.h"
+#include "broker/barrier.h"
 #include "broker/hosted.h"
 #include "coord/groups.h"
 #include "queue/queue_int.h"
@@ -207,7 +210,9 @@ static void progress_read(struct queue *q, const struct share_progress *stored)
     q->confirms_ms = successor ? os_mono_ms(q->b->shard->os) + LEASE_MS + LEASE_DRIFT_MS : 0;
     q->state_epoch = stored->state_epoch;
     if (stored->start_offset < 0) {
-        q->state = QUEUE_PLACING;
+        const struct part *p = queue_part(q);
+        q->latest = p ? p->high_watermark : 0;
+        q->state = conf_alone(&q->b->conf) ? QUEUE_PLACING : QUEUE_AT_BARRIER;
         holders_wake_all(q);
     } else if (window_load(&q->window, stored) == 0) q->state = QUEUE_ACTIVE;
     else progress_failed(q, &(struct share_op){.type = SHARE_READ, .error = KERR_CORRUPT_MESSAGE});
@@ -251,9 +256,26 @@ static void progress_prepare(struct queue *q, enum share_op_type type, const str
         min_i64(n ? op->in.state_batches[n - 1].last_offset + 1 : op->in.start_offset, p->high_watermark);
 }
 
+static void barrier_left(void *arg, bool passed)
+{
+    struct queue *q = arg;
+    barrier_free(q->barrier);
+    q->barrier = NULL;
+    q->asking = QUEUE_ASK_NONE;
+    queue_poke(q);
+    if (q->state != QUEUE_AT_BARRIER) return;
+    if (passed) {
+        q->state = QUEUE_PLACING;
+        holders_wake_all(q);
+    } else queue_warn(q, "cannot start yet", "waiting for its current settings from the controller");
+}
+
 static void progress_ask(struct queue *q, struct part *p)
 {
-    if (q->asking == QUEUE_ASK_NONE) {
+    if (q->asking == QUEUE_ASK_NONE && q->state == QUEUE_AT_BARRIER && q->holders.n) {
+        q->asking = QUEUE_ASK_SENT;
+        q->barrier = barrier_pass(q->b, barrier_left, q);
+    } else if (q->asking == QUEUE_ASK_NONE) {
         if (q->state == QUEUE_LOADING) progress_prepare(q, SHARE_READ, p);
         else if (q->doubted) progress_prepare(q, SHARE_SUMMARIZE, p);
         else if (q->window.saved < q->window.changes) progress_prepare(q, SHARE_WRITE, p);
@@ -275,6 +297,7 @@ static void queue_free(struct queue *q)
 {
     timer_cancel(q->b->shard, &q->timer);
     timer_cancel(q->b->shard, &q->ask.timer);
+    barrier_free(q->barrier);
     part_unwatch(&q->watch);
     holders_clear(q);
     window_clear(&q->window);

@@ -8,7 +8,7 @@
 struct queue {
     struct broker *b;
     struct share_key key;
-    enum { QUEUE_IDLE, QUEUE_LOADING, QUEUE_PLACING, QUEUE_STARTING, QUEUE_ACTIVE } state;
+    enum { QUEUE_IDLE, QUEUE_LOADING, QUEUE_AT_BARRIER, QUEUE_PLACING, QUEUE_STARTING, QUEUE_ACTIVE } state;
     bool doubted; /* a new session came: the group's offsets may have been reset meanwhile */
     int err;      /* why it is idle, for the next fetch */
     const char *why;
@@ -23,7 +23,10 @@ struct queue {
     struct part_watch watch;
     struct timer timer;
 
-    /* The one operation under way at the coordinator. */
+    int64_t latest; /* the high watermark when it was found to have no start offset */
+
+    /* The one operation under way, at the coordinator or the barrier. */
+    struct barrier *barrier;
     enum { QUEUE_ASK_NONE, QUEUE_ASK_HELD, QUEUE_ASK_SENT } asking;
     struct share_ask ask;
     struct arena ask_arena;

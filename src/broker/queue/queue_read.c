@@ -145,7 +145,7 @@ int queue_first_offset(const struct queue *q, struct part *p, int64_t *offset)
     struct conf_group g;
     struct log_range range;
     groups_conf(q->b, q->key.group, &g);
-    *offset = g.share_auto_offset_reset == CONF_RESET_EARLIEST ? p->log->start_offset : p->high_watermark;
+    *offset = g.share_auto_offset_reset == CONF_RESET_EARLIEST ? p->log->start_offset : q->latest;
     if (g.share_auto_offset_reset != CONF_RESET_BY_DURATION) return 0;
     int64_t time_ms = max_i64(os_wall_ms(q->b->shard->os) - g.share_auto_offset_reset_ms, 0), found_ms;
     int rc = log_find_time(p->log, time_ms, &range);

@@ -35,6 +35,8 @@ LONG = ("fuzz", "wheel", "app-family", "compaction", "listeners", "cluster-clien
         "rights", "exactly-once", "secure", "pages", "library", "experiment", "web-console", "web-console-pages", "secure-clients", "telegraf",
         "tokens", "up")
 LAST = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
+# librdkafka's threads log until the process ends, which can be after the test's last line.
+CLIENT_LOG = re.compile(r"%\d\|\d+\.\d+\|")
 # These only compute and have no deadlines, so they run at the lowest priority, on the cycles that the others leave.
 BACKGROUND = ("simulate.test", "lint.test")
 BACKGROUND_SECONDS = 4800
@@ -159,7 +161,7 @@ def timed(name, cmd, seconds):
 
 def tell(name, out, code, spent):
     """Prints the line of a test, and its own if it failed; gives what it counted, and what failed, a line each."""
-    last = LAST.match(out.rstrip().rsplit("\n", 1)[-1]) if out.strip() else None
+    last = LAST.match(next((x for x in reversed(out.rstrip().split("\n")) if not CLIENT_LOG.match(x)), ""))
     p, f, s = (int(x or 0) for x in last.groups()) if last else (0, 1, 0)
     if last and code != 0 and f == 0:
         f = 1

@@ -222,16 +222,42 @@ bool proto_decode_message(struct decoding *d, const struct proto_node *message, 
 }
 
 /* The payload begins with a count and that many indexes of nested messages. A count of 0 stands for [0]. */
-bool proto_decode(struct decoding *d)
+static const struct proto_node *message_by_indexes(const struct proto_node *n, struct slice *in)
 {
-    const struct proto_node *n = proto_main_file(d->schema);
     int64_t count;
-    if (!octets_zigzag(&d->in, &count) || count < 0) n = NULL;
+    if (!octets_zigzag(in, &count) || count < 0) n = NULL;
     for (int64_t i = 0; n && i < max_i64(count, 1); i++) {
         int64_t index = 0;
-        n = !count || (octets_zigzag(&d->in, &index) && index >= 0) ? proto_skip_to(n->child, PROTO_MESSAGE)
-                                                                    : NULL;
+        n = !count || (octets_zigzag(in, &index) && index >= 0) ? proto_skip_to(n->child, PROTO_MESSAGE)
+                                                                : NULL;
         for (; n && index; index--) n = proto_skip_to(n->next, PROTO_MESSAGE);
+    }
+    return n;
+}
+
+/* Apicurio's serializer begins with a length and a message whose first field is the name of the type. */
+static const struct proto_node *message_by_name(const struct proto_node *file, struct slice *in)
+{
+    struct slice header, name;
+    uint64_t bytes, tag;
+    if (!file || !octets_varint(in, &bytes) || !octets_take(in, bytes, &header) ||
+        !octets_varint(&header, &tag) || tag != (1 << 3 | PW_BYTES) || !octets_varint(&header, &bytes) ||
+        !octets_take(&header, bytes, &name))
+        return NULL;
+    PROTO_FOREACH (n, file, PROTO_MESSAGE) {
+        if (slice_eq_cstr(name, n->name)) return n;
+    }
+    return NULL;
+}
+
+bool proto_decode(struct decoding *d)
+{
+    const struct proto_node *file = proto_main_file(d->schema);
+    struct slice payload = d->in;
+    const struct proto_node *n = message_by_indexes(file, &d->in);
+    if (!n) {
+        d->in = payload;
+        n = message_by_name(file, &d->in);
     }
     return n ? proto_decode_message(d, n, d->in)
              : trail_fail(d->trail, "the message indexes name no message of the schema");

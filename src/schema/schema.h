@@ -49,8 +49,9 @@ void schema_print(const struct schema *s, enum schema_form form, struct strbuf *
 /* Whether reader is backward compatible with writer. Each reason is one line, ended by a newline. */
 bool schema_can_read(const struct schema *reader, const struct schema *writer, struct strbuf *reasons);
 
-/* payload is what follows the magic byte and the schema ID; for Protobuf it begins with the message indexes.
- * The JSON is UTF-8 on one line. Both return ERR_FORMAT for data that does not fit the schema. */
+/* payload is what follows the magic byte and the schema ID; for Protobuf it begins with the message indexes,
+ * or with the message's name as Apicurio writes it. The JSON is UTF-8 on one line. Both return ERR_FORMAT for
+ * data that does not fit the schema. */
 int schema_decode(const struct schema *s, struct slice payload, struct strbuf *json,
                   struct strbuf *why) MUST_USE;
 /* message names a Protobuf message; NULL means the first. */

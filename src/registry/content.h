@@ -34,6 +34,12 @@ const char *content_rules_problem(const json_t *rule_set);
  * are. The result must pass through content_new again. */
 json_t *content_merge(json_t *under, json_t *over);
 
+/* Whether both lack this member, or have equal ones. */
+static inline bool content_same_member(const json_t *a, const json_t *b, const char *name)
+{
+    const json_t *x = json_object_get(a, name), *y = json_object_get(b, name);
+    return x == y || json_equal(x, y);
+}
 struct slice content_text(const json_t *content);
 /* The value of a metadata property, or NULL. */
 const char *content_property(const json_t *content, const char *name);

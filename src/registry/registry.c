@@ -60,7 +60,7 @@ static void job_reply(struct job *j)
     list_remove(&j->link);
     timer_cancel(r->shard, &j->deadline);
     j->request->status = j->response.status;
-    j->request->content_type = "application/vnd.schemaregistry.v1+json";
+    j->request->content_type = j->response.content_type;
     j->request->text = j->response.text;
     strbuf_init(&j->response.text);
     web_reply(j->request);
@@ -73,7 +73,7 @@ static void job_refuse(struct job *j, enum rest_error code, const char *why)
     struct strbuf message = {0};
     strbuf_printf(&message, "The registry %s%s", why,
                   code == REST_TIMED_OUT && j->sent ? " (the change may still take effect)" : "");
-    rest_refuse(&j->response, code, message.s);
+    rest_refuse(&j->response, j->request->target, code, message.s);
     strbuf_fini(&message);
     job_reply(j);
 }

@@ -6,12 +6,13 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#define SEGMENTS_MAX 8
+#define APICURIO "/apis/registry/v3"
+#define SEGMENTS_MAX 11
 #define NAME_BYTES_MAX 1024
 #define BODY_VALUES_MAX 50000 /* a parsed value takes a hundred times the memory of the shortest text */
 
 /* In a path, $ stands for a subject or an alias, @ for a subject or context itself, and # for the argument.
- */
+ * Apicurio's paths have % for a group and & for an artifact. */
 static const struct route {
     const char *method, *path;
     rest_handler *handler;
@@ -52,6 +53,15 @@ static const struct route {
     {"GET", "/mode/@", rest_get_mode},
     {"PUT", "/mode/@", rest_put_mode},
     {"DELETE", "/mode/@", rest_delete_mode},
+    {"POST", APICURIO "/groups/%/artifacts", rest_apicurio_create},
+    {"GET", APICURIO "/groups/%/artifacts/&/versions/#", rest_apicurio_get_version},
+    {"GET", APICURIO "/groups/%/artifacts/&/versions/#/content", rest_apicurio_get_text},
+    {"GET", APICURIO "/groups/%/artifacts/&/versions/#/references", rest_apicurio_get_references},
+    {"GET", APICURIO "/ids/contentIds/#", rest_apicurio_get_text},
+    {"GET", APICURIO "/ids/contentIds/#/references", rest_apicurio_get_references},
+    {"GET", APICURIO "/ids/globalIds/#", rest_apicurio_get_text},
+    {"GET", APICURIO "/ids/globalIds/#/references", rest_apicurio_get_references},
+    {"POST", APICURIO "/search/versions", rest_apicurio_search},
 };
 
 /* ---- for handlers ---- */
@@ -221,17 +231,24 @@ static const char *read_context(struct rest *q, const char *text)
 static bool route_match(struct rest *q, const char *path, const char **segments, size_t n)
 {
     q->name = q->context;
-    q->argument = NULL;
+    q->argument = q->group = q->artifact = NULL;
     for (size_t i = 0; i < n; i++) {
         if (!*path++) return false;
         struct slice word = slice_of(path, strcspn(path, "/"));
         if (*path == '#') q->argument = segments[i];
+        else if (*path == '%') q->group = segments[i];
+        else if (*path == '&') q->artifact = segments[i];
         else if (*path == '@') q->name = rest_qualify(q, q->context, segments[i]);
         else if (*path == '$') q->name = rest_follow_alias(q, rest_qualify(q, q->context, segments[i]));
         else if (!slice_eq_cstr(word, segments[i])) return false;
         path += word.n;
     }
     return !*path;
+}
+
+static bool is_apicurio(const char *target)
+{
+    return strncmp(target, "/apis/registry/", 15) == 0;
 }
 
 static json_t *dispatch(struct rest *q)
@@ -245,13 +262,19 @@ static json_t *dispatch(struct rest *q)
         skipped = n > 2 ? 2 : 0;
     }
     for (const struct route *r = routes; r < routes + NELEMS(routes); r++) {
+        if (skipped && is_apicurio(r->path)) continue;
         if (!route_match(q, r->path, segments + skipped, n - skipped)) continue;
         known = true;
         if (strcmp(r->method, method) != 0) continue;
         q->subject = catalog_subject(q->catalog, q->name);
-        if (strcmp(method, "POST") == 0 || strcmp(method, "PUT") == 0) q->body = read_body(q);
+        bool has_body = strcmp(method, "POST") == 0 || strcmp(method, "PUT") == 0;
+        if (has_body && r->handler != rest_apicurio_search) q->body = read_body(q);
         return q->error ? NULL : r->handler(q);
     }
+    if (!known && is_apicurio(q->request->target))
+        return rest_fail(q, REST_NO_RESOURCE,
+                         "The registry serves only the calls that Apicurio's serializers make to " APICURIO
+                         ".");
     return known ? rest_fail(q, REST_BAD_METHOD, "HTTP 405 Method Not Allowed")
                  : rest_fail(q, REST_NO_RESOURCE, "HTTP 404 Not Found");
 }
@@ -271,12 +294,23 @@ void rest_response_fini(struct rest_response *r)
     *r = (struct rest_response){0};
 }
 
-void rest_refuse(struct rest_response *out, enum rest_error code, const char *message)
+static void response_begin(struct rest_response *out, const char *target, int status)
 {
     rest_response_fini(out);
+    out->status = status;
+    out->content_type = is_apicurio(target) ? "application/json" : "application/vnd.schemaregistry.v1+json";
+}
+
+void rest_refuse(struct rest_response *out, const char *target, enum rest_error code, const char *message)
+{
+    response_begin(out, target, (int)(code < 1000 ? code : code / 100));
     out->error = code;
-    out->status = (int)(code < 1000 ? code : code / 100);
-    strbuf_printf(&out->text, "{\"error_code\":%d,\"message\":", (int)code);
+    if (is_apicurio(target)) {
+        if (out->status == 422) out->status = 400; /* its clients drop the message of a 422 */
+        strbuf_printf(&out->text, "{\"status\":%d,\"title\":", out->status);
+    } else {
+        strbuf_printf(&out->text, "{\"error_code\":%d,\"message\":", (int)code);
+    }
     strbuf_add_json(&out->text, slice_cstr(message));
     strbuf_add_char(&out->text, '}');
 }
@@ -285,14 +319,13 @@ void rest_answer(const struct catalog *c, const struct rest_request *request, st
 {
     struct rest q = {
         .catalog = c, .request = request, .context = "", .changes = &out->changes, .kept = json_array()};
-    rest_response_fini(out);
-    out->status = 200;
+    response_begin(out, request->target, 200);
     out->changes.catalog = c;
     arena_init(&q.arena);
     q.query = rest_keep(&q, json_object());
     const json_t *result = rest_keep(&q, dispatch(&q));
     ASSERT(result || q.error);
-    if (q.error) rest_refuse(out, q.error, strbuf_cstr(&q.message));
+    if (q.error) rest_refuse(out, request->target, q.error, strbuf_cstr(&q.message));
     else if (json_is_null(result)) out->status = 204;
     else if (json_is_string(result))
         strbuf_add(&out->text, json_string_value(result), json_string_length(result));

@@ -42,6 +42,7 @@ struct rest_request {
 };
 struct rest_response {
     int status;
+    const char *content_type;
     enum rest_error error; /* 0 on success */
     struct strbuf text;
     /* The response is valid only if these records directly follow those that the catalog has seen. */
@@ -50,7 +51,7 @@ struct rest_response {
 
 /* These two replace the contents of out, which starts zeroed. */
 void rest_answer(const struct catalog *c, const struct rest_request *request, struct rest_response *out);
-void rest_refuse(struct rest_response *out, enum rest_error code, const char *message);
+void rest_refuse(struct rest_response *out, const char *target, enum rest_error code, const char *message);
 void rest_response_fini(struct rest_response *r);
 /* The proper spelling of a compatibility level, or NULL if there is no such level. */
 const char *rest_level(const char *name);

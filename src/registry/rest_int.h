@@ -13,6 +13,7 @@ struct rest {
     const char *name;              /* the path's subject with its context, or else just the context */
     const struct subject *subject; /* NULL if the catalog does not know the name */
     const char *argument;          /* the path's version, ID or GUID, if any */
+    const char *group, *artifact;  /* the same for Apicurio's paths */
     json_t *query;                 /* maps each parameter to an array of its values */
     json_t *body;
     struct changes *changes;
@@ -37,6 +38,9 @@ rest_handler rest_delete_version, rest_delete_subject, rest_delete_context;
 /* rest_settings.c */
 rest_handler rest_get_config, rest_put_config, rest_delete_config, rest_get_mode, rest_put_mode,
     rest_delete_mode;
+/* rest_apicurio.c */
+rest_handler rest_apicurio_create, rest_apicurio_search, rest_apicurio_get_version, rest_apicurio_get_text,
+    rest_apicurio_get_references;
 
 /* ---- rest.c ---- */
 /* Fails the request, unless it has failed already. Returns NULL. */
@@ -62,6 +66,12 @@ json_t *rest_describe_version(struct rest *q, const struct version *v);
 /* A name without a context is searched for in all contexts. Returns the subject that follows previous in that
  * search, the first for NULL, or NULL at the end. */
 const struct subject *rest_search(struct rest *q, const char *name, const struct subject *previous);
+
+/* ---- rest_register.c ---- */
+/* The newest version of s that has the body's schema, or NULL. Unless invalid is NULL, it receives the reason
+ * why the schema cannot be parsed, or NULL. */
+const struct version *rest_find_equal(struct rest *q, const struct subject *s, bool deleted,
+                                      const char **invalid);
 
 /* ---- rest_references.c ---- */
 /* Parses a content of this subject with everything it refers to. On failure, returns NULL and sets *why. */

@@ -119,18 +119,12 @@ static json_t *numbered_metadata(const json_t *content, int32_t number, bool rep
 
 /* ---- finding an equal version ---- */
 
-static bool same_member(const json_t *a, const json_t *b, const char *name)
-{
-    const json_t *x = json_object_get(a, name), *y = json_object_get(b, name);
-    return x == y || json_equal(x, y);
-}
-
 /* VERSION_PROPERTY counts only if the request has it. */
 static bool same_metadata(const json_t *content, const struct version *v)
 {
     bool asked = content_property(content, VERSION_PROPERTY);
     if (!asked && !content_property(v->entry->content, VERSION_PROPERTY))
-        return same_member(content, v->entry->content, "metadata");
+        return content_same_member(content, v->entry->content, "metadata");
     json_t *x = numbered_metadata(content, v->number, false),
            *y = numbered_metadata(v->entry->content, v->number, !asked);
     bool same = json_equal(x, y);
@@ -168,9 +162,9 @@ static const struct version *find_equal(struct rest *q, const struct candidate *
         const json_t *stored = v->entry->content;
         if ((v->deleted && !deleted) || (c->number && v != only) || (c->id >= 0 && c->id != v->entry->id))
             continue;
-        if (same_member(c->content, stored, "schemaType") && same_member(c->content, stored, "references") &&
-            same_text(q, text, hash, v->entry) && same_member(c->content, stored, "ruleSet") &&
-            same_metadata(c->content, v))
+        if (content_same_member(c->content, stored, "schemaType") &&
+            content_same_member(c->content, stored, "references") && same_text(q, text, hash, v->entry) &&
+            content_same_member(c->content, stored, "ruleSet") && same_metadata(c->content, v))
             return v;
     }
     return NULL;
@@ -191,20 +185,27 @@ static const struct version *find_inheriting(struct rest *q, struct candidate *c
     return find_equal(q, &probe, s, deleted);
 }
 
+const struct version *rest_find_equal(struct rest *q, const struct subject *s, bool deleted,
+                                      const char **invalid)
+{
+    struct candidate c;
+    if (!candidate_read(q, &c)) return NULL;
+    const char *why = candidate_parse(q, &c, s->name);
+    schema_free(c.schema);
+    if (invalid) *invalid = why;
+    if (why) return NULL;
+    c.id = -1;
+    c.number = 0;
+    const struct version *v = find_equal(q, &c, s, deleted);
+    return v ? v : find_inheriting(q, &c, s, deleted);
+}
+
 json_t *rest_look_up(struct rest *q)
 {
     bool deleted = rest_flag(q, "deleted");
     const char *invalid = NULL;
-    struct candidate c;
-    for (const struct subject *s = NULL; (s = rest_search(q, q->name, s)) != NULL && candidate_read(q, &c);) {
-        const char *why = candidate_parse(q, &c, s->name);
-        schema_free(c.schema);
-        if (s == q->subject) invalid = why;
-        if (why) continue;
-        c.id = -1;
-        c.number = 0;
-        const struct version *v = find_equal(q, &c, s, deleted);
-        if (!v) v = find_inheriting(q, &c, s, deleted);
+    for (const struct subject *s = NULL; !q->error && (s = rest_search(q, q->name, s)) != NULL;) {
+        const struct version *v = rest_find_equal(q, s, deleted, s == q->subject ? &invalid : NULL);
         if (v) return rest_describe_version(q, v);
     }
     if (!rest_check_subject(q, deleted)) return NULL;
@@ -227,7 +228,7 @@ static void check_version(struct rest *q, const struct candidate *c, const struc
                           const char *level, struct strbuf *reasons)
 {
     const char *why;
-    if (!same_member(c->content, v->entry->content, "schemaType")) {
+    if (!content_same_member(c->content, v->entry->content, "schemaType")) {
         strbuf_printf(reasons, "Version %d has a different schema type\n", v->number);
         return;
     }

@@ -168,7 +168,7 @@ def with_pom(name, share=False):
         sh(*JAVAC, "-d", d, "-cp", d + "/libs/*", *sources, timeout=120)
         if share:
             sh(ROOT + "/tests/peer/share-classes", d + "/libs", d + "/libs.jsa", timeout=300)
-    return once(name, "".join(open(n).read() for n in sources + [here + "/pom.xml"]), install)
+    return once(name.replace("/", "-"), "".join(open(n).read() for n in sources + [here + "/pom.xml"]), install)
 
 
 def family():

@@ -9,12 +9,27 @@ from confluent_kafka import KafkaException, Producer
 bootstrap, topic, txn = (sys.argv[1:] + [None])[:3]
 conf = {"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": 1, "log_level": 0,
         "reconnect.backoff.max.ms": 500}
-p = Producer({**conf, **({"transactional.id": txn, "transaction.timeout.ms": 60000} if txn else {})})
-end, acked, refused = threading.Event(), [], []
+end, acked, refused, unconfirmed, renumbered = threading.Event(), [], [], set(), []
+
+
+class Log:
+    """If a new leader refuses one batch in flight and finds a gap before the next, librdkafka starts a new producer epoch and sends all
+    unconfirmed records again with new sequence numbers. No broker can recognize those, and Apache Kafka stores them twice, too:
+    https://github.com/confluentinc/librdkafka/issues/4953"""
+
+    def log(self, level, pattern, *args):
+        line = pattern % args
+        if "epoch bump" in line and "skipped sequence numbers" in line:
+            renumbered.extend(unconfirmed)
+
+
+more = {"transactional.id": txn, "transaction.timeout.ms": 60000} if txn else {"debug": "eos", "log_level": 7, "logger": Log()}
+p = Producer({**conf, **more})
 threading.Thread(target=lambda: (sys.stdin.readline(), end.set()), daemon=True).start()
 
 
 def told(error, m):
+    unconfirmed.discard(int(m.value()))
     (refused if error else acked).append(str(error) if error else int(m.value()))
 
 
@@ -42,6 +57,7 @@ def in_transactions():
 def plainly():
     n = 0
     while not end.is_set():
+        unconfirmed.add(n)
         p.produce(topic, str(n), str(n), on_delivery=told)
         n += 1
         p.poll(0.002)
@@ -51,4 +67,4 @@ def plainly():
 
 
 in_transactions() if txn else plainly()
-print(json.dumps({"acked": acked, "refused": refused[:5]}), flush=True)
+print(json.dumps({"acked": acked, "refused": refused[:5], "renumbered": renumbered}), flush=True)

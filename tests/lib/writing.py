@@ -1,4 +1,5 @@
 """What tests of clusters do: topics, a writer that goes on all the time, and what must be true of what it wrote."""
+import collections
 import glob
 import json
 import subprocess
@@ -49,7 +50,8 @@ def nothing_lost(c, topic, told):
     assert told["acked"], "nothing was acknowledged: %s" % told["refused"]
     got = read(c, topic)
     equal(len(set(told["acked"]) - set(got)), 0, "acknowledged records that are lost")
-    equal(len(got), len(set(got)), "records without repetitions")
+    sent = collections.Counter(set(got)) + collections.Counter(told["renumbered"])  # see Log in writer.py
+    equal(sorted(collections.Counter(got) - sent), [], "records that are repeated")
 
 
 def replicas_equal(c, topic):

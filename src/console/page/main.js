@@ -77,7 +77,7 @@ function pathOf(text) {
 
 function route() {
   if (!session.clusters.length) return show(heading("No clusters"), notice("You have no role in any cluster."));
-  const [path, query] = location.hash.split("?"), [name, section = "overview", ...rest] = pathOf(path);
+  const [path, query] = location.hash.split("?"), [name, section = "overview", ...rest] = pathOf(path.replace(/\/$/, ""));
   const cluster = name ? session.clusters.find((c) => c.name === name) : page?.cluster ?? session.clusters[0];
   const render = cluster && SECTIONS.find(([known]) => known === section)?.[2];
   page?.leave();

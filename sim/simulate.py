@@ -11,9 +11,11 @@
                                        rolling, double-crash
 
 A failing seed is printed with the line that runs it again."""
+import collections
 import concurrent.futures
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -51,6 +53,7 @@ def twice(seed, seconds, *more):
 def campaign(seeds, seconds, until=None, options=()):
     """(passed, failed); seeds may be endless when until is given. options: of the simulator."""
     passed = failed = 0
+    totals = collections.Counter()
     with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
         pending = set()
         seeds = iter(seeds)
@@ -67,10 +70,13 @@ def campaign(seeds, seconds, until=None, options=()):
                 out = f.result()
                 if out.startswith("ok"):
                     passed += 1
+                    totals.update({what: int(n) for n, what in re.findall(r"(\d+) (deliveries|faults of \w+)", out)})
                 else:
                     failed += 1
                     again = " ".join([out.split()[1].rstrip(":"), str(seconds), *options])
                     print("%s\n    again: ./simulate %s" % (out, again), flush=True)
+    if totals:
+        print(", ".join("%d %s" % (n, what) for what, n in totals.items()), flush=True)
     return passed, failed
 
 

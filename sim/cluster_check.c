@@ -4,8 +4,9 @@
  *   2. shards whose images stand at the same offset have the same image, on all nodes
  *   3. below its high watermark a replica has the records that all others have there
  *   4. a leader's high watermark never goes back
+ *   5. a replica knows the leader epoch of each of those records, or it could not tell where logs diverge
  *
- * 1 and 2 are looked at after each turn of a loop, 3 and 4 now and then. */
+ * 1 and 2 are looked at after each turn of a loop, the others now and then. */
 #include "cluster_int.h"
 #include "controller/controller_int.h"
 #include "controller/kraft.h"
@@ -140,6 +141,10 @@ static void check_records(const struct peer *n, struct part *part, struct replic
         struct slice left = slice_of(bytes, (size_t)max_i64(got, 0));
         while (left.n && !world.failed && batch_head_parse(left, &h) == 0 && (int64_t)left.n >= h.bytes) {
             check_batch(n, p, r, left.p, &h);
+            if (log_epoch_of(part->log, h.last_offset) != h.leader_epoch)
+                world_fail("partition %d: node %d takes offset %lld for epoch %d, but it is of epoch %d", p,
+                           n->id, (long long)h.last_offset, log_epoch_of(part->log, h.last_offset),
+                           h.leader_epoch);
             left = slice_of(left.p + h.bytes, left.n - (size_t)h.bytes);
         }
         if (left.n) world_fail("partition %d: node %d has something that is no batch", p, n->id);

@@ -507,9 +507,7 @@ int part_delete_records(struct part *p, int64_t before_offset)
 
 int part_close(struct part *p)
 {
-    /* The pool is at rest, but nobody took its last answer: after a failed sync another one proves nothing.
-     */
-    if (part_sync_failed(p)) p->log->faulted = true;
+    part_abandon_sync(p);
     if (p->log->faulted) return ERR_IO;
     int rc = log_close(p->log, false);
     if (rc == 0) rc = part_snapshot(p, p->log->end_offset);

@@ -35,8 +35,9 @@ void parts_init_syncs(struct parts *ps);
 void part_name_in_root(struct part *p);
 /* Syncs what is flushed, or queues for it; nothing if a sync runs or there is nothing to sync. */
 void part_start_sync(struct part *p);
-/* Whether the sync that runs has failed already. Only where the pool is at rest: at a stop. */
-bool part_sync_failed(const struct part *p);
+/* At a stop, when the pool is at rest: accounts for a sync that never ran, or whose result was not collected.
+ */
+void part_abandon_sync(struct part *p);
 /* Completes the appends that are on the disk. */
 void part_release_synced(struct part *p);
 /* Whether its files' names, and its directory's own, are on the disk. */

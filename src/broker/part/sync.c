@@ -126,9 +126,17 @@ static void sync_run(struct os_job *j)
     if (y->rc && !err_passes(y->rc)) os_mark_unsettled(y->os, y->root);
 }
 
-bool part_sync_failed(const struct part *p)
+/* The sync took the epochs to write them. If it has not, they are due again. */
+static void sync_return_epochs(const struct part_syncer *y)
 {
-    return p->syncer && p->syncer->rc;
+    if (y->epochs.n && !y->epochs_kept) y->part->log->epochs_dirty = true;
+}
+
+void part_abandon_sync(struct part *p)
+{
+    if (!p->syncer) return;
+    if (p->syncer->rc) p->log->faulted = true; /* after a failed sync, another one proves nothing */
+    sync_return_epochs(p->syncer);
 }
 
 void part_release_synced(struct part *p)
@@ -180,7 +188,7 @@ static void sync_done(struct os_job *j, void *owner)
     int64_t seg = y->pos < 0 ? -1 : y->segs[y->segs_n - 1]->base_offset;
     for (int i = 0; i < y->segs_n; i++) log_seg_put(y->segs[i]);
     p->syncer = NULL;
-    if (y->epochs.n && !y->epochs_kept) p->log->epochs_dirty = true;
+    sync_return_epochs(y);
     if (p->doomed) {
         /* nobody waits any more */
     } else if (err_passes(y->rc)) {

@@ -11,10 +11,35 @@
 
 void log_note_epoch(struct log *l, int32_t epoch, int64_t start_offset)
 {
-    if (l->epochs_n && l->epochs[l->epochs_n - 1].epoch >= epoch) return;
+    if (epoch <= (l->epochs_n ? l->epochs[l->epochs_n - 1].epoch : -1)) return;
     l->epochs = grown(l->epochs, l->epochs_n, &l->epochs_cap, sizeof *l->epochs);
     l->epochs[l->epochs_n++] = (struct log_epoch){epoch, start_offset};
     l->epochs_dirty = true;
+}
+
+static void epochs_drop_last(struct log *l)
+{
+    l->epochs_n--;
+    l->epochs_dirty = true;
+    l->epoch_kept = (int32_t)min_i64(l->epoch_kept, l->epochs_n ? l->epochs[l->epochs_n - 1].epoch : -1);
+}
+
+void log_cut_epochs(struct log *l, int64_t offset)
+{
+    while (l->epochs_n && l->epochs[l->epochs_n - 1].start_offset >= offset) epochs_drop_last(l);
+}
+
+/* The file lacks the epochs that began since it was written, and still has those that were cut since. */
+void log_fit_epochs(struct log *l, const struct batch_head *h)
+{
+    bool trimmed =
+        l->epochs_n && h->base_offset < l->epochs[0].start_offset && h->leader_epoch <= l->epochs[0].epoch;
+    if (h->leader_epoch < 0 || trimmed || log_epoch_of(l, h->base_offset) == h->leader_epoch) return;
+    log_cut_epochs(l, h->base_offset);
+    while (l->epochs_n && l->epochs[l->epochs_n - 1].epoch > h->leader_epoch) epochs_drop_last(l);
+    if (log_epoch_of(l, h->base_offset) == h->leader_epoch) return;
+    log_note_epoch(l, h->leader_epoch, h->base_offset);
+    l->epochs_missed = min_i64(l->epochs_missed, h->base_offset);
 }
 
 void log_trim_epochs(struct log *l, int64_t start_offset)
@@ -69,7 +94,11 @@ void log_end_of_epoch(const struct log *l, int32_t epoch, int32_t *epoch_out, in
 
 int32_t log_epoch_of(const struct log *l, int64_t offset)
 {
-    int32_t e = -1;
-    for (int i = 0; i < l->epochs_n && l->epochs[i].start_offset <= offset; i++) e = l->epochs[i].epoch;
-    return e;
+    int low = 0, high = l->epochs_n; /* the first epoch that begins after offset lies between them */
+    while (low < high) {
+        int middle = low + (high - low) / 2;
+        if (l->epochs[middle].start_offset <= offset) low = middle + 1;
+        else high = middle;
+    }
+    return low ? l->epochs[low - 1].epoch : -1;
 }

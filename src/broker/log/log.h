@@ -98,7 +98,8 @@ struct log {
     int64_t aborts_made; /* entries of transaction indexes written so far: the file wants a sync after each */
     /* The first segment that was read anew while the scan's callback missed transactions in it; -1: none. */
     int64_t txns_missed;
-    bool txns_kept; /* while a segment is opened: its transaction index is sound below replay_from */
+    int64_t epochs_missed; /* while it is opened: the first offset whose epoch the file lacks, or INT64_MAX */
+    bool txns_kept;        /* while a segment is opened: its transaction index is sound below replay_from */
     struct {
         int64_t base_offset;
         const char *suffix;
@@ -142,7 +143,7 @@ struct log_peek_bad {
 typedef int log_peek_cb(void *arg, const uint8_t *batch, const struct batch_head *h);
 int log_peek(struct os *os, const char *dir, int64_t from, log_peek_cb *cb, void *arg, int64_t *start_offset,
              int64_t *end_offset, struct log_peek_bad *bad) MUST_USE;
-/* Removes every segment of a directory, so that log_open begins at start_offset. Blocking. */
+/* Removes the segments and epochs of a directory, so that log_open begins at start_offset. Blocking. */
 int log_wipe(struct os *os, const char *dir) MUST_USE;
 /* Writes the index entries of the active segment, without syncing: a start after a crash begins there. The
  * log goes on if it cannot. */

@@ -54,6 +54,10 @@ void log_forget_places(struct log *l, const struct log_seg *s);
 /* Before records go for their age: whether the batch that the time index names has the time it tells. If not,
  * the heads of all batches say it; where they cannot be read the segment stays: false. */
 bool log_check_max_time(struct log *l, struct log_seg *s);
+/* Makes the epochs agree with a batch that recovery has read. */
+void log_fit_epochs(struct log *l, const struct batch_head *h);
+/* Forgets the epochs that begin at or after offset. */
+void log_cut_epochs(struct log *l, int64_t offset);
 /* Epochs that ended below a new log start are forgotten, the one that spans it begins there. */
 void log_trim_epochs(struct log *l, int64_t start_offset);
 /* Writes the epoch checkpoint by one of the seam's whole-file helpers, if it is dirty. */

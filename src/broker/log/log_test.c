@@ -13,8 +13,10 @@ struct model {
     struct {
         int64_t base, last, max_time, bytes;
         uint32_t crc;
+        int32_t epoch;
     } b[BATCHES_MAX];
     int n;
+    int32_t epoch; /* of the next batch */
     int64_t start;
 };
 
@@ -62,9 +64,11 @@ static bool append(struct log *l, struct model *m, struct prng *r)
                   slice_of(value, n), NULL, 0);
     }
     b.base_offset = l->end_offset;
+    b.leader_epoch = m->epoch;
     bool ok = batch_finish(&b, &w) == 0 && batch_head_parse(kp_writer_slice(&w), &h) == 0 &&
               log_append(l, w.p, &h, 0) == 0 && log_flush(l) == 0;
     if (ok) {
+        m->b[m->n].epoch = m->epoch;
         m->b[m->n].base = h.base_offset;
         m->b[m->n].last = h.last_offset;
         m->b[m->n].max_time = h.max_time_ms;
@@ -336,4 +340,75 @@ TEST(an_index_that_leads_astray_hides_no_record)
     }
     log_free(l);
     CHECK(os_remove_tree(NULL, dir) == 0);
+}
+
+/* ---- leader epochs ---- */
+
+static bool append_in_epoch(struct log *l, struct model *m, struct prng *r, int32_t epoch, uint64_t batches)
+{
+    m->epoch = epoch;
+    while (batches--)
+        if (!append(l, m, r)) return false;
+    return true;
+}
+
+static bool epochs_agree(const struct log *l, const struct model *m)
+{
+    log_check(l);
+    for (int i = 0; i < m->n; i++)
+        if (m->b[i].base >= m->start && log_epoch_of(l, m->b[i].base) != m->b[i].epoch) return false;
+    return l->end_offset == m->b[m->n - 1].last + 1;
+}
+
+TEST(a_missing_or_outdated_list_of_epochs_is_rebuilt)
+{
+    static const char *const texts[] = {NULL, "", "0\n1\n0 0\n", "0\n4\n0 0\n2"};
+    struct prng r;
+    struct model m = {.n = 0};
+    struct log_open_opts o;
+    char path[128];
+    prng_init(&r, 1);
+    fresh_dir("epochs");
+    snprintf(path, sizeof path, "%s/" LOG_EPOCHS_FILE, dir);
+    struct log *l = reopen(NULL, true, 0, &o);
+    for (int32_t epoch = 0; epoch < 8; epoch += 2) CHECK(l && append_in_epoch(l, &m, &r, epoch, 70));
+    for (size_t i = 0; i < 2 * NELEMS(texts); i++) {
+        const char *text = texts[i / 2];
+        CHECK_INT(log_close(l, true), 0);
+        CHECK_INT(text ? os_write_file_over(NULL, path, text, strlen(text)) : os_unlink(NULL, path), 0);
+        l = reopen(l, i % 2, l->end_offset, &o);
+        CHECK(l && epochs_agree(l, &m));
+    }
+    CHECK_INT(log_advance_start(l, m.start = m.b[m.n - 1].base, 0), 0);
+    CHECK_INT(log_close(l, true), 0);
+    l = reopen(l, true, l->end_offset, &o);
+    CHECK(l && epochs_agree(l, &m) && !l->epochs_dirty);
+    log_free(l);
+    CHECK(os_remove_tree(NULL, dir) == 0);
+}
+
+/* A follower cuts its log, copies other records, and crashes before the list is written again. */
+TEST(epochs_that_were_cut_do_not_return_after_a_crash)
+{
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        struct prng r;
+        struct model m = {.n = 0};
+        struct log_open_opts o;
+        prng_init(&r, seed);
+        fresh_dir("cut-epochs");
+        struct log *l = reopen(NULL, true, 0, &o);
+        CHECK(l && append_in_epoch(l, &m, &r, 2, 40) && append_in_epoch(l, &m, &r, 5, 3));
+        CHECK_INT(log_close(l, false), 0);
+        m.n = 40 - (int)prng_below(&r, 3);
+        CHECK_INT(log_cut(l, m.b[m.n].base), 0);
+        l = reopen(l, false, m.b[m.n].base, &o);
+        for (int32_t epoch = 2; epoch <= 6; epoch += 2)
+            CHECK(l && append_in_epoch(l, &m, &r, epoch, prng_below(&r, 2) * prng_below(&r, 50)));
+        l->synced_offset = l->end_offset;
+        CHECK_INT(log_note_progress(l), 0);
+        l = reopen(l, false, log_recovery_point(l), &o);
+        CHECK(l && epochs_agree(l, &m));
+        log_free(l);
+        CHECK(os_remove_tree(NULL, dir) == 0);
+    }
 }

@@ -6,12 +6,14 @@
  * is not sound, and everything behind it, was never acknowledged as synced.
  * 2. Index entries are believed only up to a batch that fits them; the scan that follows makes the rest.
  * 3. Whatever is cut is said in o->cut, and is not there any more when log_open returns.
+ * 4. The leader epochs agree with every batch that was read, which includes the last one.
  *
  *   log_open -> log_finish_swaps -> list_file (each name) -> open_listed -> open_segs -> open_seg -> log_scan
  *                                                    \--no segment--> create */
 #include "log/log_int.h"
 #include "log/txn_index.h"
 #include "base/i64s.h"
+#include "base/logline.h"
 #include "base/strbuf.h"
 
 #include <stdio.h>
@@ -65,8 +67,7 @@ int log_scan(struct log_seg *s, int64_t pos, bool rebuild, int64_t cb_from, log_
             s->size = pos;
             if ((rc = log_index_note(s, &h)) != 0) break;
         }
-        if (rebuild && (l->epochs_n == 0 || l->epochs[l->epochs_n - 1].epoch < h.leader_epoch))
-            log_note_epoch(l, h.leader_epoch, h.base_offset);
+        log_fit_epochs(l, &h);
         struct aborted_txn aborted;
         bool told = cb && h.last_offset >= cb_from;
         if (whole && !told && !l->txns_kept && (h.attributes & BATCH_TRANSACTIONAL)) {
@@ -394,6 +395,22 @@ static void settle_tails(struct log *l)
     }
 }
 
+/* The file lacks an epoch that it should have, so that epoch and others may begin among unread batches. */
+static int rebuild_epochs(struct log *l)
+{
+    int rc = 0;
+    logline(LOG_WARN, l->dir, LOG_EPOCHS_FILE " is incomplete; rebuilding it from the records");
+    log_cut_epochs(l, l->epochs_missed);
+    int64_t from = l->epochs_n ? l->epochs[l->epochs_n - 1].start_offset : 0;
+    for (int i = 0; rc == 0 && i < l->segs_n; i++) {
+        int64_t end, next = l->segs[i]->base_offset;
+        const char *why; /* damage in an old segment is for reads and the scrubber to report */
+        if (i + 1 == l->segs_n || l->segs[i + 1]->base_offset > from)
+            rc = log_scan(l->segs[i], 0, false, 0, NULL, NULL, &end, &next, &why);
+    }
+    return rc;
+}
+
 static int open_listed(struct log *l, struct listing *x, struct log_open_opts *o)
 {
     i64s_sort(&x->logs);
@@ -401,13 +418,14 @@ static int open_listed(struct log *l, struct listing *x, struct log_open_opts *o
     int rc = read_epochs(l);
     if (rc) return rc;
     if (l->epochs_n) l->epoch_kept = l->epochs[l->epochs_n - 1].epoch;
+    l->epochs_missed = INT64_MAX;
     if ((rc = open_segs(l, x, o, &next)) != 0) return rc;
+    if (l->epochs_missed < (o->clean ? next : o->recovery_point) && (rc = rebuild_epochs(l)) != 0) return rc;
     settle_tails(l);
     l->end_offset = next;
     l->start_offset = max_i64(x->logs.v[0], min_i64(o->start_offset, next));
     /* An epoch without a record here would have the leader cut what it does not have, over and over. */
-    while (l->epochs_n && l->epochs[l->epochs_n - 1].start_offset >= next)
-        l->epochs_n--, l->epochs_dirty = true;
+    log_cut_epochs(l, next);
     return 0;
 }
 
@@ -526,7 +544,8 @@ static int wipe_file(void *arg, const char *name, bool is_dir)
 {
     struct log *l = arg;
     char path[LOG_PATH_MAX];
-    if (is_dir || strspn(name, "0123456789") != 20 || name[20] != '.') return 0;
+    bool of_segment = strspn(name, "0123456789") == 20 && name[20] == '.';
+    if (is_dir || !(of_segment || strcmp(name, LOG_EPOCHS_FILE) == 0)) return 0;
     snprintf(path, sizeof path, "%s/%s", l->dir, name);
     return os_unlink(l->os, path);
 }

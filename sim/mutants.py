@@ -76,5 +76,5 @@ SHARE_MUTANTS = [
     ("progress-ahead-of-the-log", "src/broker/queue/queue.c", "if (!p->isr && p->home->sync", "if (false && p->home->sync", 400),
     ("start-by-old-settings", "src/broker/queue/queue.c", "QUEUE_PLACING : QUEUE_AT_BARRIER", "QUEUE_PLACING : QUEUE_PLACING", 40, "--cluster"),
     ("lease-ignored", "src/broker/queue/queue.c", "return !p->isr || os_mono_ms", "return p || os_mono_ms", 400, "--cluster"),
-    ("log-wiped-on-a-full-disk", "src/broker/part/replicas.c", "rc = room_for_files(p);", "rc = p ? 0 : room_for_files(p);", 400, "--cluster"),
+    ("log-not-reopened", "src/broker/part/replicas.c", "err_passes(rc) ? end : -1;", "-1;", 400, "--cluster"),
 ]

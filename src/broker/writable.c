@@ -5,6 +5,7 @@
  */
 #include "broker/writable.h"
 #include "broker/broker.h"
+#include "broker/followers.h"
 #include "ctl/feature.h"
 #include "ctl/ids.h"
 
@@ -39,8 +40,9 @@ void writable_check(struct part *p)
 void writable_look(struct part *p)
 {
     int64_t total, left;
-    if (p->full && !p->leads && os_disk_usage(p->home->shard->os, p->root, &total, &left) == 0 &&
-        left >= ROOM_BYTES)
+    if (part_reopen(p)) followers_changed(p->home->shard->broker, p);
+    else if (p->full && !p->leads && !p->log->faulted &&
+             os_disk_usage(p->home->shard->os, p->root, &total, &left) == 0 && left >= ROOM_BYTES)
         part_room_again(p);
     else writable_check(p);
 }

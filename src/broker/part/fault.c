@@ -12,6 +12,7 @@ void part_fault(struct part *p, const char *reason, const char *what, const char
             "%s failed (%s); the partition is offline until the broker restarts with a working disk", what,
             why);
     p->log->faulted = true;
+    p->reopen_offset = -1;
     part_stop_journal(p);
     p->fenced = reason;
     part_fail_all(p, ERR_KAFKA_STORAGE_ERROR);

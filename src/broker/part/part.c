@@ -103,7 +103,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     p->leader_epoch = leader_epoch;
     p->leader = -1;
     p->leads = true;
-    p->clean_offset = p->cut_offset = -1;
+    p->clean_offset = p->cut_offset = p->reopen_offset = -1;
     p->claimed = p->claiming = o->recovery_point;
     producers_init(&p->producers);
     list_init(&p->in_dirty);

@@ -70,9 +70,10 @@ struct part {
     int64_t snapshot_pos;    /* up to where in the active segment the newest one knows its batches */
 
     /* ---- what the recovery-point checkpoint says of it ---- */
-    int64_t claimed;    /* at most: a start after a crash believes that everything below is on the disk */
-    int64_t claiming;   /* the same of the round that is being written */
-    int64_t cut_offset; /* the log is cut here as soon as nothing above is claimed; -1: it is not */
+    int64_t claimed;       /* at most: a start after a crash believes that everything below is on the disk */
+    int64_t claiming;      /* the same of the round that is being written */
+    int64_t cut_offset;    /* the log is cut here as soon as nothing above is claimed; -1: it is not */
+    int64_t reopen_offset; /* it was cut here, and waits for space to be opened again; otherwise -1 */
 
     /* ---- the journal (commit.c) ---- */
     struct list in_commit;  /* linked while it waits for the next round */
@@ -239,6 +240,8 @@ bool part_copied(struct part *p);
 int part_truncate(struct part *p, int64_t offset) MUST_USE;
 /* Drops all records: the follower begins anew at this offset, where its leader's log begins. */
 int part_restart_at(struct part *p, int64_t offset) MUST_USE;
+/* Finishes one of these two if it ran out of space or descriptors. True: the partition is back online. */
+bool part_reopen(struct part *p);
 /* False: it would fire at once, and is not linked. */
 bool part_watch(struct part *p, struct part_watch *w) MUST_USE;
 void part_unwatch(struct part_watch *w);

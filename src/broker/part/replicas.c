@@ -230,16 +230,16 @@ bool part_copied(struct part *p)
     return p->home->sync != PART_SYNC_ALWAYS || part_durable_to(p, p->log->flushed_offset);
 }
 
-/* The same files, opened anew: that is the one way in which producers, epochs, indexes and transactions come
- * to say what the records say. Where it fails, even for lack of room, the partition is lost until a restart:
- * nobody here knows any more what the files hold. */
+/* Opens the same files again, which makes producers, epochs, indexes and transactions agree with the records.
+ * After a failure the log in memory no longer describes the files, so it is faulted. If only space or
+ * descriptors were lacking, part_reopen tries again. */
 static int reopen(struct part *p, int64_t end)
 {
     struct log *old = p->log;
     char *dir = xstrdup(old->dir);
     struct log_cfg cfg = old->cfg;
-    struct log_open_opts o = {.recovery_point = min_i64(old->synced_offset, end),
-                              .start_offset = min_i64(old->start_offset, end)};
+    int64_t synced = min_i64(old->synced_offset, end), start = min_i64(old->start_offset, end);
+    struct log_open_opts o = {.recovery_point = synced, .start_offset = start};
     part_leave_journal(p);
     part_pay(p, true);
     p->log = NULL;
@@ -250,7 +250,13 @@ static int reopen(struct part *p, int64_t end)
     free(dir);
     if (!p->log) p->log = old;
     else log_free(old);
-    if (rc) return ERR_IO;
+    p->reopen_offset = err_passes(rc) ? end : -1;
+    if (rc) {
+        p->log->faulted = true;
+        p->log->synced_offset = synced;
+        p->log->start_offset = start;
+        return rc;
+    }
     p->durable_offset = 0;
     p->names_synced = -1;
     p->aborts_synced = 0;
@@ -262,6 +268,15 @@ static int reopen(struct part *p, int64_t end)
 static bool files_busy(const struct part *p)
 {
     return p->syncer || p->committing || p->cleaning || p->move || p->pins;
+}
+
+bool part_reopen(struct part *p)
+{
+    if (p->reopen_offset < 0 || p->leads || files_busy(p)) return false;
+    int rc = reopen(p, p->reopen_offset);
+    if (rc) (void)part_failed(p, rc, "reopening the log");
+    else part_room_again(p);
+    return rc == 0;
 }
 
 int part_truncate(struct part *p, int64_t offset)
@@ -280,26 +295,11 @@ int part_truncate(struct part *p, int64_t offset)
     return rc;
 }
 
-/* Whether files can be created. A log that is wiped and then cannot get its first segment stays offline. */
-static int room_for_files(const struct part *p)
-{
-    struct os *os = p->home->shard->os;
-    struct strbuf path;
-    strbuf_init(&path);
-    strbuf_printf(&path, "%s/room.deleted", p->log->dir);
-    int fd = os_open(os, path.s, OS_WRITE | OS_CREATE);
-    if (fd >= 0) os_close(os, fd);
-    int rc = fd < 0 ? fd : os_unlink(os, path.s);
-    strbuf_fini(&path);
-    return rc;
-}
-
 int part_restart_at(struct part *p, int64_t offset)
 {
     ASSERT(!p->leads);
     if (is_claimed(p, offset) || files_busy(p)) return ERR_BUSY;
-    int rc = room_for_files(p);
-    if (rc == 0) rc = log_close(p->log, false);
+    int rc = log_close(p->log, false);
     if (rc == 0) rc = log_wipe(p->home->shard->os, p->log->dir);
     if (rc) return rc;
     p->log->synced_offset = 0;

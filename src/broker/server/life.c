@@ -9,6 +9,7 @@
 #include "controller/kraft.h"
 #include "broker/nodes.h"
 #include "broker/old_names.h"
+#include "broker/unopened.h"
 #include "server/peers.h"
 #include "server/secure.h"
 #include "server/token_keys.h"
@@ -485,6 +486,17 @@ static bool all_open(const struct server *sv)
     return all || !sv->conf.is_broker;
 }
 
+/* Whether the directory holds a partition that a crash left behind, and that could not be opened since. */
+static bool awaits_recovery(const struct server *sv, int dir)
+{
+    for (int i = 0; i < sv->shards_n && !sv->node.dirs[dir].clean; i++)
+        LIST_FOREACH(l, &sv->brokers[i].unopened)
+        {
+            if (LIST_ENTRY(l, struct unopened, link)->dir == dir) return true;
+        }
+    return false;
+}
+
 int server_close(struct server *sv)
 {
     int failed = 0;
@@ -507,6 +519,7 @@ int server_close(struct server *sv)
             failed++;
             break;
         }
+        if (awaits_recovery(sv, i)) continue;
         snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", sv->node.dirs[i].path);
         int n = snprintf(text, sizeof text, "{\"version\":0,\"brokerEpoch\":%lld}",
                          (long long)sv->node.broker_epoch);

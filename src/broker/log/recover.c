@@ -207,6 +207,8 @@ static int truncate_files(struct log *l, int from_seg, int64_t size, struct log_
                  (long long)(st.size - size), (long long)size, (long long)s->base_offset,
                  why ? why : "unsound");
         rc = os_ftruncate(l->os, s->fd, size);
+        /* After a power loss, new bytes could otherwise complete the torn batch that stood here. */
+        if (rc == 0) rc = os_fdatasync(l->os, s->fd);
     }
     return rc ? rc : drop_from(l, from_seg + 1);
 }
@@ -456,8 +458,8 @@ int log_open(struct os *os, struct log_files *files, const char *dir, const stru
         return rc;
     }
     l->flushed_offset = l->end_offset;
-    l->synced_offset =
-        o->clean ? l->end_offset : min_i64(max_i64(o->recovery_point, l->start_offset), l->end_offset);
+    /* The log start says nothing about syncs: after a power loss, deleted records may be back, and torn. */
+    l->synced_offset = o->clean ? l->end_offset : min_i64(max_i64(o->recovery_point, 0), l->end_offset);
     l->roll_time_ms = os_wall_ms(os);
     l->names_made = 1; /* also of names that were there: a crash may have come before their sync */
     if (!o->clean && log_active(l)->txn_n) l->aborts_made++; /* and before that of aborted transactions */

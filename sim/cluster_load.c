@@ -11,6 +11,7 @@
 #include "sim_int.h"
 #include "work_reader.h"
 #include "work_txn.h"
+#include "base/i64s.h"
 #include "kp/delete_topics.h"
 #include "kp/fetch.h"
 #include "kp/init_producer_id.h"
@@ -73,8 +74,9 @@ static struct writer {
     int64_t producer_id;
     int16_t epoch;
     int32_t sequence[LOAD_PARTS];
-    uint64_t next[LOAD_PARTS]; /* counters */
-    int left;                  /* batches to write in spite of the quiet */
+    uint64_t next[LOAD_PARTS];         /* counters */
+    struct i64s abandoned[LOAD_PARTS]; /* with acks=1: the counters of requests that got no answer */
+    int left;                          /* batches to write in spite of the quiet */
     bool pending;
     int partition, records;
 } writers[WRITERS];
@@ -117,6 +119,8 @@ static void produced(struct probe *c, const void *resp)
         world_fail("writer %u: partition %d answered error %d to records from %llu", w->id, w->partition, err,
                    (unsigned long long)w->next[w->partition]);
     else if (!w->all) { /* whether they are there nobody knows */
+        for (int i = 0; !r && i < w->records; i++)
+            i64s_add(&w->abandoned[w->partition], (int64_t)w->next[w->partition] + i);
         w->next[w->partition] += (uint64_t)w->records;
         w->pending = false;
     }
@@ -189,6 +193,13 @@ static void begin(struct reader *r, int partition)
     r->high_watermark = 0;
     memset(r->due, 0, sizeof r->due);
 }
+/* A paused broker may handle a request of an abandoned connection after those of the next connection. */
+static bool is_in_order(const struct reader *r, struct cell c)
+{
+    const struct writer *w = &writers[c.writer - 1];
+    if (w->all) return c.counter == r->due[c.writer];
+    return c.counter >= r->due[c.writer] || i64s_has(&w->abandoned[r->partition], (int64_t)c.counter);
+}
 static void take_record(struct reader *r, const struct record *rec)
 {
     uint8_t v[VALUE_MAX];
@@ -202,12 +213,12 @@ static void take_record(struct reader *r, const struct record *rec)
              memcmp(v, rec->value.p, rec->value.n) != 0)
         world_fail("partition %d offset %lld: a record that nobody wrote", r->partition,
                    (long long)rec->offset);
-    else if (writers[c.writer - 1].all ? c.counter != r->due[c.writer] : c.counter < r->due[c.writer])
+    else if (!is_in_order(r, c))
         world_fail("partition %d offset %lld: record %u/%llu, where %llu was due", r->partition,
                    (long long)rec->offset, c.writer, (unsigned long long)c.counter,
                    (unsigned long long)r->due[c.writer]);
     else learn(r->partition, rec->offset, c, "read");
-    r->due[c.writer <= WRITERS ? c.writer : 0] = c.counter + 1;
+    if (c.writer <= WRITERS && c.counter >= r->due[c.writer]) r->due[c.writer] = c.counter + 1;
     r->position = rec->offset + 1;
 }
 static void take_batches(struct reader *r, struct slice s)

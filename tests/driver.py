@@ -54,12 +54,13 @@ LOWEST = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice
 class Gate:
     """The next test begins when there is a core for it."""
     MORE = 4  # tests for each core, at most
-    IDLE = 0.4
-    LOOK = 3  # seconds: what began last is at work by then
+    IDLE = 0.3
+    LOOK = 2  # seconds: what began last is at work by then
 
     def __init__(self):
         self.fixed = int(os.environ.get("TEST_JOBS", 0))
         self.running, self.turn = 0, threading.Condition()
+        self.places = self.fixed or CORES  # until the next look, so that a short test passes its place on at once
         self.last = 0, 0, 0  # moment, idle ticks, all ticks
         self.look()
 
@@ -72,16 +73,14 @@ class Gate:
         return (now[1] - last[1]) / max(1, now[2] - last[2])
 
     def open(self):
-        if self.running < (self.fixed or CORES):
-            return True
-        if self.fixed or self.running == CORES * self.MORE or time.monotonic() - self.last[0] < self.LOOK:
-            return False
-        return self.look() > self.IDLE
+        if not self.fixed and time.monotonic() - self.last[0] >= self.LOOK:
+            self.places = max(CORES, min(self.running + 1, CORES * self.MORE)) if self.look() > self.IDLE else CORES
+        return self.running < self.places
 
     def enter(self):
         with self.turn:
             while not self.open():
-                self.turn.wait(1)
+                self.turn.wait(0.5)
             self.running += 1
 
     def leave(self):

@@ -36,8 +36,6 @@ struct console_producer {
     bool sync, prompt;
     int64_t lost, max_block_ms;
     bool connected; /* some broker answered once */
-    /* of --sync: the record in flight */
-    bool done;
 };
 
 static const char *text_of(struct properties *p, const char *name, const char *otherwise)
@@ -153,7 +151,6 @@ static void delivered_cb(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaq
     (void)rk;
     if (m->err)
         report(p, slice_of(m->key, m->key_len), slice_of(m->payload, m->len), rd_kafka_err2str(m->err));
-    p->done = true;
 }
 
 static void error_cb(rd_kafka_t *rk, int err, const char *reason, void *opaque)
@@ -178,6 +175,12 @@ static bool connected(struct console_producer *p)
         rd_kafka_poll(p->rk, 0);
     }
     return p->connected;
+}
+
+/* Sends without lingering, and returns when every record has been reported or a signal has come. */
+static void await_deliveries(struct console_producer *p)
+{
+    while (rd_kafka_outq_len(p->rk) > 0 && !rk_signal) rd_kafka_flush(p->rk, SERVE_MS);
 }
 
 static void send_record(struct console_producer *p, rd_kafka_headers_t *headers, struct slice key,
@@ -216,10 +219,8 @@ static void send_record(struct console_producer *p, rd_kafka_headers_t *headers,
         report(p, key, value, rd_kafka_err2str(err));
         return;
     }
-    rd_kafka_poll(p->rk, 0);
-    if (!p->sync) return;
-    rd_kafka_flush(p->rk, 0); /* no lingering: nothing will join this batch */
-    for (p->done = false; !p->done && !rk_signal;) rd_kafka_flush(p->rk, SERVE_MS);
+    if (p->sync) await_deliveries(p);
+    else rd_kafka_poll(p->rk, 0);
 }
 
 static int encode_field(struct console_producer *p, struct serde_writer *w, struct slice *field,
@@ -401,7 +402,7 @@ static int run(struct console_producer *p, const struct properties *props)
     rc = send_all(p);
     int signal_at_end = rk_signal;
     rk_signal = 0; /* a second one ends the wait below */
-    while (rd_kafka_outq_len(p->rk) > 0 && !rk_signal) rd_kafka_flush(p->rk, SERVE_MS);
+    await_deliveries(p);
     if (rd_kafka_outq_len(p->rk) > 0) p->lost += rd_kafka_outq_len(p->rk);
     rd_kafka_destroy(p->rk);
     strbuf_fini(&why);

@@ -87,7 +87,11 @@ static void reader_go(void *arg, uint64_t tag)
     struct slice name = slice_cstr(topic);
     int32_t parts[PARTITIONS];
     (void)tag;
-    if (caller_busy(&m->client) || world.failed || (*quiet && *made && readers_settled())) return;
+    if (caller_busy(&m->client) || world.failed) return;
+    if (*quiet && *made && readers_settled()) {
+        reader_soon(m, SIM_S); /* another member's response may still unsettle the group */
+        return;
+    }
     struct probe *to = caller_coordinator(&m->client, GROUP, 0, reader_go);
     if (!to) return;
     uint64_t what = *quiet ? 9 : world_below(60);

@@ -342,6 +342,25 @@ TEST(an_index_that_leads_astray_hides_no_record)
     CHECK(os_remove_tree(NULL, dir) == 0);
 }
 
+TEST(records_below_the_log_start_do_not_count_as_synced_after_a_crash)
+{
+    struct prng r;
+    struct model m = {.n = 0};
+    struct log_open_opts o;
+    prng_init(&r, 1);
+    fresh_dir("start");
+    struct log *l = reopen(NULL, true, 0, &o);
+    while (m.n < 20) CHECK(l && append(l, &m, &r));
+    log_free(l);
+    o = (struct log_open_opts){
+        .recovery_point = m.b[5].base, .start_offset = m.b[15].base, .replay_from = INT64_MAX};
+    CHECK_INT(log_open(NULL, &files, dir, &cfg, &o, &l), 0);
+    CHECK_INT(l->start_offset, m.b[15].base);
+    CHECK_INT(l->synced_offset, m.b[5].base);
+    log_free(l);
+    CHECK(os_remove_tree(NULL, dir) == 0);
+}
+
 /* ---- leader epochs ---- */
 
 static bool append_in_epoch(struct log *l, struct model *m, struct prng *r, int32_t epoch, uint64_t batches)

@@ -28,6 +28,12 @@ struct lifecycle {
     struct kp_broker_heartbeat_request beat;
     struct kp_broker_heartbeat_response beaten;
     struct log_ends ends;
+    struct renewal {
+        struct os_msg msg; /* visits every shard, and shard 0 last */
+        int64_t ends_ns;
+        bool under_way;
+    } renewal;
+    int64_t beat_ns;    /* when the last heartbeat was sent */
     bool collecting;    /* ends, for the next heartbeat */
     struct timer timer; /* the next attempt or heartbeat */
     struct timer enough;
@@ -175,6 +181,25 @@ static void gone(struct lifecycle *l)
     l->host.left(l->host.arg);
 }
 
+static void renew_there(struct os_msg *m, void *owner)
+{
+    struct renewal *r = CONTAINER_OF(m, struct renewal, msg);
+    struct shard *s = owner;
+    s->broker->parts.session_ends_ns = r->ends_ns;
+    if (s->id) shard_send(s, s->id - 1, m);
+    else r->under_way = false;
+}
+
+/* Tells the partitions of all shards how long the session lasts that the last heartbeat extended. */
+static void renew(struct lifecycle *l)
+{
+    struct shard *s = l->b->shard;
+    if (l->renewal.under_way) return;
+    l->renewal = (struct renewal){
+        .msg.run = renew_there, .ends_ns = l->beat_ns + session_ms(l) * 1000000, .under_way = true};
+    shard_send(s, s->n - 1, &l->renewal.msg);
+}
+
 static void beaten(struct client_call *call, int rc)
 {
     struct lifecycle *l = call->arg;
@@ -193,6 +218,7 @@ static void beaten(struct client_call *call, int rc)
         gone(l);
         return;
     }
+    if (!bad && !r->is_fenced) renew(l);
     if (!bad && l->state == FENCED && !r->is_fenced) {
         l->state = RUNNING;
         if (!l->serves) l->host.serve(l->host.arg);
@@ -215,6 +241,7 @@ static void send_beat(struct log_ends *ends)
     q->want_shut_down = l->state == LEAVING;
     q->log_ends = ends->v;
     q->log_ends_n = ends->n;
+    l->beat_ns = os_mono_ns(l->b->shard->os);
     send(l, KP_API_BROKER_HEARTBEAT, q, &l->beaten, beaten_code, beaten);
 }
 

@@ -333,9 +333,7 @@ struct coord *coord_of(struct coords *cs, const struct coord_kind *k, int32_t pa
 static bool decides(const struct coord *c)
 {
     if (!c->part) return true;
-    const struct broker *b = c->b;
-    int64_t within_ns = 2 * conf_i64(&b->conf, CONF_REPLICA_FETCH_WAIT_MAX_MS) * 1000000;
-    return isr_heard_since(c->part->isr, os_mono_ns(b->shard->os) - within_ns);
+    return part_confirmed(c->part, 2 * conf_i64(&c->b->conf, CONF_REPLICA_FETCH_WAIT_MAX_MS) * 1000000);
 }
 
 static void call_ended(struct coord_call *c)

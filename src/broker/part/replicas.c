@@ -31,12 +31,18 @@ bool part_under_min(const struct part *p)
     return (p->isr ? p->isr->in_sync_n : 1) < min_in_sync(p);
 }
 
-/* ---- who waits for replicas ---- */
-bool part_cut_off(const struct part *p)
+bool part_confirmed(const struct part *p, int64_t within_ns)
 {
-    return p->leads && !isr_heard_since(p->isr, os_mono_ns(p->home->shard->os) - p->home->silent_ns);
+    int64_t now = os_mono_ns(p->home->shard->os);
+    return isr_heard_since(p->isr, now - within_ns) && (!part_under_min(p) || now < p->home->session_ends_ns);
 }
 
+bool part_cut_off(const struct part *p)
+{
+    return p->leads && !part_confirmed(p, p->home->silent_ns);
+}
+
+/* ---- who waits for replicas ---- */
 /* Its client waits until the time is up; where the leader is cut off, it does better to ask elsewhere. */
 static void look_again(struct timer *t, struct shard *s)
 {

@@ -185,6 +185,19 @@ static const struct scenario {
     {"double-crash", {{20, OTHER_FOLLOWER, KILL, 120}, {40, FOLLOWER, KILL, 2}, {40, LEADER, POWER, 2}}},
     /* A leader that hears nobody goes on beside the new one, which dies as the old one is heard again. */
     {"two-leaders", {{20, LEADER, APART, 40}, {55, FOLLOWER, KILL, 20}, {90, LEADER, DEAF, 40}}},
+    /* The last replica in sync is cut off and replaced, and clients that reconnect still come to it. */
+    {"deposed-alone",
+     {{20, FOLLOWER, STOP, 8},
+      {22, OTHER_FOLLOWER, STOP, 6},
+      {24, LEADER, DEAF, 70},
+      {60, LEADER, WIRES, 0},
+      {64, LEADER, WIRES, 0},
+      {68, LEADER, WIRES, 0},
+      {72, LEADER, WIRES, 0},
+      {76, LEADER, WIRES, 0},
+      {80, LEADER, WIRES, 0},
+      {84, LEADER, WIRES, 0},
+      {88, LEADER, WIRES, 0}}},
     /* Coordinators that move while they load: clients of Redpanda and Bufstream stood still for ever, or saw
      * aborted records (Jepsen, 2022 and 2024). */
     {"restless",
@@ -196,6 +209,15 @@ static const struct scenario {
       {46, LEADER, KILL, 2},
       {51, OTHER_FOLLOWER, PAUSE, 6},
       {60, LEADER, STOP, 1}}},
+    /* Leaders freeze until they are replaced, and wake to the requests that waited for them. */
+    {"sleepers",
+     {{10, LEADER, PAUSE, 25},
+      {40, LEADER, PAUSE, 25},
+      {70, LEADER, PAUSE, 50},
+      {125, LEADER, PAUSE, 50},
+      {180, LEADER, PAUSE, 25},
+      {210, LEADER, PAUSE, 25},
+      {240, LEADER, PAUSE, 45}}},
     /* An upgrade under load, twice. */
     {"rolling", {{20, EACH, STOP, 25}, {150, EACH, STOP, 25}}},
 };

@@ -60,6 +60,7 @@ CLUSTER_MUTANTS = [
     ("producers-of-no-room", "src/broker/part/replicas.c", "    for (; c->n && c->v[c->n - 1].offset >= p->log->end_offset; c->n--)", "    for (; false; c->n--)", 400),
     ("clean-without-opening", "src/broker/server/life.c", "return all || !sv->conf.is_broker;", "return true;", 400),
     ("last-leader-elected", "src/broker/ctl/elect.c", "x->replicas.n == 1 || !reports_ends(x, led)", "x->replicas.n", 40, "--scenario=double-crash"),
+    ("session-ignored", "src/broker/part/replicas.c", "now < p->home->session_ends_ns", "true", 40, "--scenario=deposed-alone"),
     ("crashed-not-awaited", "src/broker/ctl/elect.c", "had_all && reports_ends(x, id)", "had_all && id < 0", 40, "--scenario=double-crash"),
 ]
 
@@ -75,6 +76,6 @@ SHARE_MUTANTS = [
     ("dead-letter-not-retried", "src/broker/queue/dead_letters.c", "(!err || refused) && ", "", 200),
     ("progress-ahead-of-the-log", "src/broker/queue/queue.c", "if (!p->isr && p->home->sync", "if (false && p->home->sync", 400),
     ("start-by-old-settings", "src/broker/queue/queue.c", "QUEUE_PLACING : QUEUE_AT_BARRIER", "QUEUE_PLACING : QUEUE_PLACING", 40, "--cluster"),
-    ("lease-ignored", "src/broker/queue/queue.c", "return !p->isr || os_mono_ms", "return p || os_mono_ms", 400, "--cluster"),
+    ("lease-ignored", "src/broker/queue/queue.c", "return !p->isr || os_mono_ms", "return p || os_mono_ms", 200, "--scenario=sleepers"),
     ("log-not-reopened", "src/broker/part/replicas.c", "err_passes(rc) ? end : -1;", "-1;", 400, "--cluster"),
 ]

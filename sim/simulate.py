@@ -8,7 +8,7 @@
   ./simulate --cluster ...             the same with whole clusters: several brokers and controllers
   ./simulate --share ...               a share group is the only load, on one broker or a cluster
   ./simulate --scenario=NAME ...       clusters in histories in which others lost records: last-standing, two-leaders, restless,
-                                       rolling, double-crash
+                                       rolling, double-crash, deposed-alone, sleepers
 
 A failing seed is printed with the line that runs it again."""
 import collections

@@ -120,6 +120,10 @@ struct log_open_opts {
     bool clean;             /* stopped cleanly: trust sizes and indexes */
     int64_t recovery_point; /* unclean: everything below is sound */
     int64_t start_offset;   /* from log-start-offset-checkpoint, or -1 */
+    /* Whether a gap between the segments of a compacted log also counts as a loss, if it ends above
+     * gaps_up_to. Recovery removes what follows a loss. */
+    bool gaps_are_losses;
+    int64_t gaps_up_to;
     /* Pairs of a segment's base offset and how many entries its transaction index has at least; NULL: nothing
      * is known. One that lacks entries is made anew. Borrowed. */
     const struct i64s *txns;

@@ -361,6 +361,39 @@ TEST(records_below_the_log_start_do_not_count_as_synced_after_a_crash)
     CHECK(os_remove_tree(NULL, dir) == 0);
 }
 
+TEST(a_gap_in_a_compacted_log_ends_it_only_if_the_caller_says_so)
+{
+    struct prng r;
+    struct model m = {.n = 0};
+    struct log_open_opts o;
+    struct log_cfg compacted = cfg;
+    char path[128];
+    compacted.clean_compact = true;
+    prng_init(&r, 1);
+    fresh_dir("gap");
+    struct log *l = reopen(NULL, true, 0, &o);
+    while (l && l->segs_n < 3) CHECK(append(l, &m, &r));
+    CHECK(l);
+    int64_t from = l->segs[1]->base_offset, to = l->segs[2]->base_offset, end = l->end_offset;
+    const struct {
+        bool losses;
+        int64_t gaps_up_to, recovery_point, end;
+    } cases[] = {{false, -1, 0, end}, {true, to, 0, end}, {true, -1, to, end}, {true, to - 1, 0, from}};
+    log_free(l);
+    snprintf(path, sizeof path, "%s/%020lld.log", dir, (long long)from);
+    CHECK_INT(os_write_file_atomic(NULL, path, "", 0), 0);
+    for (size_t i = 0; i < NELEMS(cases); i++) {
+        o = (struct log_open_opts){.recovery_point = cases[i].recovery_point,
+                                   .gaps_are_losses = cases[i].losses,
+                                   .gaps_up_to = cases[i].gaps_up_to,
+                                   .replay_from = INT64_MAX};
+        CHECK_INT(log_open(NULL, &files, dir, &compacted, &o, &l), 0);
+        CHECK_INT(l->end_offset, cases[i].end);
+        log_free(l);
+    }
+    CHECK(os_remove_tree(NULL, dir) == 0);
+}
+
 /* ---- leader epochs ---- */
 
 static bool append_in_epoch(struct log *l, struct model *m, struct prng *r, int32_t epoch, uint64_t batches)

@@ -352,10 +352,11 @@ static int create(struct log *l, int64_t base_offset)
 }
 
 /* The end of the segment before was lost with the power while this one was kept: neither was synced, and
- * offsets have no gaps. Where compaction makes gaps, they cannot be told apart. */
+ * offsets have no gaps. */
 static bool lost_before(const struct log *l, const struct log_open_opts *o, int64_t base, int64_t next)
 {
-    return !o->clean && !l->cfg.clean_compact && base > next && base > o->recovery_point;
+    if (l->cfg.clean_compact && !(o->gaps_are_losses && base > o->gaps_up_to)) return false;
+    return !o->clean && base > next && base > o->recovery_point;
 }
 
 /* Opens each segment of the listing; *next becomes the offset after the last record. */

@@ -328,12 +328,10 @@ struct coord *coord_of(struct coords *cs, const struct coord_kind *k, int32_t pa
     return nobody(cs, k);
 }
 
-/* What is answered from memory would be wrong where another node coordinates already: followers ask their
- * leader twice as often as this, or it is none any more. */
+/* An answer from memory would be wrong if another node has become the coordinator. */
 static bool decides(const struct coord *c)
 {
-    if (!c->part) return true;
-    return part_confirmed(c->part, 2 * conf_i64(&c->b->conf, CONF_REPLICA_FETCH_WAIT_MAX_MS) * 1000000);
+    return !c->part || part_confirmed(c->part);
 }
 
 static void call_ended(struct coord_call *c)

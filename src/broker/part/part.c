@@ -269,7 +269,11 @@ static int check_producer(struct part *p, const struct part_append *a, const str
         const struct producer *e = producers_find(&p->producers, h->producer_id);
         return e && h->producer_epoch < e->epoch ? ERR_INVALID_PRODUCER_EPOCH : 0;
     }
-    return h->attributes & BATCH_CONTROL ? check_marker(p, a, h) : producers_check(&p->producers, h, dup);
+    if (h->attributes & BATCH_CONTROL) return check_marker(p, a, h);
+    int rc = producers_check(&p->producers, h, dup);
+    /* The sequences in between may have gone to a successor, and this error would tell the client of a loss.
+     */
+    return rc == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !part_confirmed(p) ? ERR_NOT_LEADER_OR_FOLLOWER : rc;
 }
 
 /* Its place in the log, in the batch itself and in h. */

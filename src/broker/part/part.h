@@ -114,6 +114,7 @@ struct parts {
     int64_t lag_max_ns; /* replica.lag.time.max.ms */
     int64_t
         silent_ns; /* a follower that is silent for so long the controller has fenced, or it cannot tell */
+    int64_t confirm_ns;      /* followers fetch twice in this time */
     int64_t session_ends_ns; /* the controller may fence this broker from then on */
     /* The in-sync replicas of p should be others: called as often as that is seen. NULL: nobody can ask. */
     void (*isr_wanted)(struct part *p);
@@ -224,9 +225,9 @@ void part_take_duty(struct part *p, const struct part_duty *d);
 /* A follower asks the leader for what comes at offset: it has all below. ERR_UNKNOWN... if it is none. */
 int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offset) MUST_USE;
 /* Whether a leader has recent evidence that it has not been replaced: every in-sync follower fetched within
- * that time. Below min.insync.replicas, replicas outside the set can be elected too (KIP-966), so the
+ * parts.confirm_ns. Below min.insync.replicas, replicas outside the set can be elected too (KIP-966), so the
  * broker's session with the controller must also be running. */
-bool part_confirmed(const struct part *p, int64_t within_ns);
+bool part_confirmed(const struct part *p);
 /* It leads, but has gone unconfirmed for so long that there may be another leader by now. */
 bool part_cut_off(const struct part *p);
 /* Asks for another set of in-sync replicas if there should be one: parts.isr_wanted. */

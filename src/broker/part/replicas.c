@@ -31,15 +31,20 @@ bool part_under_min(const struct part *p)
     return (p->isr ? p->isr->in_sync_n : 1) < min_in_sync(p);
 }
 
-bool part_confirmed(const struct part *p, int64_t within_ns)
+static bool confirmed_within(const struct part *p, int64_t within_ns)
 {
     int64_t now = os_mono_ns(p->home->shard->os);
     return isr_heard_since(p->isr, now - within_ns) && (!part_under_min(p) || now < p->home->session_ends_ns);
 }
 
+bool part_confirmed(const struct part *p)
+{
+    return confirmed_within(p, p->home->confirm_ns);
+}
+
 bool part_cut_off(const struct part *p)
 {
-    return p->leads && !part_confirmed(p, p->home->silent_ns);
+    return p->leads && !confirmed_within(p, p->home->silent_ns);
 }
 
 /* ---- who waits for replicas ---- */

@@ -5,8 +5,9 @@
  *   3. below its high watermark a replica has the records that all others have there
  *   4. a leader's high watermark never goes back
  *   5. a replica knows the leader epoch of each of those records, or it could not tell where logs diverge
+ *   6. a leader that was replaced some seconds ago does not consider itself confirmed
  *
- * 1 and 2 are looked at after each turn of a loop, the others now and then. */
+ * 1, 2 and 6 are looked at after each turn of a loop, the others now and then. */
 #include "cluster_int.h"
 #include "controller/controller_int.h"
 #include "controller/kraft.h"
@@ -19,6 +20,7 @@
 
 #define LOOPS_SEEN 4
 #define EVERY (500 * SIM_MS)
+#define DOUBT_WITHIN (3 * SIM_S)
 
 /* ---- who led when, and what images were ---- */
 struct by_number { /* the value that a number has once and for all; 0: not known */
@@ -76,6 +78,8 @@ static void check_image(const struct peer *n, struct broker *b, int64_t *at)
                    (long long)*at);
 }
 
+static void check_replaced(const struct peer *n);
+
 static void turned(struct machine *m)
 {
     int i = 0;
@@ -88,6 +92,7 @@ static void turned(struct machine *m)
     check_quorum(&cluster.nodes[i], &m->run->brokers[0]);
     for (int k = 0; k < m->loops_n; k++)
         check_image(&cluster.nodes[i], &m->run->brokers[k], &seen[i].image_at[k]);
+    check_replaced(&cluster.nodes[i]);
 }
 
 /* ---- replicas ---- */
@@ -177,13 +182,47 @@ static struct part *part_of(const struct peer *n, int index)
     return NULL;
 }
 
+/* ---- leaders that were replaced ---- */
+static struct {
+    int32_t epoch;    /* the newest in which another node was seen to lead while this one still did */
+    int64_t since_ns; /* 0: this one is not known to be outdated */
+} replaced[NODES_MAX][LOAD_PARTS];
+
+static void note_replaced(int node, const struct part *part)
+{
+    const struct by_number *led = &leaders[part->index];
+    if (!part->leads || replaced[node][part->index].since_ns) return;
+    for (int32_t epoch = part->leader_epoch + 1; epoch < led->n; epoch++)
+        if (led->v[epoch] && led->v[epoch] != (uint64_t)cluster.nodes[node].id) {
+            replaced[node][part->index].epoch = epoch;
+            replaced[node][part->index].since_ns = world.now_ns;
+        }
+}
+
+static void check_replaced(const struct peer *n)
+{
+    for (int p = 0; p < LOAD_PARTS; p++) {
+        int64_t *since_ns = &replaced[n - cluster.nodes][p].since_ns;
+        if (!*since_ns) continue;
+        const struct part *part = part_of(n, p);
+        if (!part || !part->leads || part->leader_epoch >= replaced[n - cluster.nodes][p].epoch)
+            *since_ns = 0;
+        else if (os_mono_ns(part->home->shard->os) > *since_ns + DOUBT_WITHIN && part_confirmed(part))
+            world_fail(
+                "partition %d: node %d considers itself confirmed in epoch %d, %.1f s after it was replaced",
+                p, n->id, part->leader_epoch, (double)(world.now_ns - *since_ns) / 1e9);
+    }
+}
+
 static void look(void *arg, uint64_t tag)
 {
     (void)arg, (void)tag;
     for (int i = 0; i < cluster.n; i++)
         for (int p = 0; p < LOAD_PARTS && !world.failed; p++) {
             struct part *part = part_of(&cluster.nodes[i], p);
-            if (part && part->log) check_part(&cluster.nodes[i], part);
+            if (!part || !part->log) continue;
+            check_part(&cluster.nodes[i], part);
+            note_replaced(i, part);
         }
     world_at(world.now_ns + EVERY, look, NULL, 0);
 }

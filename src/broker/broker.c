@@ -219,7 +219,7 @@ void broker_init(struct broker *b, struct shard *s, const struct node *node, con
                conf_i64(conf, CONF_PRODUCER_ID_EXPIRATION_MS), files_max);
     b->parts.lag_max_ns = conf_i64(conf, CONF_REPLICA_LAG_TIME_MAX_MS) * 1000000;
     b->parts.silent_ns = (conf_i64(conf, CONF_BROKER_SESSION_TIMEOUT_MS) + 1000) * 1000000;
-    b->parts.confirm_ns = 2 * conf_i64(conf, CONF_REPLICA_FETCH_WAIT_MAX_MS) * 1000000;
+    b->parts.confirm_ns = max_i64(2 * conf_i64(conf, CONF_REPLICA_FETCH_WAIT_MAX_MS), 1000) * 1000000;
     b->parts.journal_bytes = conf_i64(conf, CONF_MOLDAU_ACK_JOURNAL_BYTES);
     cleaner_init(&b->cleaner, &b->parts, cleaner_of);
     mover_init(&b->mover, &b->parts, moves_commit);

@@ -126,6 +126,7 @@ struct conn {
     struct list in_parked;                  /* not read: the shard holds enough requests */
     char *software_name, *software_version; /* from ApiVersions */
     int64_t active_ns;                      /* when something last came or the last reply left */
+    int64_t replied_ns;                     /* when bytes of a reply last left; 0: none have */
     bool muted;                             /* not read before `unmute` */
     struct timer unmute;
     int64_t owed_ns; /* metered: reading and sending took so long since its last request */

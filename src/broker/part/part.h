@@ -114,7 +114,7 @@ struct parts {
     int64_t lag_max_ns; /* replica.lag.time.max.ms */
     int64_t
         silent_ns; /* a follower that is silent for so long the controller has fenced, or it cannot tell */
-    int64_t confirm_ns;      /* followers fetch twice in this time */
+    int64_t confirm_ns;      /* followers fetch at least twice in this time */
     int64_t session_ends_ns; /* the controller may fence this broker from then on */
     /* The in-sync replicas of p should be others: called as often as that is seen. NULL: nobody can ask. */
     void (*isr_wanted)(struct part *p);
@@ -222,8 +222,10 @@ struct part_duty {
 };
 /* Leads or follows from here on. Appends that wait are refused when it leads no more. */
 void part_take_duty(struct part *p, const struct part_duty *d);
-/* A follower asks the leader for what comes at offset: it has all below. ERR_UNKNOWN... if it is none. */
-int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offset) MUST_USE;
+/* A follower asks the leader for what comes at offset: it has all below. It sent the request no earlier than
+ * sent_after_ns. ERR_UNKNOWN_LEADER_EPOCH if it is not a replica. */
+int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offset,
+                  int64_t sent_after_ns) MUST_USE;
 /* Whether a leader has recent evidence that it has not been replaced: every in-sync follower fetched within
  * parts.confirm_ns. Below min.insync.replicas, replicas outside the set can be elected too (KIP-966), so the
  * broker's session with the controller must also be running. */

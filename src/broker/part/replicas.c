@@ -113,11 +113,13 @@ void part_look_at_replicas(struct part *p)
     if (n >= 0) p->home->isr_wanted(p);
 }
 
-int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offset)
+int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offset, int64_t sent_after_ns)
 {
     int64_t now = os_mono_ns(p->home->shard->os);
     if (!p->isr || !isr_fetched(p->isr, id, broker_epoch, offset, p->log->flushed_offset, now))
         return ERR_UNKNOWN_LEADER_EPOCH; /* it knows of replicas that this node has not heard of */
+    /* A request that was held up in the network, or while this process was frozen, says nothing about now. */
+    isr_heard(p->isr, id, min_i64(now, sent_after_ns + p->home->confirm_ns));
     part_advance(p);
     part_look_at_replicas(p);
     return 0;
@@ -141,10 +143,14 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     p->leader_epoch = d->leader_epoch;
     p->cut_offset = -1; /* another leader may want another cut, or none */
     p->leads = leads;
-    if (leads && d->replicas_n > 1)
+    if (leads && d->replicas_n > 1) {
+        int64_t now = os_mono_ns(p->home->shard->os);
         p->isr = isr_new(p->isr, d->self, d->replicas, d->replicas_n, d->in_sync, d->in_sync_n,
-                         d->partition_epoch, p->log->end_offset, os_mono_ns(p->home->shard->os));
-    else if (leads) {
+                         d->partition_epoch, p->log->end_offset, now);
+        /* The followers need time to come. The election may be old news if the session has ended. */
+        for (int32_t i = 0; new_epoch && i < d->in_sync_n; i++)
+            isr_heard(p->isr, d->in_sync[i], min_i64(now, p->home->session_ends_ns));
+    } else if (leads) {
         free(p->isr);
         p->isr = NULL;
     }

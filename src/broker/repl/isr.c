@@ -35,7 +35,8 @@ struct isr *isr_new(struct isr *was, int32_t self, const int32_t *replicas, int3
                                       .broker_epoch = -1,
                                       .end_offset = -1,
                                       .caught_up_ns = in ? now_ns : INT64_MIN,
-                                      .fetched_ns = INT64_MIN};
+                                      .fetched_ns = INT64_MIN,
+                                      .heard_ns = INT64_MIN};
         r->in_sync = in;
         r->asked = false;
         s->in_sync_n += in;
@@ -67,11 +68,16 @@ bool isr_has(const struct isr *s, int32_t id)
     return false;
 }
 
+void isr_heard(struct isr *s, int32_t id, int64_t ns)
+{
+    struct isr_replica *r = find(s, id);
+    if (r) r->heard_ns = max_i64(r->heard_ns, ns);
+}
+
 bool isr_heard_since(const struct isr *s, int64_t ns)
 {
     for (int i = 0; s && i < s->n; i++)
-        if (s->v[i].in_sync && !s->v[i].away && max_i64(s->v[i].fetched_ns, s->v[i].caught_up_ns) < ns)
-            return false;
+        if ((s->v[i].in_sync || s->v[i].asked) && !s->v[i].away && s->v[i].heard_ns < ns) return false;
     return true;
 }
 

@@ -18,6 +18,7 @@ struct isr_replica {
     int64_t end_offset;   /* it has everything below; -1: not heard of in this epoch */
     int64_t leader_end;   /* where the leader's log ended at its last fetch */
     int64_t fetched_ns, caught_up_ns;
+    int64_t heard_ns; /* it was last known to follow this leader then */
 };
 struct isr {
     int32_t partition_epoch;
@@ -37,8 +38,10 @@ bool isr_fetched(struct isr *s, int32_t id, int64_t broker_epoch, int64_t offset
                  int64_t now_ns);
 /* Whether the controller has it among those in sync. */
 bool isr_has(const struct isr *s, int32_t id);
-/* Whether every follower that could lead instead has asked this leader for records since then, or the leader
- * is that new: an old one that hears nobody does not know that there is another. */
+/* The follower was still following this leader at that time. */
+void isr_heard(struct isr *s, int32_t id, int64_t ns);
+/* Whether that holds since then for every follower that could lead instead, including those that the
+ * controller was asked to add. A leader that hears nobody does not know whether there is another. */
 bool isr_heard_since(const struct isr *s, int64_t ns);
 /* How far all of the maximal ISR have come, and those who are about to join it; never below `now`. */
 int64_t isr_high_watermark(const struct isr *s, int64_t now, int64_t leader_end, int64_t now_ns,

@@ -100,3 +100,18 @@ TEST(nobody_waits_for_who_is_gone)
     CHECK_INT(isr_wanted(s, 20, 20, 4 * S, LAG, want), 2);
     free(s);
 }
+
+TEST(a_follower_that_was_asked_for_has_to_be_heard_too)
+{
+    struct isr *s = leading(three, 2, 10, 0);
+    CHECK(!isr_heard_since(s, 0));
+    isr_heard(s, 2, 5 * S);
+    isr_heard(s, 2, S); /* a request that was held up */
+    CHECK(isr_heard_since(s, 5 * S));
+    CHECK(!isr_heard_since(s, 6 * S));
+    isr_asked(s, (const int32_t[]){2, 3}, 2); /* the controller may elect it before this leader is told */
+    CHECK(!isr_heard_since(s, 5 * S));
+    isr_heard(s, 3, 5 * S);
+    CHECK(isr_heard_since(s, 5 * S));
+    free(s);
+}

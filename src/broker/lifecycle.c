@@ -28,11 +28,11 @@ struct lifecycle {
     struct kp_broker_heartbeat_request beat;
     struct kp_broker_heartbeat_response beaten;
     struct log_ends ends;
-    struct renewal {
+    struct standing {
         struct os_msg msg; /* visits every shard, and shard 0 last */
-        int64_t ends_ns;
-        bool under_way;
-    } renewal;
+        int64_t ends_ns;   /* of the session */
+        bool isolated, under_way;
+    } standing;
     int64_t beat_ns;    /* when the last heartbeat was sent */
     bool collecting;    /* ends, for the next heartbeat */
     struct timer timer; /* the next attempt or heartbeat */
@@ -181,23 +181,50 @@ static void gone(struct lifecycle *l)
     l->host.left(l->host.arg);
 }
 
-static void renew_there(struct os_msg *m, void *owner)
+static void tell_there(struct os_msg *m, void *owner)
 {
-    struct renewal *r = CONTAINER_OF(m, struct renewal, msg);
+    struct standing *x = CONTAINER_OF(m, struct standing, msg);
     struct shard *s = owner;
-    s->broker->parts.session_ends_ns = r->ends_ns;
+    if (s->id == 0 && x->isolated && !s->broker->isolated)
+        logline(LOG_WARN, "broker",
+                "this broker hears neither a controller nor some of its followers, so its metadata may be "
+                "outdated; clients that keep asking for it are disconnected, to make them try other brokers");
+    s->broker->parts.session_ends_ns = x->ends_ns;
+    s->broker->isolated = x->isolated;
     if (s->id) shard_send(s, s->id - 1, m);
-    else r->under_way = false;
+    else x->under_way = false;
 }
 
-/* Tells the partitions of all shards how long the session lasts that the last heartbeat extended. */
+/* Tells all shards how long the session lasts that the last heartbeat extended. */
 static void renew(struct lifecycle *l)
 {
     struct shard *s = l->b->shard;
-    if (l->renewal.under_way) return;
-    l->renewal = (struct renewal){
-        .msg.run = renew_there, .ends_ns = l->beat_ns + session_ms(l) * 1000000, .under_way = true};
-    shard_send(s, s->n - 1, &l->renewal.msg);
+    if (l->standing.under_way) return;
+    l->standing = (struct standing){
+        .msg.run = tell_there, .ends_ns = l->beat_ns + session_ms(l) * 1000000, .under_way = true};
+    shard_send(s, s->n - 1, &l->standing.msg);
+}
+
+static void look_there(struct os_msg *m, void *owner)
+{
+    struct standing *x = CONTAINER_OF(m, struct standing, msg);
+    struct shard *s = owner;
+    x->isolated = x->isolated || parts_some_isolated(&s->broker->parts);
+    if (s->id + 1 < s->n) shard_send(s, s->id + 1, m);
+    else {
+        m->run = tell_there;
+        tell_there(m, s);
+    }
+}
+
+/* After the session has ended: followers that still fetch show that the controllers are down, rather than
+ * this broker cut off. */
+static void look_for_followers(struct lifecycle *l)
+{
+    struct shard *s = l->b->shard;
+    if (l->standing.under_way || !l->serves || os_mono_ns(s->os) < l->standing.ends_ns) return;
+    l->standing = (struct standing){.msg.run = look_there, .ends_ns = l->standing.ends_ns, .under_way = true};
+    shard_send(s, 0, &l->standing.msg);
 }
 
 static void beaten(struct client_call *call, int rc)
@@ -219,6 +246,7 @@ static void beaten(struct client_call *call, int rc)
         return;
     }
     if (!bad && !r->is_fenced) renew(l);
+    else look_for_followers(l);
     if (!bad && l->state == FENCED && !r->is_fenced) {
         l->state = RUNNING;
         if (!l->serves) l->host.serve(l->host.arg);

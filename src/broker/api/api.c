@@ -6,7 +6,8 @@
 
 #include <stdio.h>
 
-#define RESOURCE_LOGGER 8 /* of Kafka's ConfigResource types */
+#define RESOURCE_LOGGER 8     /* of Kafka's ConfigResource types */
+#define IN_VAIN_NS 1000000000 /* a command that asks several times in a row is done by then */
 
 static const struct api_handler handlers[] = {
 #define X(KEY, fn, min, max) {KP_API_##KEY, min, max, fn},
@@ -26,6 +27,15 @@ bool api_served(const struct req *r, int16_t key)
     bool telemetry = key == KP_API_GET_TELEMETRY_SUBSCRIPTIONS || key == KP_API_PUSH_TELEMETRY;
     if (telemetry && !conf_bool(&b->conf, CONF_MOLDAU_METRICS_CLIENTS_ENABLE)) return false;
     return kp_api_find(key)->on & (r->conn->listener->controller ? KP_ON_CONTROLLER : KP_ON_BROKER);
+}
+
+bool api_asks_in_vain(struct req *r)
+{
+    struct conn *c = r->conn;
+    int64_t now = os_mono_ns(r->net->shard->os);
+    if (!req_broker(r)->isolated || c->of_node) c->asked_way_ns = 0;
+    else if (!c->asked_way_ns) c->asked_way_ns = now;
+    return c->asked_way_ns && now - c->asked_way_ns >= IN_VAIN_NS;
 }
 
 static void kill_unsupported(struct req *r)

@@ -30,6 +30,10 @@ void api_answer_here(struct req *r);
 /* Whether the listener that r came by answers this API: what only the nodes of a cluster ask their controller
  * is nothing for clients. */
 bool api_served(const struct req *r, int16_t key);
+/* For requests that ask whom to turn to: this broker is isolated, and the same connection asked a while ago.
+ * Clients prefer the connection that they have, so the same answer would mislead them until the network is
+ * repaired. */
+bool api_asks_in_vain(struct req *r);
 /* Decodes r->body; on failure closes the connection with a log line and gives false. */
 #define API_READ(r, name, out)                                                                               \
     api_read_done((r), kp_##name##_request_read(api_reader(r), &(r)->arena, (r)->version, (out)))

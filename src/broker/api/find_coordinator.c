@@ -48,6 +48,15 @@ static int16_t find_denied(struct req *r, int8_t type, struct slice key)
                : 0;
 }
 
+/* Any replica may be the coordinator by now. The wrong ones refuse the client, which then asks again. */
+static int32_t guess(struct broker *b, const char *topic, struct slice key)
+{
+    int32_t index = coord_partition(b, topic, key);
+    if (index < 0) return -1;
+    const struct image_part *p = &image_topic(&b->image, slice_cstr(topic))->parts[index];
+    return p->replicas[prng_next(&b->prng) % (uint64_t)p->replicas_n];
+}
+
 static void find_one(struct finding *f, struct slice key, struct kp_find_coordinator_response_coordinator *o)
 {
     struct broker *b = req_broker(f->r);
@@ -69,7 +78,8 @@ static void find_one(struct finding *f, struct slice key, struct kp_find_coordin
         o->error_message = slice_cstr(kafka_error_text(o->error_code));
         return;
     }
-    int32_t node = coord_node(b, topic_of(f->in.key_type), key);
+    const char *topic = topic_of(f->in.key_type);
+    int32_t node = api_asks_in_vain(f->r) ? guess(b, topic, key) : coord_node(b, topic, key);
     const struct image_endpoint *e = node < 0 ? NULL : broker_endpoint(b, f->r->conn, node);
     if (!e) {
         o->error_code = KERR_COORDINATOR_NOT_AVAILABLE;

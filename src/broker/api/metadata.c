@@ -191,6 +191,7 @@ static void answer(struct metadata *m)
             out.topics[i].topic_authorized_operations = api_operations(r, ACL_TOPIC, out.topics[i].name);
     if (m->in.include_cluster_authorized_operations)
         out.cluster_authorized_operations = api_cluster_operations(r);
+    if (api_asks_in_vain(r)) r->close_after = true; /* the client then tries another broker */
     API_REPLY(r, metadata, &out);
 }
 

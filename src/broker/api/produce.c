@@ -151,8 +151,12 @@ static void piece_admitted(void *arg, struct broker *b, int16_t error)
 {
     struct piece *x = arg;
     struct part *part;
-    x->append.err = error ? admission_error(x->produce->r, error)
-                          : hosted_part(b, x->topic_id, x->index, -1, true, &part);
+    x->append.err = hosted_part(b, x->topic_id, x->index, -1, true, &part);
+    /* A leader that is cut off cannot reach the coordinator either, and only this error makes clients look
+     * for another. */
+    if (!x->append.err && error)
+        x->append.err =
+            part_cut_off(part) ? ERR_NOT_LEADER_OR_FOLLOWER : admission_error(x->produce->r, error);
     if (x->append.err) piece_done(&x->append, b->shard);
     else part_append(part, &x->append);
 }
@@ -182,7 +186,8 @@ static void piece_append(struct os_msg *m, void *owner)
             .done = piece_admitted,
             .arg = x,
         };
-        admission_begin(s->broker, &q);
+        if (part_isolated(part)) piece_admitted(x, s->broker, KERR_COORDINATOR_NOT_AVAILABLE);
+        else admission_begin(s->broker, &q);
         return;
     }
     part_append(part, &x->append);

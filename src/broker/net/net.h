@@ -127,7 +127,8 @@ struct conn {
     char *software_name, *software_version; /* from ApiVersions */
     int64_t active_ns;                      /* when something last came or the last reply left */
     int64_t replied_ns;                     /* when bytes of a reply last left; 0: none have */
-    bool muted;                             /* not read before `unmute` */
+    int64_t asked_way_ns; /* when an isolated broker first told it whom to ask; 0: it has not */
+    bool muted;           /* not read before `unmute` */
     struct timer unmute;
     int64_t owed_ns; /* metered: reading and sending took so long since its last request */
 };

@@ -354,10 +354,11 @@ void part_append(struct part *p, struct part_append *a)
     a->append_time_ms = -1;
     a->producer_id = -1;
     a->log_start_offset = p->log->start_offset;
-    int rc = p->log->faulted                    ? ERR_KAFKA_STORAGE_ERROR
-             : !p->leads                        ? ERR_NOT_LEADER_OR_FOLLOWER
-             : a->acks_all && part_under_min(p) ? ERR_NOT_ENOUGH_REPLICAS
-                                                : validate_batch(p, a, &h, now);
+    int rc = p->log->faulted                                   ? ERR_KAFKA_STORAGE_ERROR
+             : !p->leads                                       ? ERR_NOT_LEADER_OR_FOLLOWER
+             : a->acks_all && part_under_min(p)                ? ERR_NOT_ENOUGH_REPLICAS
+             : a->acks_all && !a->internal && part_isolated(p) ? ERR_NOT_LEADER_OR_FOLLOWER
+                                                               : validate_batch(p, a, &h, now);
     if (rc == 0 && (rc = check_producer(p, a, &h, &dup)) == 1) {
         answer_again(p, a, &dup);
         return;

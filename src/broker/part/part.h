@@ -232,6 +232,10 @@ int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offs
 bool part_confirmed(const struct part *p);
 /* It leads, but has gone unconfirmed for so long that there may be another leader by now. */
 bool part_cut_off(const struct part *p);
+/* It is cut off, and the broker's session has ended too. No controller will drop the silent follower, so
+ * whatever waits for replicas waits in vain. */
+bool part_isolated(const struct part *p);
+bool parts_some_isolated(const struct parts *ps);
 /* Asks for another set of in-sync replicas if there should be one: parts.isr_wanted. */
 void part_look_at_replicas(struct part *p);
 /* Where the leader's high watermark may be by now; releases those who wait for it. */

@@ -47,6 +47,18 @@ bool part_cut_off(const struct part *p)
     return p->leads && !confirmed_within(p, p->home->silent_ns);
 }
 
+bool part_isolated(const struct part *p)
+{
+    return os_mono_ns(p->home->shard->os) >= p->home->session_ends_ns && part_cut_off(p);
+}
+
+bool parts_some_isolated(const struct parts *ps)
+{
+    MAP_FOREACH(it, struct part, p, &ps->map)
+    if (part_isolated(p)) return true;
+    return false;
+}
+
 /* ---- who waits for replicas ---- */
 /* Its client waits until the time is up; where the leader is cut off, it does better to ask elsewhere. */
 static void look_again(struct timer *t, struct shard *s)

@@ -121,6 +121,7 @@ static void call_timer(struct timer *t, struct shard *s)
 void call_failed(struct client_call *call, int rc, bool sent)
 {
     struct client *c = call->client;
+    route_forget(c, call); /* a node that has died cannot say who took over */
     /* Who is refused once is refused again. */
     if (rc == ERR_SASL_AUTHENTICATION_FAILED || is_late(call) || (sent && (call->once || c->conf.impatient)))
         call_done(call, rc);

@@ -67,6 +67,7 @@ struct client_peer {
     struct timer timer; /* while it connects and greets */
     int64_t again_ns;   /* it failed a moment ago: no new attempt before */
     int failures;
+    bool told_metadata;    /* that was the last answer on this connection */
     struct strbuf trouble; /* why the last attempt to connect failed; empty once a connection stands */
 };
 
@@ -139,7 +140,7 @@ const struct login_conf *aws_login_conf(const struct aws_login *x);
 /* ---- route.c ---- */
 /* Who shall answer a call. NULL: it waits until that is known; or *rc and call->why say that it cannot be. */
 struct client_peer *route_of(struct client_call *call, int *rc);
-/* An answer said that the route was wrong. */
+/* An answer said that the route was wrong, or there was none. */
 void route_forget(struct client *c, const struct client_call *call);
 void route_free(struct client *c);
 

@@ -512,6 +512,66 @@ TEST(a_leader_a_coordinator_and_the_controller_are_found_and_found_again)
     stop();
 }
 
+TEST(a_leader_or_coordinator_that_cannot_be_reached_is_looked_up_again)
+{
+    for (int kind = 0; kind < 4; kind++) {
+        struct beat b;
+        bool impatient = kind & 1;
+        start(SERVERS, impatient, 5000);
+        for (int i = 0; i < SERVERS; i++) fakes[i].act = cluster;
+        leader = 1;
+        beat_init(&b, 0);
+        b.call.to = kind & 2 ? CLIENT_GROUP : CLIENT_LEADER;
+        b.call.name = slice_cstr("t");
+        client_send(client, &b.call);
+        turn_until(&done_n, 1);
+        CHECK(b.rc == 0 && b.call.answered_by == 1 && leader == 2);
+        fake_close(&fakes[1]);
+        for (int i = 0; i <= impatient; i++) { /* an impatient client reports the failure first */
+            client_send(client, &b.call);
+            turn_until(&done_n, done_n + 1);
+        }
+        CHECK(b.rc == 0 && b.call.answered_by == 2);
+        client_call_fini(&b.call);
+        stop();
+    }
+}
+
+static enum fate hangs_up_after_metadata(struct fake *f, const struct kp_request_header *h,
+                                         struct kp_reader *r, struct kp_writer *w)
+{
+    return f->asked == 2 ? HANG_UP : cluster(f, h, r, w);
+}
+TEST(even_an_impatient_client_asks_again_when_it_is_dismissed_after_metadata)
+{
+    for (int once = 0; once < 2; once++) {
+        struct beat b;
+        struct client_call call;
+        struct kp_metadata_request req;
+        struct kp_metadata_response resp;
+        int rc = 1;
+        start(1, true, 0);
+        fakes[0].act = hangs_up_after_metadata;
+        client_call_init(&call);
+        kp_metadata_request_init(&req);
+        call.key = KP_API_METADATA;
+        call.req = &req;
+        call.resp = &resp;
+        call.done = noted;
+        call.arg = &rc;
+        client_send(client, &call);
+        turn_until(&done_n, 1);
+        beat_init(&b, 0);
+        b.call.once = once;
+        client_send(client, &b.call);
+        turn_until(&done_n, 2);
+        CHECK(rc == 0 && b.rc == (once ? ERR_EOF : 0) && fakes[0].asked == (once ? 2 : 3));
+        client_call_fini(&b.call);
+        client_call_fini(&call);
+        stop();
+    }
+}
+
 TEST(a_call_does_not_wait_for_a_server_that_leads_no_more)
 {
     struct client_call call;

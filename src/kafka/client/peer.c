@@ -136,6 +136,7 @@ static void close_peer(struct client_peer *p)
     aws_login_end(p);
     os_sock_close(s->os, &p->sock);
     p->state = PEER_CLOSED;
+    p->told_metadata = false;
     p->head_n = 0;
     p->body = NULL;
     p->out_at = 0;
@@ -146,6 +147,9 @@ void peer_break(struct client_peer *p, int rc, const char *why)
 {
     struct list sent, unsent;
     bool stood = p->state == PEER_READY;
+    /* A broker that is cut off from its cluster hangs up after a Metadata answer, and runs no later request.
+     */
+    bool dismissed = p->told_metadata && (rc == ERR_EOF || rc == ERR_IO);
     /* While it waits for its next attempt, the last one's reason holds, whatever ends the wait. */
     if (!stood && (p->state != PEER_PAUSED || !p->trouble.n)) {
         strbuf_reset(&p->trouble);
@@ -177,7 +181,8 @@ void peer_break(struct client_peer *p, int rc, const char *why)
                           kp_api_find(call->key)->name, why);
         else if (p->trouble.n) strbuf_add_slice(&call->why, strbuf_slice(&p->trouble));
         else strbuf_printf(&call->why, "cannot connect to %s:%d: %s", p->host, p->port, why);
-        call_failed(call, rc, was);
+        if (dismissed && !call->once) call_rest(call);
+        else call_failed(call, rc, was);
     }
 }
 
@@ -429,6 +434,7 @@ static void answer(struct client_peer *p)
     bool own = call == &p->hello || call == &p->login_call;
     call->peer = own ? p : NULL;
     call->answered_by = p->id;
+    p->told_metadata = call->key == KP_API_METADATA;
     p->client->served |= !own && call->key != KP_API_API_VERSIONS;
     if (call == &p->hello) greeted(p);
     else if (own) login_answered(p);

@@ -427,7 +427,10 @@ static struct part_desc *part_find(const struct topic_desc *d, int32_t index)
     return NULL;
 }
 
-/* What is being moved; a broker without the API moves nothing. */
+#define CONTROLLER_PATIENCE_MS 5000
+
+/* What is being moved; a broker without the API moves nothing. Only a controller can answer, and people
+ * describe topics above all when the cluster is in trouble. */
 static int add_reassignments(struct topics *t, struct topic_desc *v, int32_t n)
 {
     struct kp_list_partition_reassignments_request req;
@@ -435,8 +438,14 @@ static int add_reassignments(struct topics *t, struct topic_desc *v, int32_t n)
     kp_list_partition_reassignments_request_init(&req);
     req.timeout_ms = t->a.timeout_ms;
     req.topics_n = -1;
+    int64_t usual_ms = t->a.c.timeout_ms;
+    t->a.c.timeout_ms = min_i64(t->a.timeout_ms, CONTROLLER_PATIENCE_MS);
     int rc = admin_call(&t->a, KP_API_LIST_PARTITION_REASSIGNMENTS, -1, &req, &resp);
-    if (rc == ERR_UNSUPPORTED_VERSION) return 0;
+    t->a.c.timeout_ms = usual_ms;
+    if (rc == ERR_REQUEST_TIMED_OUT)
+        fprintf(stderr, "Warning: no controller answered. Leaders and in-sync replicas may be outdated, and "
+                        "reassignments are not shown.\n");
+    if (rc == ERR_UNSUPPORTED_VERSION || rc == ERR_REQUEST_TIMED_OUT) return 0;
     if (rc || resp.error_code) return rc; /* not permitted: shown without */
     for (int32_t i = 0; i < resp.topics_n; i++) {
         const struct topic_desc *d = desc_find(v, n, resp.topics[i].name);

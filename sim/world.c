@@ -228,6 +228,8 @@ static void end_loop(struct machine *m, int k)
 {
     if (m->ended & 1u << k) return;
     m->ended |= 1u << k;
+    os_on_visit(m->loops[k], NULL,
+                NULL); /* on Linux it keeps its turn, so no other thread runs its messages */
     os_flush_posts(m->loops[k]);
     if (m->run) server_end_shard(m->run, k);
 }

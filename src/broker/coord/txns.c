@@ -127,6 +127,7 @@ static int step(struct coord *c, struct txn_event *ev)
     ev->now_ms = os_wall_ms(s->os);
     txn_effects_init(&e);
     t->core.config.version = image_feature(&c->b->image, "transaction.version"); /* changed while it runs */
+    t->core.config.replicated = c->part && c->part->isr;
     int rc = txn_step(&t->core, ev, &e);
     for (size_t i = 0; i < e.appends_n; i++) {
         const struct coord_batch as = {e.appends[i].token, -1, -1};

@@ -158,6 +158,14 @@ static void change(struct ctx *c, struct txn *t, struct txn_meta *next, struct t
         (struct txn_append){t->token, txn_record(&e->arena, t->id, &t->next, c->s->config.version)};
 }
 
+/* Whether "that is done already" must be written again before it is said. Before version 2 a request does not
+ * tell which transaction it means, so a replaced coordinator would take the producer's next one for the one
+ * it knows. Only the real coordinator can commit a record. */
+static bool must_prove(const struct ctx *c, int16_t version)
+{
+    return c->s->config.replicated && version < VERSION_BUMPS;
+}
+
 /* How a prepared transaction ends: where its epochs have run out, with the id that was chosen for it. */
 static struct txn_meta completed(const struct txn_meta *m)
 {
@@ -323,7 +331,7 @@ static void on_add(struct ctx *c)
     if (busy && ev->add.waits) hold(c, t);
     else if (error) refuse(c, error);
     else if (ev->add.verify_only) verify(c, t);
-    else if (has_all(t, ev)) answer(c, ev->waiter, 0);
+    else if (has_all(t, ev) && !must_prove(c, ev->add.version)) answer(c, ev->waiter, 0);
     else {
         struct txn_meta n = txn_meta_copy(&t->now);
         add_to(c, &n, ev);
@@ -342,7 +350,7 @@ static void add_held(struct ctx *c, struct txn *t)
     while (!list_empty(&t->held)) {
         struct txn_waiter *w = LIST_ENTRY(list_pop_front(&t->held), struct txn_waiter, turn);
         int16_t error = add_error(t, w->ev);
-        if (error || has_all(t, w->ev)) {
+        if (error || (has_all(t, w->ev) && !must_prove(c, w->ev->add.version))) {
             answer(c, w, error);
             continue;
         }
@@ -397,6 +405,9 @@ static void on_end(struct ctx *c)
         if (open || (empty && (s == TXN_EMPTY || s == TXN_COMPLETE_COMMIT || s == TXN_COMPLETE_ABORT))) {
             if (bumps && t->now.epoch >= EPOCH_LAST && c->spare_id < 0) c->e->wants_id = true;
             else end_ongoing(c, t, ev->end.commit, ev->end.version, ev->waiter);
+        } else if (s == same && must_prove(c, ev->end.version)) {
+            struct txn_meta n = txn_meta_copy(&t->now);
+            change(c, t, &n, ev->waiter);
         } else if (s == same && (again || !bumps)) {
             ev->waiter->producer_id = t->now.producer_id;
             ev->waiter->producer_epoch = t->now.epoch;

@@ -27,6 +27,7 @@ struct txn_config {
     int64_t id_expire_ms;    /* transactional.id.expiration.ms */
     int64_t expire_check_ms; /* transaction.remove.expired.transaction.cleanup.interval.ms */
     int16_t version;         /* of transactions that this side ends: the feature transaction.version */
+    bool replicated;         /* another node may have become the coordinator without this one knowing yet */
 };
 
 /* The numbers of the log. */

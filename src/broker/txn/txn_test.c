@@ -177,6 +177,28 @@ TEST(a_transaction_begins_and_is_committed)
     CHECK_INT(add(r, 8, 1, 0, 0), KERR_INVALID_PRODUCER_ID_MAPPING);
     end(r);
 }
+TEST(a_coordinator_that_may_be_replaced_confirms_only_what_it_can_write)
+{
+    struct rig *r = rig();
+    r->s.config.replicated = true;
+    CHECK_STR(init(r, -1, -1), "0 7/0");
+    CHECK_INT(add(r, 7, 0, 0, 0), 0);
+    r->refuses = true;
+    CHECK_INT(add(r, 7, 0, 0, 0), KERR_COORDINATOR_NOT_AVAILABLE);
+    CHECK_INT(add(r, 7, 0, 0, 2), 0); /* its epoch tells which transaction it means */
+    r->refuses = false;
+    CHECK_INT(add(r, 7, 0, 0, 0), 0);
+    CHECK_STR(finish(r, 7, 0, true, 0), "0 7/0");
+    r->refuses = true;
+    CHECK_STR(finish(r, 7, 0, true, 0), "15 -1/-1");
+    r->refuses = false;
+    r->last.n = -1;
+    CHECK_STR(finish(r, 7, 0, true, 0), "0 7/0");
+    again(r);
+    CHECK_STR(state(r), "CompleteCommit");
+    CHECK_INT(r->last.n, -1); /* no markers were written again */
+    end(r);
+}
 TEST(with_version_2_each_transaction_has_an_epoch)
 {
     struct rig *r = rig();

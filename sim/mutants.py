@@ -61,7 +61,7 @@ CLUSTER_MUTANTS = [
     ("clean-without-opening", "src/broker/server/life.c", "return all || !sv->conf.is_broker;", "return true;", 400),
     ("last-leader-elected", "src/broker/ctl/elect.c", "x->replicas.n == 1 || !reports_ends(x, led)", "x->replicas.n", 40, "--scenario=double-crash"),
     ("session-ignored", "src/broker/part/replicas.c", "now < p->home->session_ends_ns", "true", 40, "--scenario=deposed-alone"),
-    ("late-fetch-confirms", "src/broker/part/replicas.c", "sent_after_ns + p->home->confirm_ns", "sent_after_ns + now", 8, "--scenario=sleepers"),
+    ("late-fetch-confirms", "src/broker/part/replicas.c", "made_after_ns + p->home->confirm_ns", "made_after_ns + now", 8, "--scenario=sleepers"),
     ("late-election-confirms", "src/broker/part/replicas.c", "min_i64(now, p->home->session_ends_ns)", "now", 400),
     ("crashed-not-awaited", "src/broker/ctl/elect.c", "had_all && reports_ends(x, id)", "had_all && id < 0", 40, "--scenario=double-crash"),
 ]

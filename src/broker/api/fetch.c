@@ -167,6 +167,7 @@ static void tell(struct fetch *f, bool held)
     kp_fetch_response_init(&out);
     if (heard && !held) fill(f, &out);
     if (held && f->incremental) out.session_id = f->session_id;
+    r->conn->fetched_ns = os_mono_ns(r->net->shard->os);
     r->cancel = NULL;
     r->cleanup = give_back;
     r->cleanup_arg = f;
@@ -390,7 +391,7 @@ static void begin(struct req *r, const struct kp_fetch_request *in, struct fetch
     f->read_done = on_read_done;
     f->replica = r->version >= 15 ? in->replica_state.replica_id : in->replica_id;
     f->replica_epoch = r->version >= 15 ? in->replica_state.replica_epoch : -1;
-    f->sent_after_ns = r->conn->replied_ns;
+    f->made_after_ns = r->conn->fetched_ns;
     if (f->replica < 0 && in->rack_id.n && near_ones_serve(&req_broker(r)->conf))
         f->rack = arena_slice_dup(&r->arena, in->rack_id);
     f->committed = in->isolation_level == 1 && f->replica < 0;

@@ -112,7 +112,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
     }
     /* It has everything below, or it would not ask for this. */
     if (f->replica >= 0 && x->diverging.epoch == -1 &&
-        (x->err = part_followed(p, f->replica, f->replica_epoch, x->want->offset, f->sent_after_ns)) != 0) {
+        (x->err = part_followed(p, f->replica, f->replica_epoch, x->want->offset, f->made_after_ns)) != 0) {
         drop_range(x);
         return;
     }

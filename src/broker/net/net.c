@@ -750,10 +750,7 @@ static int conn_send(struct conn *c)
         }
         if (sent == ERR_BUSY) return 0;
         if (sent < 0) return (int)sent;
-        if (sent > 0) {
-            touch(c);
-            c->replied_ns = c->active_ns;
-        }
+        if (sent > 0) touch(c);
         turn += (size_t)sent;
         /* Book what left, drop replies that are done. */
         size_t left = file ? 0 : (size_t)sent;

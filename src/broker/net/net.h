@@ -126,7 +126,7 @@ struct conn {
     struct list in_parked;                  /* not read: the shard holds enough requests */
     char *software_name, *software_version; /* from ApiVersions */
     int64_t active_ns;                      /* when something last came or the last reply left */
-    int64_t replied_ns;                     /* when bytes of a reply last left; 0: none have */
+    int64_t fetched_ns;                     /* when a Fetch was last answered; 0: none was */
     int64_t asked_way_ns; /* when an isolated broker first told it whom to ask; 0: it has not */
     bool muted;           /* not read before `unmute` */
     struct timer unmute;

@@ -222,10 +222,10 @@ struct part_duty {
 };
 /* Leads or follows from here on. Appends that wait are refused when it leads no more. */
 void part_take_duty(struct part *p, const struct part_duty *d);
-/* A follower asks the leader for what comes at offset: it has all below. It sent the request no earlier than
- * sent_after_ns. ERR_UNKNOWN_LEADER_EPOCH if it is not a replica. */
+/* A follower asks the leader for what comes at offset: it has all below. It composed the request no earlier
+ * than made_after_ns. ERR_UNKNOWN_LEADER_EPOCH if it is not a replica. */
 int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offset,
-                  int64_t sent_after_ns) MUST_USE;
+                  int64_t made_after_ns) MUST_USE;
 /* Whether a leader has recent evidence that it has not been replaced: every in-sync follower fetched within
  * parts.confirm_ns. Below min.insync.replicas, replicas outside the set can be elected too (KIP-966), so the
  * broker's session with the controller must also be running. */

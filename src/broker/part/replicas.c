@@ -125,13 +125,13 @@ void part_look_at_replicas(struct part *p)
     if (n >= 0) p->home->isr_wanted(p);
 }
 
-int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offset, int64_t sent_after_ns)
+int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offset, int64_t made_after_ns)
 {
     int64_t now = os_mono_ns(p->home->shard->os);
     if (!p->isr || !isr_fetched(p->isr, id, broker_epoch, offset, p->log->flushed_offset, now))
         return ERR_UNKNOWN_LEADER_EPOCH; /* it knows of replicas that this node has not heard of */
     /* A request that was held up in the network, or while this process was frozen, says nothing about now. */
-    isr_heard(p->isr, id, min_i64(now, sent_after_ns + p->home->confirm_ns));
+    isr_heard(p->isr, id, min_i64(now, made_after_ns + p->home->confirm_ns));
     part_advance(p);
     part_look_at_replicas(p);
     return 0;

@@ -1,6 +1,7 @@
 /* Members of a consumer group that the coordinator assigns (KIP-848). Each says what it has, gives up what it
  * must, when it is done with it, and takes what it gets; some die, leave, or lose their answers. Nobody takes
- * a partition that another has whose session is not over, and in the end each partition has one reader. */
+ * a partition that another has whose session and rebalance timeout are not over, and in the end each
+ * partition has one reader. */
 #include "work_int.h"
 #include "kp/consumer_group_heartbeat.h"
 
@@ -9,6 +10,7 @@
 #define READERS 3
 #define GROUP "readers"
 #define SESSION_NS (45 * SIM_S) /* group.consumer.session.timeout.ms */
+#define REBALANCE_MS 60000
 #define ALL ((1u << PARTITIONS) - 1)
 
 static struct reader {
@@ -20,6 +22,7 @@ static struct reader {
     unsigned giving;  /* those of them that it must give up, and still works on */
     int64_t asked_ns; /* when its last request left */
     int64_t known_ns; /* when the last one left that was answered well: the session begins no earlier */
+    int64_t free_ns;  /* the same for the last answer after which it had nothing to give up */
     bool unheard;     /* its last answer was lost or an error: it says all again, and is told all */
     int leaving;      /* the member epoch that it goes with; 0: it stays */
 } reader[READERS];
@@ -53,7 +56,8 @@ static void take(struct reader *m, const struct kp_consumer_group_heartbeat_resp
     for (int i = 0; i < READERS; i++) {
         const struct reader *o = &reader[i];
         unsigned both = o->owned & now & ~m->owned;
-        if (o != m && both && world.now_ns - o->known_ns < SESSION_NS && !damage.offsets)
+        bool overdue = o->giving && world.now_ns - o->free_ns >= REBALANCE_MS * SIM_MS;
+        if (o != m && both && !overdue && world.now_ns - o->known_ns < SESSION_NS && !damage.offsets)
             world_fail("%s was given partitions %x, which %s has", m->id, both, o->id);
     }
     m->giving = m->owned & ~now;
@@ -73,6 +77,7 @@ static void heard(struct probe *c, const void *resp)
         m->known_ns = m->asked_ns;
         m->epoch = r->member_epoch;
         if (r->assignment) take(m, r->assignment);
+        if (!m->giving) m->free_ns = m->asked_ns;
     } else if (code == KERR_FENCED_MEMBER_EPOCH || code == KERR_UNKNOWN_MEMBER_ID ||
                code == KERR_GROUP_ID_NOT_FOUND)
         begin_anew(m, false);
@@ -106,7 +111,7 @@ static void reader_go(void *arg, uint64_t tag)
     q.member_id = slice_cstr(m->id);
     q.member_epoch = m->leaving ? m->leaving : m->epoch;
     if (!m->epoch || (m->unheard && !m->leaving)) {
-        q.rebalance_timeout_ms = 60000; /* its session ends first */
+        q.rebalance_timeout_ms = REBALANCE_MS;
         q.subscribed_topic_names = &name;
         q.subscribed_topic_names_n = 1;
     }

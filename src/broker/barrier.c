@@ -95,7 +95,7 @@ void barrier_free(struct barrier *x)
 {
     if (!x) return;
     /* The timer can be armed only at a stop, and shard 0 is freed with its timers before the others. */
-    if (x->home == 0) timer_cancel(x->zero, &x->timer);
+    if (x->home == 0 && x->zero) timer_cancel(x->zero, &x->timer);
     client_call_fini(&x->call);
     free(x);
 }

@@ -1,4 +1,5 @@
 #include "broker/lifecycle.h"
+#include "broker/barrier.h"
 #include "broker/log_ends.h"
 #include "controller/kraft.h"
 #include "client/client.h"
@@ -33,6 +34,9 @@ struct lifecycle {
         int64_t ends_ns;   /* of the session */
         bool isolated, under_way;
     } standing;
+    int64_t granted_ns; /* the end of the session by the last heartbeat that was accepted; 0: none was */
+    bool lapsed;        /* the broker may have been fenced, and its metadata may not show that yet */
+    struct barrier *barrier;
     int64_t beat_ns;    /* when the last heartbeat was sent */
     bool collecting;    /* ends, for the next heartbeat */
     struct timer timer; /* the next attempt or heartbeat */
@@ -200,9 +204,27 @@ static void renew(struct lifecycle *l)
 {
     struct shard *s = l->b->shard;
     if (l->standing.under_way) return;
-    l->standing = (struct standing){
-        .msg.run = tell_there, .ends_ns = l->beat_ns + session_ms(l) * 1000000, .under_way = true};
+    l->standing = (struct standing){.msg.run = tell_there, .ends_ns = l->granted_ns, .under_way = true};
     shard_send(s, s->n - 1, &l->standing.msg);
+}
+
+static void caught_up(void *arg, bool passed)
+{
+    struct lifecycle *l = arg;
+    barrier_free(l->barrier);
+    l->barrier = NULL;
+    l->lapsed = !passed;
+    if (passed) renew(l);
+}
+
+/* A controller also accepts a broker that has missed the election of its successors. So after a lapse, the
+ * session counts only once the metadata is current. */
+static void accepted(struct lifecycle *l)
+{
+    l->lapsed |= l->granted_ns && os_mono_ns(l->b->shard->os) >= l->granted_ns;
+    l->granted_ns = l->beat_ns + session_ms(l) * 1000000;
+    if (!l->lapsed) renew(l);
+    else if (!l->barrier) l->barrier = barrier_pass(l->b, caught_up, l);
 }
 
 static void look_there(struct os_msg *m, void *owner)
@@ -245,7 +267,8 @@ static void beaten(struct client_call *call, int rc)
         gone(l);
         return;
     }
-    if (!bad && !r->is_fenced) renew(l);
+    l->lapsed |= !bad && r->is_fenced && l->granted_ns;
+    if (!bad && !r->is_fenced) accepted(l);
     else look_for_followers(l);
     if (!bad && l->state == FENCED && !r->is_fenced) {
         l->state = RUNNING;
@@ -401,6 +424,7 @@ void lifecycle_end(struct lifecycle *l)
 void lifecycle_free(struct lifecycle *l)
 {
     if (!l) return;
+    barrier_free(l->barrier);
     log_ends_fini(&l->ends);
     arena_fini(&l->arena);
     free(l);

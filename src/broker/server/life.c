@@ -635,6 +635,7 @@ int server_open(struct server *sv, struct os **loops, int n, struct strbuf *why)
 
 void server_fini(struct server *sv, struct os *os)
 {
+    lifecycle_free(sv->lifecycle); /* before the timers of shard 0 */
     for (int i = 0; sv->shards && i < sv->shards_n; i++) {
         struct broker *b = &sv->brokers[i];
         if (b->ctl) (void)controller_close(b->ctl); /* the start failed, and said why */
@@ -652,7 +653,6 @@ void server_fini(struct server *sv, struct os *os)
         sasl_rules_put(sv->logins[i]);
         token_keys_free(sv->token_keys[i]);
     }
-    lifecycle_free(sv->lifecycle);
     reload_free(sv->reload);
     limits_fini(&sv->limits);
     checkpoints_fini(&sv->checkpoints);

@@ -152,7 +152,10 @@ static void check_records(const struct peer *n, struct part *part, struct replic
                            h.leader_epoch);
             left = slice_of(left.p + h.bytes, left.n - (size_t)h.bytes);
         }
-        if (left.n) world_fail("partition %d: node %d has something that is no batch", p, n->id);
+        if (left.n)
+            world_fail(
+                "partition %d: node %d has something that is no batch at position %lld of segment %lld", p,
+                n->id, (long long)(range.pos + (left.p - bytes)), (long long)range.seg->base_offset);
         free(bytes);
         log_seg_put(range.seg);
     }
@@ -199,6 +202,13 @@ static void note_replaced(int node, const struct part *part)
         }
 }
 
+/* Without enough followers to go by, a leader has only its session, which the controller may end early. */
+static int64_t doubt_within(const struct peer *n, const struct part *part)
+{
+    bool few = part->isr && part->isr->in_sync_n < part->cfg.min_insync_replicas;
+    return few ? conf_i64(&n->conf, CONF_BROKER_SESSION_TIMEOUT_MS) * SIM_MS : DOUBT_WITHIN;
+}
+
 static void check_replaced(const struct peer *n)
 {
     for (int p = 0; p < LOAD_PARTS; p++) {
@@ -207,7 +217,8 @@ static void check_replaced(const struct peer *n)
         const struct part *part = part_of(n, p);
         if (!part || !part->leads || part->leader_epoch >= replaced[n - cluster.nodes][p].epoch)
             *since_ns = 0;
-        else if (os_mono_ns(part->home->shard->os) > *since_ns + DOUBT_WITHIN && part_confirmed(part))
+        else if (os_mono_ns(part->home->shard->os) > *since_ns + doubt_within(n, part) &&
+                 part_confirmed(part))
             world_fail(
                 "partition %d: node %d considers itself confirmed in epoch %d, %.1f s after it was replaced",
                 p, n->id, part->leader_epoch, (double)(world.now_ns - *since_ns) / 1e9);

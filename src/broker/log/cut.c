@@ -20,10 +20,7 @@ int log_cut(struct log *l, int64_t offset)
         rc = drop_segment(l, l->segs[n]->base_offset);
     /* Other records will stand there. A loss of power must not leave a mixture of both, which could pass for
      * a sound log. */
-    if (rc == 0 && r.seg == l->segs[n]) {
-        rc = os_ftruncate(l->os, r.seg->fd, r.pos);
-        if (rc == 0) rc = os_fdatasync(l->os, r.seg->fd);
-    }
+    if (rc == 0 && r.seg == l->segs[n]) rc = log_seg_truncate(r.seg, r.pos);
     if (rc == 0 && n < last) rc = os_fsync_dir(l->os, l->dir);
     if (r.seg) log_seg_put(r.seg);
     return rc;

@@ -44,6 +44,8 @@ static inline struct log_seg *log_active(const struct log *l)
 struct log_seg *log_seg_alloc(struct log *l, int64_t base_offset);
 struct log_seg *log_seg_new(struct log *l, int64_t base_offset);
 void log_seg_free(struct log_seg *s);
+/* Shortens an open segment's file and syncs it. A failed sync is noted for the next start. */
+int log_seg_truncate(struct log_seg *s, int64_t size) MUST_USE;
 /* Gives a file its .deleted name and leaves it to files->dropped; one that is not there is fine. */
 int log_drop_file(struct log *l, int64_t base_offset, const char *suffix) MUST_USE;
 /* Puts a new segment, whose files have their names already, in the place of n sealed ones. The caller fills

@@ -206,9 +206,8 @@ static int truncate_files(struct log *l, int from_seg, int64_t size, struct log_
         snprintf(o->cut, sizeof o->cut, "cut %lld bytes at position %lld of segment %020lld: %s",
                  (long long)(st.size - size), (long long)size, (long long)s->base_offset,
                  why ? why : "unsound");
-        rc = os_ftruncate(l->os, s->fd, size);
         /* After a power loss, new bytes could otherwise complete the torn batch that stood here. */
-        if (rc == 0) rc = os_fdatasync(l->os, s->fd);
+        rc = log_seg_truncate(s, size);
     }
     return rc ? rc : drop_from(l, from_seg + 1);
 }

@@ -80,6 +80,20 @@ void log_seg_free(struct log_seg *s)
     free(s);
 }
 
+int log_seg_truncate(struct log_seg *s, int64_t size)
+{
+    struct os *os = s->log->os;
+    int rc = os_ftruncate(os, s->fd, size);
+    if (rc || (rc = os_fdatasync(os, s->fd)) == 0) return rc;
+    /* The page cache now passes for written, also what stays of this segment, and the next sync would
+     * succeed. */
+    char root[LOG_PATH_MAX];
+    const char *dir = s->log->dir, *slash = strrchr(dir, '/');
+    snprintf(root, sizeof root, "%.*s", slash ? (int)(slash - dir) : 1, slash ? dir : ".");
+    os_mark_unsettled(os, root);
+    return rc;
+}
+
 int log_seg_open(struct log_seg *s)
 {
     struct log_files *f = s->log->files;

@@ -117,7 +117,7 @@ struct broker {
     struct os_msg checkpoint_msg;
     bool checkpoint_asked; /* that message is on its way to shard 0, or back */
     bool serving;
-    bool isolated; /* a partition of some shard is: other brokers may have newer metadata */
+    bool isolated; /* part_isolated holds on some shard, so other brokers may have newer metadata */
     /* shard 0: a setting of this broker was written at run time, maybe with the value it had; may be NULL */
     void (*on_settings)(void *arg);
     /* the same, or one of all brokers */

@@ -54,7 +54,7 @@ static int32_t guess(struct broker *b, const char *topic, struct slice key)
     int32_t index = coord_partition(b, topic, key);
     if (index < 0) return -1;
     const struct image_part *p = &image_topic(&b->image, slice_cstr(topic))->parts[index];
-    return p->replicas[prng_next(&b->prng) % (uint64_t)p->replicas_n];
+    return p->replicas_n > 0 ? p->replicas[prng_next(&b->prng) % (uint64_t)p->replicas_n] : -1;
 }
 
 static void find_one(struct finding *f, struct slice key, struct kp_find_coordinator_response_coordinator *o)

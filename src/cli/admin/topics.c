@@ -429,8 +429,8 @@ static struct part_desc *part_find(const struct topic_desc *d, int32_t index)
 
 #define CONTROLLER_PATIENCE_MS 5000
 
-/* What is being moved; a broker without the API moves nothing. Only a controller can answer, and people
- * describe topics above all when the cluster is in trouble. */
+/* Adds the running reassignments, if the broker has that API. Only a controller can answer, so the wait is
+ * short: people describe topics above all when the cluster is in trouble. */
 static int add_reassignments(struct topics *t, struct topic_desc *v, int32_t n)
 {
     struct kp_list_partition_reassignments_request req;

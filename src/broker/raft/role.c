@@ -368,8 +368,10 @@ void raft_end_asked(struct raft *r, struct raft_asked *a)
     int16_t error = nominee_error(r, q);
     if (!error && !raft_learn(r, q->epoch, q->from.id, q->leader.endpoints, q->leader.endpoints_n, false))
         error = KERR_INVALID_REQUEST;
-    if (!error && r->role == RAFT_FOLLOWER && r->election.leader_id == q->from.id)
+    if (!error && r->role == RAFT_FOLLOWER && r->election.leader_id == q->from.id) {
         r->timer_ms = r->now + succession_ms(r, q);
+        r->has_fetched = false; /* otherwise it would refuse the successor's pre-vote */
+    }
     raft_answer(r, a, error);
 }
 

@@ -52,11 +52,42 @@ static void stop_shards(struct server *sv)
     }
 }
 
+/* How long a leader of the quorum stays after it has resigned. Its EndQuorumEpoch requests have to leave, or
+ * the others wait for their fetch timeout, and its vote speeds up the election. */
+#define HANDOVER_MS 250
+
+static void handover_end(struct timer *t, struct shard *s)
+{
+    struct server *sv = CONTAINER_OF(t, struct server, handover);
+    timer_cancel(s, t);
+    sv->brokers[0].on_metadata = NULL;
+    stop_shards(sv);
+}
+
+static void handover_check(void *arg)
+{
+    struct server *sv = arg;
+    struct raft_status st;
+    kraft_status(&sv->brokers[0], &st);
+    if (st.leader_id >= 0 && st.leader_id != sv->node.id) handover_end(&sv->handover, &sv->shards[0]);
+}
+
 static void left(void *arg)
 {
     struct server *sv = arg;
-    kraft_resign(&sv->brokers[0]);
-    stop_shards(sv);
+    struct broker *b = &sv->brokers[0];
+    struct raft_status st;
+    kraft_status(b, &st);
+    bool hands_over = st.role == RAFT_LEADER && st.voters.n > 1;
+    kraft_resign(b);
+    if (!hands_over) {
+        stop_shards(sv);
+        return;
+    }
+    b->on_metadata = handover_check;
+    b->on_metadata_arg = sv;
+    sv->handover.fire = handover_end;
+    timer_set_ms(b->shard, &sv->handover, HANDOVER_MS);
 }
 
 static void become_member(struct server *sv);

@@ -59,6 +59,7 @@ struct server {
     struct boot *boots;
     int opened, failed_parts, paid;
     struct os_msg stop; /* posted to loop 0, it ends every shard's loop */
+    struct timer handover; /* armed while a stopping node waits for its successor in the quorum */
     bool stop_asked, failed;
     atomic_bool recovering; /* the shards are opening their partitions, and may not respond for long */
     struct probes *probes;  /* NULL: there is no metrics listener */

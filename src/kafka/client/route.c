@@ -104,6 +104,8 @@ void client_teach_controller(struct client *c, int32_t node)
     c->controller = node;
     c->succession.fire = succession_over;
     timer_set_ms(c->shard, &c->succession, SUCCESSION_MS);
+    /* Calls must not wait for the reconnect backoff of the previous controller. */
+    LIST_FOREACH(it, &c->peers) peer_give_back(LIST_ENTRY(it, struct client_peer, link), &c->waiting);
     client_replace(c);
 }
 static void metadata_done(struct client_call *call, int rc)

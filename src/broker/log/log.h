@@ -66,6 +66,7 @@ struct aborted_txn {
 typedef bool log_scan_cb(void *arg, const uint8_t *batch, const struct batch_head *h,
                          struct aborted_txn *aborted);
 
+struct log_listing;
 struct log_open_opts {
     bool clean;             /* stopped cleanly: trust sizes and indexes */
     int64_t recovery_point; /* unclean: everything below is sound */
@@ -80,6 +81,7 @@ struct log_open_opts {
     int64_t replay_from;  /* call scan_cb for batches from this offset on; INT64_MAX: for none */
     log_scan_cb *scan_cb; /* NULL: nobody follows transactions, and their indexes stay as they are */
     void *scan_arg;
+    struct log_listing *listing; /* of dir, if the caller has just read it; log_open may read it again */
     char cut[160]; /* out: one sentence if recovery cut something */
 };
 /* Opens or creates dir; the names of what it made are for the caller to sync. Blocking. */

@@ -118,8 +118,8 @@ void log_trim_epochs(struct log *l, int64_t start_offset);
 /* Writes the epoch checkpoint by one of the seam's whole-file helpers, if it is dirty. */
 int log_write_epochs(struct log *l,
                      int (*write)(struct os *os, const char *path, const void *p, size_t n)) MUST_USE;
-/* Finishes or drops what an interrupted cleaning left in dir. Blocking. */
-int log_finish_swaps(struct os *os, const char *dir) MUST_USE;
+/* Finishes or drops what an interrupted cleaning left in dir, and keeps its listing current. Blocking. */
+int log_finish_swaps(struct os *os, const char *dir, struct log_listing *listing) MUST_USE;
 /* Entry for a batch about to be appended at s->size. Writes nothing while the tail has room for an entry. */
 int log_index_note(struct log_seg *s, const struct batch_head *h) MUST_USE;
 int log_index_flush(struct log_seg *s) MUST_USE;

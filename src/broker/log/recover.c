@@ -16,6 +16,7 @@
  *   log_open -> log_finish_swaps -> list_file (each name) -> open_listed -> open_segs -> open_seg -> log_scan
  *                                                    \--no segment--> create */
 #include "log/log_int.h"
+#include "log/listing.h"
 #include "log/txn_index.h"
 #include "base/i64s.h"
 #include "base/logline.h"
@@ -35,7 +36,8 @@ int log_scan(struct log_seg *s, int64_t pos, bool rebuild, int64_t cb_from, log_
     *why = NULL;
     int rc = log_seg_open(s);
     if (rc || (rc = os_fstat(l->os, s->fd, &st)) != 0) return rc;
-    size_t cap = SCAN_BYTES, have = 0, at = 0;
+    /* A large buffer is mapped and unmapped, which costs more than reading the end of a log. */
+    size_t cap = (size_t)min_i64(SCAN_BYTES, max_i64(st.size - pos, BATCH_HEAD_BYTES)), have = 0, at = 0;
     uint8_t *b = xmalloc(cap);
     int64_t read_pos = pos;
     while (pos < st.size) {
@@ -330,6 +332,7 @@ static int open_seg(struct log *l, int i, bool verify, bool has_txns, struct log
             rc = batch_head_parse(slice_of(b, (size_t)n), &h);
             if (rc && rc != ERR_EOF) return rc;
             rc = 0;
+            if (p == 0) s->first_time_ms = h.max_time_ms;
             if (h.max_time_ms > tail_max) tail_max = h.max_time_ms, tail_off = h.last_offset;
             s->tail->bytes_since_entry += h.bytes;
         }
@@ -448,10 +451,12 @@ int log_open(struct os *os, struct log_files *files, const char *dir, const stru
     l->txns_missed = -1;
     l->epoch_kept = -1;
     o->cut[0] = 0;
-    int rc = os_mkdir(os, dir);
-    if (rc == ERR_EXISTS) rc = 0;
-    if (rc == 0) rc = log_finish_swaps(os, dir);
-    if (rc == 0) rc = os_list_dir(os, dir, list_file, &x);
+    struct log_listing own = {0}, *listing = o->listing ? o->listing : &own;
+    int rc = o->listing ? 0 : log_listing_read(os, dir, &own);
+    if (rc == 0 && listing->missing) rc = os_mkdir(os, dir);
+    if (rc == 0) rc = log_finish_swaps(os, dir, listing);
+    if (rc == 0) rc = log_listing_visit(listing, list_file, &x);
+    log_listing_fini(&own);
     if (rc == 0) rc = x.logs.n ? open_listed(l, &x, o) : create(l, max_i64(o->start_offset, 0));
     /* A segment that was removed must not come back with the next loss of power, behind records that the one
      * before it got meanwhile. */

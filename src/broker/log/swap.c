@@ -8,6 +8,7 @@
 #include "base/grow.h"
 #include "base/i64s.h"
 #include "base/logline.h"
+#include "log/listing.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -98,13 +99,13 @@ static int remove_replaced(struct os *os, const char *dir, const struct leftover
     return rc;
 }
 
-int log_finish_swaps(struct os *os, const char *dir)
+int log_finish_swaps(struct os *os, const char *dir, struct log_listing *listing)
 {
     struct leftovers x = {0};
     char path[LOG_PATH_MAX], to[LOG_PATH_MAX];
     int64_t unfinished = INT64_MAX;
     size_t finished = 0;
-    int rc = os_list_dir(os, dir, note_file, &x);
+    int rc = log_listing_visit(listing, note_file, &x);
     for (size_t i = 0; i < x.n; i++)
         if (!x.v[i].swap) unfinished = min_i64(unfinished, x.v[i].base_offset);
     /* .swap before .cleaned: should this be interrupted, the .cleaned file still tells that they are not
@@ -129,6 +130,7 @@ int log_finish_swaps(struct os *os, const char *dir)
         rc = os_fsync_dir(os, dir);
         logline(LOG_INFO, dir, "%s a compaction that was interrupted", finished ? "finished" : "dropped");
     }
+    if (x.n && rc == 0) rc = log_listing_read(os, dir, listing);
     free(x.v);
     i64s_fini(&x.bases);
     return rc;

@@ -47,13 +47,14 @@ static void text_of(struct uuid topic_id, char out[64])
     snprintf(out, 64, "version: 0\ntopic_id: %s", id);
 }
 
-int part_dir_claim(struct os *os, const char *path, struct uuid topic_id)
+int part_dir_claim(struct os *os, const char *path, struct uuid topic_id, bool *marked)
 {
     char file[4200], want[64];
     struct strbuf b;
     snprintf(file, sizeof file, "%s/partition.metadata", path);
     strbuf_init(&b);
     int rc = os_read_file(os, file, MARK_BYTES_MAX, &b);
+    *marked = false;
     if (rc == ERR_NOENT) {
         strbuf_fini(&b);
         return 0;
@@ -63,7 +64,8 @@ int part_dir_claim(struct os *os, const char *path, struct uuid topic_id)
     for (size_t i = id_at; rc == 0 && i < n && b.n == n; i++) other += b.s[i] != want[i];
     bool whole = rc == 0 && b.n == n && memcmp(b.s, want, id_at) == 0;
     strbuf_fini(&b);
-    if (whole && other == 0) return 0;
+    *marked = whole && other == 0;
+    if (*marked) return 0;
     if (whole && other > DAMAGED_LETTERS) return part_dir_set_aside(os, path, PART_DIR_IN_THE_WAY);
     if (rc && rc != ERR_FORMAT) return rc;
     logline(LOG_WARN, path, "partition.metadata is damaged; rewriting it");

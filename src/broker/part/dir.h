@@ -17,8 +17,8 @@ char *part_dir_other_name(struct os *os, const char *path, size_t n, const char 
 int part_dir_set_aside(struct os *os, const char *path, const char *why) MUST_USE;
 #define PART_DIR_IN_THE_WAY "another log with this name already existed"
 /* Whether the directory may be opened as this topic's. A loss of power can bring back that of a deleted
- * topic, whose name a new one has: it is set aside. */
-int part_dir_claim(struct os *os, const char *path, struct uuid topic_id) MUST_USE;
+ * topic, whose name a new one has: it is set aside. *marked says that partition.metadata is in order. */
+int part_dir_claim(struct os *os, const char *path, struct uuid topic_id, bool *marked) MUST_USE;
 /* Writes partition.metadata unless it is there. */
 int part_dir_mark(struct os *os, const char *path, struct uuid topic_id) MUST_USE;
 

@@ -122,9 +122,10 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     list_init(&p->held);
     snprintf(path, sizeof path, "%s/%s-%d", root, topic, index);
     log_cfg_of(cfg, &lc);
-    int rc = part_dir_claim(ps->shard->os, path, topic_id);
+    bool marked;
+    int rc = part_dir_claim(ps->shard->os, path, topic_id, &marked);
     if (rc == 0) rc = part_open_log(p, path, &lc, o);
-    if (rc == 0) rc = part_dir_mark(ps->shard->os, path, topic_id);
+    if (rc == 0 && !marked) rc = part_dir_mark(ps->shard->os, path, topic_id);
     if (rc) {
         log_free(p->log);
         producers_fini(&p->producers);

@@ -1,5 +1,6 @@
 #include "part/snapshot.h"
 #include "base/i64s.h"
+#include "log/listing.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,12 +72,13 @@ static int note_file(void *arg, const char *name, bool is_dir)
         i64s_add(arg, strtoll(name, NULL, 10));
     return 0;
 }
-static int list_snapshots(struct os *os, const char *dir, struct i64s *out)
+static int list_snapshots(struct os *os, const char *dir, struct log_listing *listing, struct i64s *out)
 {
     *out = (struct i64s){0};
-    int rc = os_list_dir(os, dir, note_file, out);
+    int rc = log_listing_read(os, dir, listing);
+    if (rc == 0) rc = log_listing_visit(listing, note_file, out);
     i64s_sort(out);
-    return rc == ERR_NOENT ? 0 : rc;
+    return rc;
 }
 
 static void forget_producers(struct part *p)
@@ -140,11 +142,15 @@ int part_open_log(struct part *p, const char *dir, const struct log_cfg *cfg, st
     int64_t latest = INT64_MAX;
     for (;;) {
         struct i64s files;
-        int rc = list_snapshots(os, dir, &files);
+        struct log_listing listing = {0};
+        int rc = list_snapshots(os, dir, &listing, &files);
         if (rc == 0)
             rc = load_producers(p, dir, &files, o->clean ? latest : min_i64(latest, o->recovery_point),
                                 &o->replay_from);
+        o->listing = &listing;
         if (rc == 0) rc = log_open(os, &p->home->files, dir, cfg, o, &p->log);
+        o->listing = NULL;
+        log_listing_fini(&listing);
         if (o->cut[0]) memcpy(cut, o->cut, sizeof cut);
         bool beyond = rc == 0 && o->replay_from > log_end_offset(p->log),
              missed = rc == 0 && log_txns_missed(p->log) >= 0;

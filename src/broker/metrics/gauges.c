@@ -7,6 +7,7 @@
 #include "metrics/gauges.h"
 #include "controller/controller.h"
 #include "metrics/jmx_metrics.h"
+#include "metrics/loops.h"
 #include "metrics/tally.h"
 #include "metrics/telemetry.h"
 #include "metrics/warnings.h"
@@ -123,6 +124,7 @@ static void write(struct broker *b, struct gauges *g)
         strbuf_add_slice(t, strbuf_slice(&g->quotas[i]));
     }
     write_times(t, g);
+    loops_write(g->loops, b->shard->n, t);
     gauges_head(t, "kafka_server_socket_server_metrics_connection_count", "untyped",
                 "Number of open connections.");
     strbuf_printf(t, "kafka_server_socket_server_metrics_connection_count{listener=\"all\",} %lld.0\n",
@@ -162,6 +164,7 @@ static void finish(struct os_msg *m, void *owner)
     warnings_write(b, g->text);
     g->zero = b;
     for (size_t i = 0; i < NELEMS(g->times); i++) free(g->times[i]);
+    free(g->loops);
     strbuf_fini(&g->fenced);
     for (int i = 0; i < GRP_NOTES_N; i++) strbuf_fini(&g->groups[i]);
     for (int i = 0; i < QUOTA_GAUGES_N; i++) strbuf_fini(&g->quotas[i]);
@@ -191,6 +194,8 @@ static void visit(struct os_msg *m, void *owner)
     for (int i = 0; b->coords && i < GRP_NOTES_N; i++)
         tally_write(b->tally, (enum grp_note_kind)i, &g->groups[i]);
     for (int i = 0; i < QUOTA_GAUGES_N; i++) quotas_write(b, &quota_gauges[i], &g->quotas[i]);
+    if (s->id == 0) g->loops = xcalloc((size_t)s->n, sizeof *g->loops);
+    g->loops[s->id] = s->counts;
     const struct net *net = s->net;
     g->queues += (int64_t)b->queues.n;
     g->connections += net->conns_n;

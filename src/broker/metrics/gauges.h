@@ -21,6 +21,7 @@ struct gauges {
     struct os_job job;
     const struct broker *zero; /* the job reads only what never changes */
     struct cluster_counts cluster;
+    struct shard_counts *loops; /* one for each shard */
     /* sums */
     int64_t partitions, leaders, queues, offline, messages_in, bytes_in, bytes_out;
     int64_t connections, offline_dirs;

@@ -134,7 +134,7 @@ static bool mail_waits(struct os *os)
 {
     return os->rest || atomic_load(&os->inbox);
 }
-static bool drain_inbox(struct os *os, void *owner)
+static void drain_inbox(struct os *os, void *owner)
 {
     if (atomic_load_explicit(&os->inbox, memory_order_relaxed)) {
         struct os_msg *m = atomic_exchange(&os->inbox, NULL), *newest = m, *oldest = NULL;
@@ -148,14 +148,13 @@ static bool drain_inbox(struct os *os, void *owner)
         else os->rest = oldest;
         os->rest_last = newest;
     }
-    if (!os->rest) return false;
+    if (!os->rest) return;
     os->cut = false;
     while (os->rest && !os->cut) {
         struct os_msg *m = os->rest;
         os->rest = m->next;
         m->run(m, owner);
     }
-    return true;
 }
 
 void os_on_visit(struct os *os, int64_t (*fn)(void *owner), void *owner)
@@ -169,8 +168,9 @@ static bool visit(struct os *to)
     if (!to->visit || pthread_mutex_trylock(&to->turn)) return false;
     int64_t due = INT64_MAX;
     to->visited = true;
-    to->mono_ns = os_exact_ns(to);
-    for (int i = 0; i < VISIT_TURNS && drain_inbox(to, to->visit_owner); i++) {
+    for (int i = 0; i < VISIT_TURNS && mail_waits(to); i++) {
+        to->mono_ns = os_exact_ns(to);
+        drain_inbox(to, to->visit_owner);
         due = to->visit(to->visit_owner);
         flush(to, false);
     }

@@ -4,10 +4,21 @@
 /* More in one turn means that a timer keeps setting itself to a time that has passed. */
 #define TURN_TIMERS_MAX 1000000
 
+static void turn_end(struct shard *s)
+{
+    if (s->end_of_turn) s->end_of_turn(s);
+    int64_t ns = os_exact_ns(s->os) - os_mono_ns(s->os);
+    s->counts.turns++;
+    s->counts.busy_ns += ns;
+    if (ns <= SHARD_SLOW_TURN_NS) return;
+    s->counts.slow_turns++;
+    s->counts.slow_ns += ns;
+}
+
 static int64_t visited(void *owner)
 {
     struct shard *s = owner;
-    if (s->end_of_turn) s->end_of_turn(s);
+    turn_end(s);
     if (s->stopping) return INT64_MIN;
     return heap_first_key(&s->timers);
 }
@@ -43,7 +54,7 @@ void shard_turn(struct shard *s, int64_t deadline_ns)
         timer_cancel(s, t);
         t->fire(t, s);
     }
-    if (s->end_of_turn) s->end_of_turn(s);
+    turn_end(s);
 }
 
 void shard_run(struct shard *s)

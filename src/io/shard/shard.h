@@ -18,6 +18,16 @@ struct timer {
 /* Of a turn, what is read from sockets and what is appended: see os_cut_turn. */
 #define SHARD_TURN_BYTES (1 << 20)
 
+/* A turn that takes longer than this delays every request of its shard noticeably. */
+#define SHARD_SLOW_TURN_NS (5 * 1000000ll)
+
+/* Totals since the start. Visits count as turns. */
+struct shard_counts {
+    int64_t turns, busy_ns;
+    int64_t slow_turns, slow_ns;
+    int64_t messages_local, messages_remote; /* of shard_send */
+};
+
 struct shard {
     int id, n; /* this one, and how many there are */
     struct os *os;
@@ -26,6 +36,7 @@ struct shard {
     struct net *net;       /* its connections; NULL in a client */
     struct heap timers;
     void (*end_of_turn)(struct shard *s);
+    struct shard_counts counts;
     bool stopping; /* leave shard_run at the end of the turn */
 };
 
@@ -50,6 +61,8 @@ static inline bool timer_armed(const struct timer *t)
 /* Runs m on shard `to`: at once if it is this one. m->run is called with the receiving shard as owner. */
 static inline void shard_send(struct shard *from, int to, struct os_msg *m)
 {
+    from->counts.messages_local += to == from->id;
+    from->counts.messages_remote += to != from->id;
     if (to == from->id) m->run(m, from);
     else os_post(from->os, from->peers[to]->os, m);
 }

@@ -8,8 +8,9 @@ from typing import Any
 
 from broker import MOLDAU, ROOT, sh
 from cluster import Cluster
-from clusters import LOAD, table
+from clusters import LOAD
 from kafka import java_says
+from report import table
 from writing import in_sync
 
 CASE_NAMES = ["balance"]
@@ -35,7 +36,7 @@ def balance(system: object, quick: bool, kafka: bool) -> None:
     plan = json.loads(sh(ROOT + "/build/bench/plan", "100", "10", "100000"))
     table("100,000 replicas in 3 racks, after 10 brokers have joined 90", [
         ("ms for the plan", {"moldau": plan["ms"]}), ("bytes copied / lower bound", {"moldau": plan["of_bound"]}),
-        ("afterwards, the farthest broker from the mean, %", {"moldau": plan["farthest"] * 100})], None)
+        ("afterwards, the farthest broker from the mean, %", {"moldau": plan["farthest"] * 100})])
     moved_mb = 500 if quick else 2000
     with Cluster(brokers=4, controllers=1, broker_session_timeout_ms=9000) as c:
         b = ["--bootstrap-server", c.bootstrap]
@@ -67,4 +68,4 @@ def balance(system: object, quick: bool, kafka: bool) -> None:
     table(f"a fourth broker joins three, and {moved_mb} MB move at 50 MB/s", [
         ("bytes copied / lower bound", {"moldau": planned["bytes"] / bound}), ("48 x 2 equal replicas: the same (kafka: --generate)", compared),
         ("MB/s of the move", {"moldau": rate}), ("a producer of 10 MB/s: p99 before, ms", {"moldau": alone["p99_ms"]}),
-        ("the same during the move", {"moldau": beside["p99_ms"]})], None)
+        ("the same during the move", {"moldau": beside["p99_ms"]})])

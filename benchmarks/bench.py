@@ -35,19 +35,22 @@ from wire import Wire, batch, text
 
 import balancing
 import browsing
+import clients
 import clusters
 import listeners
+import report
 from warm import warm_up
 CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "registry", "console", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "share", "offsets"]
-CASE_NAMES += listeners.CASE_NAMES + clusters.CASE_NAMES + balancing.CASE_NAMES
-USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
+CASE_NAMES += clients.CASE_NAMES + listeners.CASE_NAMES + clusters.CASE_NAMES + balancing.CASE_NAMES
+USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [--rounds=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
 for a in sys.argv[1:]:
     if a in ("--help", "-h"):
         sys.exit(print(USAGE))
-    if a not in CASE_NAMES and a not in ("--quick", "--no-kafka") and not a.startswith("--scale="):
+    if a not in CASE_NAMES and a not in ("--quick", "--no-kafka") and not a.startswith(("--scale=", "--rounds=")):
         sys.exit("%s is not a case or an option\n%s" % (a, USAGE))
 QUICK = "--quick" in sys.argv
 SCALE = float(next((a[8:] for a in sys.argv if a.startswith("--scale=")), 0.02 if QUICK else 1))
+ROUNDS = int(next((a[9:] for a in sys.argv if a.startswith("--rounds=")), 1 if QUICK else 3))
 NO_KAFKA = "--no-kafka" in sys.argv
 CASES = [a for a in sys.argv[1:] if not a.startswith("--")] or CASE_NAMES
 SECONDS = 2 if QUICK else 5
@@ -229,17 +232,8 @@ def systems(floor=True):
     return (["floor"] if floor else []) + ["moldau"] + ([] if NO_KAFKA else ["kafka"])
 
 
-def ratio(a, b):
-    return "%5.2f" % (a / b) if a and b else "    -"
-
-
-def table(title, unit, rows, names, better="x"):
-    print("\n%s (%s)" % (title, unit))
-    print("%-44s %10s %10s %10s   %s" % ("", *(n for n in ("floor", "moldau", "kafka")), better))
-    for label, got in rows:
-        cells = ["%10.2f" % got[n] if got.get(n) is not None else "         -" for n in ("floor", "moldau", "kafka")]
-        print("%-44s %s   %s floor, %s kafka" % (label, " ".join(cells), ratio(got.get("moldau"), got.get("floor")),
-                                                  ratio(got.get("moldau"), got.get("kafka"))), flush=True)
+def table(title, unit, rows):
+    report.table("%s (%s)" % (title, unit) if unit else title, rows)
 
 
 def produce():
@@ -294,10 +288,10 @@ def produce():
                          "kafka": got.get(("kafka", acks, size), {})}
                 out.append(("%s, %d KB, %d connections" % (kind, size[0] // 1024, size[1]), {n: g.get(key) for n, g in cells.items()}))
         return out
-    table("produce: CPU", "seconds of the broker a GB", rows("cpu_s_gb"), systems())
-    table("produce: throughput", "MB/s", rows("mb_s"), systems())
+    table("produce: CPU", "seconds of the broker a GB", rows("cpu_s_gb"))
+    table("produce: throughput", "MB/s", rows("mb_s"))
     table("resident after load", "MB", [("", {"moldau": max(resident["moldau"], resident["moldau-unsynced"]),
-                                              "kafka": resident.get("kafka")})], systems(False))
+                                              "kafka": resident.get("kafka")})])
 
 
 def latency():
@@ -311,7 +305,7 @@ def latency():
         got[name] = s.load("rate", topic="t", batch=16384, mb=20, seconds=SECONDS * 2)
         s.stop()
     table("open loop, 20 MB/s, 16 KB, acks=1", "ms", [
-        (q, {n: (got.get(n) or {}).get(q) for n in systems()}) for q in ("p50_ms", "p99_ms", "p999_ms")], systems())
+        (q, {n: (got.get(n) or {}).get(q) for n in systems()}) for q in ("p50_ms", "p99_ms", "p999_ms")])
 
 
 def fetch():
@@ -326,7 +320,7 @@ def fetch():
         got[name] = max((s.load("fetch", topic="t", batch=16384, seconds=2) for _ in range(5)), key=lambda r: r["mb_s"])
         s.stop()
     table("fetch of cached data, 1 MB", "", [
-        (k, {n: (got.get(n) or {}).get(k) for n in systems()}) for k in ("cpu_s_gb", "mb_s")], systems())
+        (k, {n: (got.get(n) or {}).get(k) for n in systems()}) for k in ("cpu_s_gb", "mb_s")])
 
 
 def start():
@@ -335,7 +329,7 @@ def start():
         s = System(name)
         got[name] = s.first_answer * 1000
         s.stop()
-    table("start to first Metadata answer, empty directory", "ms", [("", got)], systems(False))
+    table("start to first Metadata answer, empty directory", "ms", [("", got)])
 
 
 def memory():
@@ -355,7 +349,7 @@ def memory():
         thousand[name] = resident_mb(s.pid)
         s.stop()
     table("resident memory", "MB; KB a connection", [("idle", idle), ("with 1,000 partitions", thousand),
-                                                     ("an idle connection (KB)", conns)], systems(False))
+                                                     ("an idle connection (KB)", conns)])
 
 
 def tools():
@@ -372,7 +366,7 @@ def tools():
             times.append((time.perf_counter() - at) * 1000)
         got[name] = sorted(times)[len(times) // 2]
         s.stop()
-    table("kafka-topics.sh --describe", "ms", [("", got)], systems(False))
+    table("kafka-topics.sh --describe", "ms", [("", got)])
 
 
 def perf():
@@ -392,7 +386,7 @@ def perf():
                 for unit, value in ("MB/s", float(mb_s)), ("CPU seconds", sum(os.times()[2:4]) - before):
                     rows.setdefault("%s, %d-byte records: %s" % (role, size, unit), {})[name] = value
             s.stop()
-    table("producer-perf-test and consumer-perf-test", "of the tool", list(rows.items()), systems(False))
+    table("producer-perf-test and consumer-perf-test", "of the tool", list(rows.items()))
 
 
 # ---- storage ----
@@ -452,7 +446,7 @@ def compaction():
         seconds[name], rate[name], memory[name] = time.perf_counter() - at, size / 1e6 / max(cpu, 0.01), peak_mb(s.pid)
         s.stop()
     table("compaction of %d MB with %d keys" % (scaled(2000), scaled(1000000)), "", [
-        ("MB a CPU second", rate), ("peak resident memory (MB)", memory), ("seconds, looks included", seconds)], systems(False))
+        ("MB a CPU second", rate), ("peak resident memory (MB)", memory), ("seconds, looks included", seconds)])
 
 
 def bare_read(dirs):
@@ -479,7 +473,7 @@ def recovery():
             print("%s: %d records of %d are there" % (name, records, filled["records"]))
         s.stop()
     table("recovery after kill -9: %d MB in %d partitions" % (scaled(10000), partitions), "", [
-        ("seconds until all partitions answer", got), ("CPU seconds", cpu)], systems())
+        ("seconds until all partitions answer", got), ("CPU seconds", cpu)])
 
 
 def many():
@@ -510,7 +504,7 @@ def many():
         s.launch()
         note("start after kill -9 (ms)", s.answers_all(topics)[0] * 1000)
         s.stop()
-    table("%d partitions in 3 log directories" % n, "", list(rows.items()), systems(False))
+    table("%d partitions in 3 log directories" % n, "", list(rows.items()))
 
 
 def times():
@@ -527,7 +521,7 @@ def times():
         for k, row in rows.items():
             row[name] = got[k]
         s.stop()
-    table("%d records read by look-ups of random times in %d MB" % (records, scaled(1000)), "", list(rows.items()), systems(False))
+    table("%d records read by look-ups of random times in %d MB" % (records, scaled(1000)), "", list(rows.items()))
 
 
 def evict(files):
@@ -569,7 +563,7 @@ def cold():
                                    alone["mb_s"], beside["mb_s"])):
                 rows[k][name] = v
         s.stop()
-    table("fetch of cold data while producing at full rate", "", list(rows.items()), systems(False))
+    table("fetch of cold data while producing at full rate", "", list(rows.items()))
 
 
 def lag():
@@ -594,7 +588,7 @@ def lag():
         rows = {"processor (% of a core)": share, "resident (MB)": resident, "status, p50 (ms)": status["p50_ms"], "status, p99 (ms)": status["p99_ms"],
                 "the same of those in no pause of the machine (ms)": status["running_p99_ms"]}
         table("lag monitor: %d groups with 100 partitions, %d commits a second" % (groups, 4 * groups), "history on",
-              [(k, {"moldau": v}) for k, v in rows.items()], ["moldau"])
+              [(k, {"moldau": v}) for k, v in rows.items()])
     finally:
         for p in load, monitor:
             p.terminate()
@@ -630,7 +624,7 @@ def registry():
         r.ok("GET /schemas/ids/%d" % n)
         rows["start with %d schemas (ms)" % n] = 1000 * (time.perf_counter() - began)
     s.stop()
-    table("schema registry", "medians; wanted: the first schema in 5 ms", [(k, {"moldau": v}) for k, v in rows.items()], ["moldau"])
+    table("schema registry", "medians; wanted: the first schema in 5 ms", [(k, {"moldau": v}) for k, v in rows.items()])
 
 
 def transactions():
@@ -646,7 +640,7 @@ def transactions():
             got[name, size] = s.program(TXNS, partitions=size[0], producers=size[1], pid=s.pid, seconds=SECONDS)
         s.stop()
     for key, title in (("txns_cpu_s", "transactions a second of CPU"), ("txns_s", "transactions a second"), ("p99_ms", "p99, ms")):
-        table("transactions", title, [("%d partitions each, %d producers" % z, {n: got[n, z][key] for n in systems(floor=False)}) for z in sizes], systems(False))
+        table("transactions", title, [("%d partitions each, %d producers" % z, {n: got[n, z][key] for n in systems(floor=False)}) for z in sizes])
 
 
 def rebalance():
@@ -663,7 +657,7 @@ def rebalance():
         s.stop()
     for key, title in (("stable_ms", "ms until the group is stable"), ("cpu_s", "seconds of CPU")):
         table("rebalance", title, [("%d members, %s protocol" % (n, "consumer" if c else "classic"), {x: got[x, (n, c)][key] for x in systems(floor=False)})
-                                   for n, c in kinds], systems(False))
+                                   for n, c in kinds])
 
 
 def share():
@@ -690,7 +684,7 @@ def share():
     for title, ours in ("share group", "moldau"), ("share group, unsynced as Kafka is", "moldau-unsynced"):
         table(title, "8 members, 1 partition", [
             (label, {n: statistics.median(r[k] for r in got[ours if n == "moldau" else n]) for n in systems(False)})
-            for k, label in labels.items()], systems(False))
+            for k, label in labels.items()])
 
 
 def streams():
@@ -704,7 +698,7 @@ def streams():
         ms = [s.program(ROOT + "/build/bench/streams", group=group, app=app)["stable_ms"] for group, app in enumerate(apps)]
         rows["its internal topics exist"][name], rows["a new application"][name] = statistics.median(ms[20:25]), statistics.median(ms[25:])
         s.stop()
-    table("streams group", "ms until 100 tasks are assigned", list(rows.items()), systems(False))
+    table("streams group", "ms until 100 tasks are assigned", list(rows.items()))
 
 
 def offsets():
@@ -728,7 +722,7 @@ def offsets():
         s.stop()
     table("offsets", "commits of one partition by 50 clients", [
         ("1,000 groups of 100 partitions (MB resident)", resident), ("commits a second", rate), ("commits a second of CPU", cpu), ("p99 (ms)", p99),
-        ("start until %d commits are read (s)" % million, replay)], systems(False))
+        ("start until %d commits are read (s)" % million, replay)])
 
 
 def experiments():
@@ -740,7 +734,7 @@ def experiments():
     days = sum(r["phases"][-1]["to_ms"] for r in runs) / 86400000
     rows = {"all together (s)": took, "processor (s)": now.children_user + now.children_system - used.children_user - used.children_system,
             "simulated (days)": days}
-    table("experiments: %d runs in simulated time" % len(runs), "wanted: at most 120 s together", [(k, {"moldau": v}) for k, v in rows.items()], ["moldau"])
+    table("experiments: %d runs in simulated time" % len(runs), "wanted: at most 120 s together", [(k, {"moldau": v}) for k, v in rows.items()])
 
 
 def tls():
@@ -779,8 +773,8 @@ def tls():
                 p = subprocess.run([shake, "shake", "127.0.0.1:%d" % s.tls, "seconds=%d" % seconds], capture_output=True, text=True, check=True)
                 shaken[name] = json.loads(p.stdout)["handshakes"] / (cpu_seconds(s.pid) - cpu)
             s.stop()
-    table("TLS 1.3: CPU", "seconds of the broker a GB", [(k, {n: g[k] for n, g in got.items()}) for k in ("produce", "fetch")], systems())
-    table("TLS 1.3: whole handshakes, ECDSA P-256", "a CPU second", [("", shaken)], systems())
+    table("TLS 1.3: CPU", "seconds of the broker a GB", [(k, {n: g[k] for n, g in got.items()}) for k in ("produce", "fetch")])
+    table("TLS 1.3: whole handshakes, ECDSA P-256", "a CPU second", [("", shaken)])
 
 
 def console():
@@ -788,7 +782,7 @@ def console():
     rows = browsing.measure(s, ROOT + "/build/moldau", topics, records)
     s.stop()
     table("the console: %d topics, %d groups, %d records of 1 KB" % (topics, topics // 5, records), "wanted: pages 200 ms, keys 50 ms, records 2 s, 30 MB",
-          [(label, {"moldau": value}) for label, value in rows], ["moldau"])
+          [(label, {"moldau": value}) for label, value in rows])
 
 
 def acls():
@@ -796,7 +790,7 @@ def acls():
     got = json.loads(out.stdout)
     table("a decision among 10,000 access control lists", "wanted: 1 us, and 20 us where nothing is in a cache",
           [("asked before (us)", {"moldau": got["again_ns"] / 1000}), ("asked for the first time (us)", {"moldau": got["anew_ns"] / 1000}),
-           ("by an IAM policy (us)", {"moldau": got["policy_ns"] / 1000})], ["moldau"])
+           ("by an IAM policy (us)", {"moldau": got["policy_ns"] / 1000})])
 
 
 def packages():
@@ -826,7 +820,7 @@ def packages():
             rows += apart.apply(packages_in_containers, (files,))
     else:
         print("\nthe service and the image are measured only as root, with the packages that ./test installs")
-    table("packages", "sizes and start times", [(label, {"moldau": value}) for label, value in rows], ["moldau"])
+    table("packages", "sizes and start times", [(label, {"moldau": value}) for label, value in rows])
 
 
 def packages_in_containers(files):
@@ -846,11 +840,7 @@ def packages_in_containers(files):
 
 sys.stdout.reconfigure(line_buffering=True)  # each table as it is there
 for case in CASES:
-    if case in listeners.CASE_NAMES:
-        getattr(listeners, case)(System, QUICK, not NO_KAFKA)
-    elif case in balancing.CASE_NAMES:
-        balancing.balance(System, QUICK, not NO_KAFKA)
-    elif case in clusters.CASE_NAMES:
-        getattr(clusters, case)(System, QUICK, not NO_KAFKA)
-    else:
-        globals()[case]()
+    module = next((m for m in (clients, listeners, balancing, clusters) if case in m.CASE_NAMES), None)
+    # These cases compare nothing that drifts, or repeat their measurements themselves.
+    once = module is listeners or case in ("packages", "experiments", "lag", "console")
+    report.run((lambda: getattr(module, case)(System, QUICK, not NO_KAFKA)) if module else globals()[case], 1 if once else ROUNDS)

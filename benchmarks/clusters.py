@@ -8,6 +8,7 @@ import time
 
 from broker import MOLDAU, ROOT, sh, until
 from cluster import Cluster
+from report import table
 from warm import warm_up
 from writing import create, describe, in_sync
 
@@ -44,14 +45,6 @@ def systems(kafka):
     return [("moldau", ())] + ([("kafka", (1, 2, 3, 100))] if kafka else [])
 
 
-def table(title, rows, names):
-    print("\n%s" % title)
-    print("%-52s %10s %10s   %s" % ("", "moldau", "kafka", "moldau / kafka"))
-    for label, got in rows:
-        cells = ["%10.2f" % got[n] if n in got else "         -" for n in ("moldau", "kafka")]
-        print("%-52s %s   %s" % (label, " ".join(cells), "%.3f" % (got["moldau"] / got["kafka"]) if "kafka" in got else "-"), flush=True)
-
-
 def replicas(system, quick, kafka):
     """acks=all with three replicas and min.insync.replicas=2, one broker leading. Wanted: at most a fifth of Apache Kafka's CPU
     a GB, at most a third of its p99 at a fixed rate, an idle broker of 16 MB or less."""
@@ -79,7 +72,7 @@ def replicas(system, quick, kafka):
             p = load("rate", mb=10, seconds=2 if quick else 10)
             got[name] = {"cpu": spent / gb, "mb_s": r["mb_s"], "p99": p["p99_ms"], "p50": p["p50_ms"], "idle": idle}
     rows = [("CPU seconds of all nodes a GB", "cpu"), ("MB/s", "mb_s"), ("10 MB/s: p50, ms", "p50"), ("10 MB/s: p99, ms", "p99"), ("an idle broker, MB", "idle")]
-    table("three replicas, acks=all", [(label, {n: g[key] for n, g in got.items()}) for label, key in rows], got)
+    table("three replicas, acks=all", [(label, {n: g[key] for n, g in got.items()}) for label, key in rows])
 
 
 def failover(system, quick, kafka):
@@ -93,7 +86,7 @@ def failover(system, quick, kafka):
             c.brokers[1].kill()
             until("other leaders", lambda: all(leader not in (-1, 2) for leader, _, _ in describe(c, "t")))
             got[name] = time.time() - started
-    table("a broker is killed", [("seconds until every partition has a leader", got)], got)
+    table("a broker is killed", [("seconds until every partition has a leader", got)])
 
 
 def catchup(system, quick, kafka):
@@ -117,7 +110,7 @@ def catchup(system, quick, kafka):
                 for f in glob.glob(c.brokers[0].data + "/t-*/*.log"):
                     sh("cp", f, "%s/%s" % (c.dir, f.replace("/", "_")), timeout=700)
                 copied = has / (time.time() - started)
-    table("a follower catches up on %g GB" % gb, [("GB/s", got), ("GB/s of cp, on this disk", {"moldau": copied})], got)
+    table("a follower catches up on %g GB" % gb, [("GB/s", got), ("GB/s of cp, on this disk", {"moldau": copied})])
 
 
 def control(system, quick, kafka):
@@ -144,4 +137,4 @@ def control(system, quick, kafka):
             old.restart()
             got[name]["load"] = time.time() - started
     rows = [("seconds until it has made a topic", "s"), ("CPU seconds of all nodes meanwhile", "cpu"), ("seconds until a controller has started with them", "load")]
-    table("another controller for %d partitions" % n, [(label, {x: g[key] for x, g in got.items()}) for label, key in rows], got)
+    table("another controller for %d partitions" % n, [(label, {x: g[key] for x, g in got.items()}) for label, key in rows])

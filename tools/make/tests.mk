@@ -29,6 +29,7 @@ $(B)/tests/listen/spring/%: tests/listen/spring/%.c $(B)/lib/libmoldau-listen.a
 $(B)/tests/%.so: tests/%.c
 	@mkdir -p $(@D)
 	@$(CC) -std=c17 -O1 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -o $@ $<
+$(B)/bench/records: private SERVER_LIBS += -lrdkafka
 $(B)/bench/%: benchmarks/%.c benchmarks/bench.h $(SERVER_A)
 	@mkdir -p $(@D)
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter-out %.h,$^) $(SERVER_LIBS) -lssl -lcrypto

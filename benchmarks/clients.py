@@ -1,0 +1,138 @@
+"""The cases that users run: real clients with small records, many partitions, many groups and many connections."""
+# The helpers in tests/lib and the older benchmarks have no annotations.
+# mypy: disable-error-code="import-not-found, import-untyped, no-untyped-call"
+import itertools
+import os
+import re
+import resource
+import subprocess
+import urllib.request
+from collections.abc import Callable
+from typing import Any
+
+import report
+from broker import ROOT, free_port
+from warm import warm_up
+
+CASE_NAMES = ["records", "messaging", "fanout", "connections"]
+RECORDS = ROOT + "/build/bench/records"
+P99_MS_MAX = 10
+Rows = dict[str, dict[str, float | None]]
+turns = itertools.count()
+
+
+def systems(kafka: bool) -> list[str]:
+    return ["moldau", "kafka"] if kafka else ["moldau"]
+
+
+def started(system: Any, name: str, partitions: int) -> Any:
+    metrics = free_port()
+    s = system(name, group_initial_rebalance_delay_ms=0, **({"moldau_metrics_listener": f"127.0.0.1:{metrics}"} if name == "moldau" else {}))
+    s.metrics_port = metrics
+    s.create({"t": partitions})
+    return s
+
+
+def shard_counters(s: Any, name: str) -> list[float]:
+    with urllib.request.urlopen(f"http://127.0.0.1:{s.metrics_port}/metrics?partitions=false") as page:
+        return [float(x) for x in re.findall(rf"\nmoldau_shard_{name}_total\S+ (\S+)", page.read().decode())]
+
+
+def note_shards(s: Any, rows: Rows) -> None:
+    """What limits scaling to more cores: work that crosses shards, and work that only shard 0 can do."""
+    local, remote, busy = (shard_counters(s, name) for name in ("local_messages", "remote_messages", "busy_seconds"))
+    rows["messages that cross shards (%)"] = {"moldau": 100 * sum(remote) / (sum(local) + sum(remote))}
+    rows["shard 0's part of all busy time (%)"] = {"moldau": 100 * busy[0] / sum(busy)}
+
+
+def steady_load(s: Any, **keys: int) -> dict[str, float]:
+    """Runs benchmarks/records. The rate is fixed, so Kafka is warm once its CPU time stops falling."""
+    def run(records: int) -> dict[str, float]:
+        figures: dict[str, float] = s.program(RECORDS, **{**keys, "records": records}, turn=next(turns), pid=s.pid)
+        return figures
+    if s.name == "kafka":
+        warm_up(lambda: 1 / run(2 * keys["rate"])["cpu_s"])
+    os.sync()
+    return run(keys["records"])
+
+
+def note_load(rows: Rows, prefix: str, name: str, figures: dict[str, float]) -> None:
+    for key, label in ("cpu_s", "broker CPU (s)"), ("records_s", "records a second"), ("p99_ms", "p99 from end to end (ms)"):
+        rows.setdefault(prefix + label, {})[name] = figures[key]
+
+
+def records(system: Any, quick: bool, kafka: bool) -> None:
+    """With keys, librdkafka sends a request for nearly every record, so that row runs at a tenth of the rate."""
+    rows: Rows = {}
+    n = 200000 if quick else 1000000
+    for name in systems(kafka):
+        s = started(system, name, 300)
+        note_load(rows, "without keys: ", name, steady_load(s, records=n, rate=100000))
+        note_load(rows, "with keys: ", name, steady_load(s, records=n // 10, rate=10000, keys=100000))
+        if name == "moldau":
+            note_shards(s, rows)
+        s.stop()
+    report.table(f"{n:,} JSON records through librdkafka: zstd, linger.ms=5, 300 partitions, one consumer", rows.items())
+
+
+def fanout(system: Any, quick: bool, kafka: bool) -> None:
+    rows: Rows = {}
+    for name in systems(kafka):
+        s = started(system, name, 12)
+        note_load(rows, "", name, steady_load(s, records=2000 if quick else 10000, rate=1000, groups=100))
+        s.stop()
+    report.table("100 groups read one topic of 12 partitions: 1,000 records a second", rows.items())
+
+
+def highest_rate(p99_ms: Callable[[int], float]) -> float | None:
+    """Doubles the rate until the latency is too high twice in a row, then bisects twice. None: even 250 a second are too many."""
+    def holds(rate: int) -> bool:
+        return p99_ms(rate) < P99_MS_MAX or p99_ms(rate) < P99_MS_MAX
+    low, high = 0, 250
+    while holds(high):
+        low, high = high, 2 * high
+    for _ in range(2 if low else 0):
+        middle = (low + high) // 2
+        low, high = (middle, high) if holds(middle) else (low, middle)
+    return low or None
+
+
+def messaging_rate(s: Any, seconds: int) -> float | None:
+    command = [ROOT + "/tests/peer/kafka-peer", "class", "-Xmx1g", ROOT + "/benchmarks/Messaging.java", f"127.0.0.1:{s.port}", "t", str(seconds)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, "LOG_LEVEL": "ERROR"}) as java:
+        def p99_ms(rate: int) -> float:
+            assert java.stdin and java.stdout
+            print(rate, file=java.stdin, flush=True)
+            return float(next(line for line in java.stdout if line.startswith("p99 ")).split()[1])
+        warm_up(lambda: 1 / p99_ms(5000))  # the clients need it, too
+        return highest_rate(p99_ms)
+
+
+def messaging(system: Any, quick: bool, kafka: bool) -> None:
+    rates = {}
+    for name in systems(kafka):
+        s = started(system, name, 1000)
+        rates[name] = messaging_rate(s, 2 if quick else 5)
+        s.stop()
+    report.table("Java's producer and consumer: 100 bytes, keys, lz4, acks=all, 1,000 partitions",
+                 [(f"records a second with a p99 below {P99_MS_MAX} ms", rates)])
+
+
+def connections(system: Any, quick: bool, kafka: bool) -> None:
+    rows: Rows = {}
+    n = 10000
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if most < n + 2000:
+        raise SystemExit(f"{n} connections need more than the {most} open files that a process may have here")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    for name in systems(kafka):
+        s = started(system, name, 8)
+        if name == "kafka":
+            s.warm("produce", topic="t", batch=1024)
+        figures = s.load("rate", topic="t", batch=1024, mb=5, conns=n, seconds=4 if quick else 10) or {}
+        with open(f"/proc/{s.pid}/status") as status:
+            figures["peak_mb"] = next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) / 1024
+        for key, label in ("cores", "broker CPU (cores)"), ("p99_ms", "p99 (ms)"), ("peak_mb", "peak resident memory (MB)"):
+            rows.setdefault(label, {})[name] = figures.get(key)
+        s.stop()
+    report.table(f"{n:,} connections produce in turn: 1 KB, 5,000 requests a second", rows.items())

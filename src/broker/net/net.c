@@ -607,7 +607,10 @@ static bool read_some(struct conn *c)
     }
     input_begin(c);
     size_t room = input_room(c), rest = c->in_n - c->in_off;
-    if (room == 0) return false; /* full of frames that wait for the next turn */
+    if (room == 0) { /* full of frames that wait, for the next turn or for earlier requests */
+        if (!list_linked(&c->in_more)) os_sock_interest(os, &c->sock, c->sock.interest & ~(unsigned)OS_READABLE);
+        return false;
+    }
     int64_t since = conn_clock(c);
     ssize_t got = conn_recv(c, c->in->data + c->in_n, room);
     conn_owes(c, since);

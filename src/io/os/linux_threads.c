@@ -58,8 +58,11 @@ void os_submit(struct os *os, struct os_job *j)
     pthread_mutex_lock(&p->lock);
     *q->tail = j;
     q->tail = &j->next;
-    pthread_cond_signal(j->durability && p->first_idle ? &p->more_durability : &p->more);
+    bool for_first = j->durability && p->first_idle;
+    if (for_first) p->first_idle = false; /* the next job must wake another thread */
     pthread_mutex_unlock(&p->lock);
+    /* After unlocking, or the woken thread would go to sleep again on the lock. */
+    pthread_cond_signal(for_first ? &p->more_durability : &p->more);
 }
 static pthread_t start_thread(void *(*run)(void *), void *arg)
 {

@@ -144,7 +144,7 @@ static int scan_byte(struct record_scan *s)
 }
 
 /* Reads within a record, of which *left bytes remain, a number of at most so many bytes. */
-static int64_t scan_number(struct record_scan *s, int64_t *left, unsigned bytes_max)
+static int64_t scan_long_number(struct record_scan *s, int64_t *left, unsigned bytes_max)
 {
     uint64_t v = 0;
     for (unsigned shift = 0; shift<7 * bytes_max && * left> 0; shift += 7) {
@@ -161,19 +161,31 @@ static int64_t scan_number(struct record_scan *s, int64_t *left, unsigned bytes_
     return 0;
 }
 
-static int64_t scan_varlong(struct record_scan *s, int64_t *left)
+/* The same. Nearly all numbers have one byte or two. */
+static inline int64_t scan_number(struct record_scan *s, int64_t *left, unsigned bytes_max)
+{
+    if (s->have - s->at < 2 || *left < 1) return scan_long_number(s, left, bytes_max);
+    uint32_t v = s->buf[s->at], second = s->buf[s->at + 1];
+    size_t n = v < 0x80 ? 1 : 2;
+    if (n == 2 && (second >= 0x80 || *left < 2)) return scan_long_number(s, left, bytes_max);
+    if (n == 2) v = (v & 0x7f) | second << 7;
+    s->at += n;
+    *left -= (int64_t)n;
+    return (int64_t)(v >> 1) ^ -(int64_t)(v & 1);
+}
+
+static inline int64_t scan_varlong(struct record_scan *s, int64_t *left)
 {
     return scan_number(s, left, 10);
 }
 
-static int64_t scan_varint(struct record_scan *s, int64_t *left)
+static inline int64_t scan_varint(struct record_scan *s, int64_t *left)
 {
     return scan_number(s, left, 5);
 }
 
-static void scan_skip(struct record_scan *s, int64_t *left, int64_t n)
+static void scan_skip_far(struct record_scan *s, int64_t *left, int64_t n)
 {
-    if (n < 0) return; /* null */
     if (n > *left) {
         if (!s->err) s->err = ERR_FORMAT;
         return;
@@ -191,6 +203,17 @@ static void scan_skip(struct record_scan *s, int64_t *left, int64_t n)
         s->at += k;
         n -= (int64_t)k;
     }
+}
+
+static inline void scan_skip(struct record_scan *s, int64_t *left, int64_t n)
+{
+    if (n < 0) return; /* null */
+    if (n > *left || (size_t)n > s->have - s->at) {
+        scan_skip_far(s, left, n);
+        return;
+    }
+    s->at += (size_t)n;
+    *left -= n;
 }
 
 bool record_scan_next(struct record_scan *s, struct record_outline *out)

@@ -13,7 +13,8 @@
  * 2. Before the answer is built no watch is linked and no notice of one is on its way: READ takes the watches
  *    back, and an answer waits for the notices (DRAINING). Those of other shards came before READ did, one of
  *    the home shard may lie in its own queue.
- * 3. File ranges are referenced on the partition's shard and given back there after the reply has left.
+ * 3. File ranges are referenced on the partition's shard and given back there after the reply has left. Small
+ *    ones are copied there instead.
  * 4. Nothing of a fetch points into the request's frame, which is gone once it is decoded: a fetch may wait
  *    for long. */
 #include "api/fetch_int.h"
@@ -50,7 +51,7 @@ static void give_back(struct req *r)
     struct shard *home = r->net->shard;
     for (int s = 0; s < home->n; s++) {
         struct release *rel = NULL;
-        for (int i = 0; i < f->parts_n; i++) {
+        for (int i = 0; f->shards[s].used && i < f->parts_n; i++) {
             struct fetch_part *x = &f->parts[i];
             if (x->shard != s || !x->range.seg) continue;
             if (!rel) rel = xcalloc(1, sizeof *rel + (size_t)f->parts_n * sizeof rel->segs[0]);
@@ -59,6 +60,20 @@ static void give_back(struct req *r)
         if (!rel) continue;
         rel->msg.run = on_release;
         shard_send(home, s, &rel->msg);
+    }
+}
+
+static void fetch_free(struct req *r)
+{
+    give_back(r);
+    buf_put(((struct fetch *)r->cleanup_arg)->parts_memory);
+}
+
+static void free_copies(struct fetch *f)
+{
+    for (int s = 0; s < f->r->net->shard->n; s++) {
+        free(f->shards[s].copies);
+        f->shards[s].copies = NULL;
     }
 }
 
@@ -89,7 +104,8 @@ static void tell_part(struct fetch *f, struct fetch_want *w, int64_t bytes,
     if (bytes && x->aborted.n) tell_aborted(f->r, x, o);
     o->preferred_read_replica = x && x->err == 0 ? x->nearer : -1;
     o->records.s = KP_EMPTY;
-    if (bytes) {
+    if (bytes && x->copy) o->records.s = slice_of(x->copy, (size_t)bytes);
+    else if (bytes) {
         o->records.ext = &x->file;
         o->records.ext_n = (uint32_t)bytes;
     }
@@ -109,7 +125,7 @@ static int64_t share_of(const struct fetch_want *w, int64_t *left, bool *first)
 {
     const struct fetch_part *x = w->part;
     bool fits = x && x->range.bytes <= min_i64(*left, w->max_bytes);
-    int64_t bytes = x && x->range.seg && (*first || fits) ? x->range.bytes : 0;
+    int64_t bytes = x && (*first || fits) ? x->range.bytes : 0;
     if (bytes) *first = false;
     *left -= bytes;
     return bytes;
@@ -175,12 +191,13 @@ static void tell(struct fetch *f, bool held)
     if (held && f->incremental) out.session_id = f->session_id;
     r->conn->fetched_ns = os_mono_ns(r->net->shard->os);
     r->cancel = NULL;
-    r->cleanup = give_back;
+    r->cleanup = fetch_free;
     r->cleanup_arg = f;
     if (heard) {
         req_begin(r);
         kp_fetch_response_write(&r->out, r->version, &out);
     }
+    free_copies(f);
     if (unmade) fetch_session_unmake(req_broker(r), f->session);
     else if (f->session) fetch_session_done(req_broker(r), f->session);
     for (int i = 0; i < f->parts_n; i++) aborted_txns_fini(&f->parts[i].aborted);
@@ -256,6 +273,7 @@ static void all_read(struct fetch *f)
     }
     /* Not enough: hold no files while waiting. */
     give_back(&(struct req){.net = f->r->net, .cleanup_arg = f});
+    free_copies(f);
     for (int i = 0; i < f->parts_n; i++) f->parts[i].range = (struct log_range){0};
     wait_more(f);
 }
@@ -334,6 +352,18 @@ static void fail_parts(struct req *r, const struct kp_fetch_request *in, int err
     API_REPLY(r, fetch, &out);
 }
 
+/* Memory for hundreds of partitions would be mapped and faulted in anew for each request. */
+static void fetch_alloc_parts(struct fetch *f, size_t n)
+{
+    size_t bytes = n * sizeof *f->parts;
+    if (bytes < BUF_POOL_MIN / 2) {
+        f->parts = arena_zalloc(&f->r->arena, n, sizeof *f->parts);
+        return;
+    }
+    f->parts_memory = buf_pool_new(&f->r->net->bufs, bytes);
+    f->parts = memset(f->parts_memory->data, 0, bytes);
+}
+
 /* Which of the wants exist, and where. Their order is that of the answer. */
 static void find_parts(struct fetch *f)
 {
@@ -362,7 +392,7 @@ static void find_parts(struct fetch *f)
         n += w->err == 0;
         f->room -= REPLY_PART_BYTES + (int64_t)w->topic.n;
     }
-    f->parts = arena_zalloc(&r->arena, (size_t)n, sizeof *f->parts);
+    fetch_alloc_parts(f, (size_t)n);
     f->shards = arena_zalloc(&r->arena, (size_t)b->shard->n, sizeof *f->shards);
     for (int i = 0; i < f->wants_n; i++) {
         struct fetch_want *w = &f->wants[i];
@@ -373,6 +403,7 @@ static void find_parts(struct fetch *f)
         x->fetch = f;
         x->topic_id = w->topic_id;
         x->shard = broker_part_shard(b, x->topic_id, w->index);
+        f->shards_used += !f->shards[x->shard].used;
         f->shards[x->shard].used = true;
         f->shards[x->shard].fetch = f;
     }

@@ -25,12 +25,14 @@ struct fetch_part {
     int32_t nearer; /* a replica in the consumer's rack, from which it shall read; -1: it reads here */
     int32_t leader_epoch;
     struct kp_fetch_response_epoch_end_offset diverging; /* epoch -1: it does not */
-    struct log_range range;
+    struct log_range range; /* bytes > 0: it has records. They are in `copy`, or else in seg */
+    const uint8_t *copy;
     struct aborted_txns
         aborted; /* of the range, for readers of committed records; made there, freed at home */
     struct req_file file;
     struct part_watch watch;
     bool watching;
+    bool unchanged; /* nothing has come since the last READ, whose results still hold */
     struct os_msg notify;
     bool notify_out; /* on its way home */
 };
@@ -41,6 +43,7 @@ struct fetch_shard {
     struct os *os;
     struct shard *shard;
     char why[96]; /* the last read of warm that failed */
+    uint8_t *copies; /* of small ranges; made on that shard, freed at home */
     struct fetch *fetch;
     bool used;
     int id;
@@ -70,7 +73,9 @@ struct fetch {
     int wants_n;
     struct fetch_part *parts;
     int parts_n;
+    struct buf *parts_memory; /* NULL: they are in the request's arena */
     struct fetch_shard *shards;
+    int shards_used;
     int waiting;
     enum { READING, WATCHING, DRAINING } state;
     struct timer timer;

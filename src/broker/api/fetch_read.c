@@ -74,6 +74,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
 {
     struct part *p;
     x->range = (struct log_range){0};
+    x->copy = NULL;
     x->aborted.n = 0;
     x->diverging.epoch = -1;
     x->diverging.end_offset = -1;
@@ -117,7 +118,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
         return;
     }
     x->high_watermark = p->high_watermark;
-    x->after = log_place_after(p->log, x->want->offset, &x->range);
+    x->after = f->min_bytes > 1 ? log_place_after(p->log, x->want->offset, &x->range) : (struct log_place){-1, 0};
     x->seen = f->replica >= 0 ? log_flushed_offset(p->log) : p->high_watermark;
     x->leader_epoch = p->leader_epoch;
     x->last_stable = part_last_stable_offset(p);
@@ -132,6 +133,38 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
     fs->first = false;
     fs->budget = max_i64(fs->budget - x->range.bytes, 0);
     x->file = (struct req_file){.fd = x->range.seg->fd, .pos = x->range.pos};
+}
+
+/* A range that leaves by sendfile costs four system calls and a packet of its own, and keeps its file open.
+ * Small ones are cheaper to copy into the response. The limit for a whole fetch is less than a socket's buffer
+ * takes, so that slow consumers do not hold memory. */
+#define COPY_RANGE_BYTES_MAX ((int64_t)32 << 10)
+#define COPY_FETCH_BYTES_MAX ((int64_t)128 << 10)
+
+static bool range_is_small(const struct fetch_part *x, const struct shard *s, int64_t room)
+{
+    return x->shard == s->id && x->range.seg && x->range.bytes <= min_i64(room, COPY_RANGE_BYTES_MAX);
+}
+
+static void copy_small_ranges(struct fetch_shard *fs, struct shard *s)
+{
+    struct fetch *f = fs->fetch;
+    int64_t room = COPY_FETCH_BYTES_MAX / f->shards_used, total = 0;
+    for (int i = 0; i < f->parts_n; i++)
+        if (range_is_small(&f->parts[i], s, room - total)) total += f->parts[i].range.bytes;
+    if (!total) return;
+    uint8_t *to = fs->copies = xmalloc((size_t)total);
+    for (int i = 0; i < f->parts_n; i++) {
+        struct fetch_part *x = &f->parts[i];
+        if (!range_is_small(x, s, total)) continue;
+        if (os_pread_cached(s->os, x->range.seg->fd, to, (size_t)x->range.bytes, x->range.pos) != x->range.bytes)
+            continue;
+        log_seg_put(x->range.seg);
+        x->range.seg = NULL;
+        x->copy = to;
+        to += x->range.bytes;
+        total -= x->range.bytes;
+    }
 }
 
 #define WARM_STEP ((size_t)64 * 1024)
@@ -186,11 +219,15 @@ static void warm_done(struct os_job *j, void *owner)
     send_home(fs, owner);
 }
 
-static void take_back_watches(struct fetch *f, int shard)
+static void take_back_watches(struct fetch *f, const struct shard *s)
 {
+    /* A follower's read also reports its progress, and one at the deadline notices a leader that is cut off. */
+    bool may_skip = f->replica < 0 && f->min_bytes <= 1 && os_mono_ns(s->os) < f->deadline_ns;
     for (int i = 0; i < f->parts_n; i++) {
         struct fetch_part *x = &f->parts[i];
-        if (x->shard != shard || !x->watching) continue;
+        if (x->shard != s->id) continue;
+        x->unchanged = may_skip && x->watching && x->want->offset >= x->seen;
+        if (!x->watching) continue;
         part_unwatch(&x->watch);
         x->watching = false;
     }
@@ -208,13 +245,14 @@ static void read_on(struct fetch_shard *fs, struct shard *s)
     bool cold = false;
     for (; fs->at < f->parts_n; fs->at++) {
         struct fetch_part *x = &f->parts[fs->at];
-        if (x->shard != s->id) continue;
+        if (x->shard != s->id || x->unchanged) continue;
         read_part(s->broker, f, x, fs, fs->lookup.tries < LOG_WARM_TRIES + f->parts_n);
         if (x->err != ERR_BUSY) continue;
         fs->lookup.again = looked_up;
         log_warm(parts_find(&s->broker->parts, x->topic_id, x->want->index)->log, &fs->lookup);
         return;
     }
+    copy_small_ranges(fs, s);
     for (int i = 0; i < f->parts_n && !cold; i++)
         if (f->parts[i].shard == s->id && f->parts[i].range.seg) cold = is_cold(s->os, &f->parts[i].range);
     if (!cold) {
@@ -235,7 +273,7 @@ void fetch_on_read(struct os_msg *m, void *owner)
     struct fetch_shard *fs = CONTAINER_OF(m, struct fetch_shard, read);
     struct fetch *f = fs->fetch;
     ASSERT(f->magic == FETCH_MAGIC);
-    take_back_watches(f, s->id);
+    take_back_watches(f, s);
     fs->at = f->cancelled ? f->parts_n : 0;
     fs->budget = f->max_bytes;
     fs->first = true;

@@ -28,7 +28,7 @@
 #define QUICK_MS 10000
 #define QUICK_ENDS_MAX 5
 #define STOP_MAX_MS 60000
-#define LOG_BYTES_MAX (64 << 20) /* one that is longer is put aside at the next start */
+#define LOG_BYTES_MAX (64 << 20) /* a longer one is moved to log.1 */
 #define ASKERS_MAX 8
 
 enum state { STARTING, READY, STOPPING, DOWN, ALONE };
@@ -126,10 +126,7 @@ static void node_leave_alone(struct supervisor *s, struct running *r)
 static void node_start(struct supervisor *s, struct running *r)
 {
     struct os_stat st;
-    char old[4300];
-    snprintf(old, sizeof old, "%s.1", r->log);
     r->log_at = os_stat(NULL, r->log, &st) ? 0 : st.size;
-    if (r->log_at > LOG_BYTES_MAX && os_rename(NULL, r->log, old) == 0) r->log_at = 0;
     r->started_ms = os_now_mono_ms();
     r->wanted = false;
     node_set(r, STARTING);
@@ -186,6 +183,23 @@ static void node_says(struct supervisor *s, struct running *r, const char *line,
     all_ready(s);
 }
 
+/* The node keeps its log open, so the file is copied and emptied. If there is no room for the copy, the disk
+ * needs the space more than anyone needs the old lines. */
+static void node_rotate_log(struct running *r, char *buf, size_t buf_n)
+{
+    char old[4300];
+    snprintf(old, sizeof old, "%s.1", r->log);
+    int from = os_open(NULL, r->log, OS_READ | OS_WRITE);
+    if (from < 0) return;
+    int to = os_open(NULL, old, OS_WRITE | OS_CREATE | OS_TRUNCATE);
+    int64_t at = 0;
+    for (ssize_t n; to >= 0 && (n = os_pread(NULL, from, buf, buf_n, at)) > 0; at += n)
+        if (os_pwrite(NULL, to, buf, (size_t)n, at)) break;
+    if (os_ftruncate(NULL, from, 0) == 0) r->log_at = 0;
+    os_close(NULL, from);
+    if (to >= 0) os_close(NULL, to);
+}
+
 /* Prints the whole lines that are new; the last words of one that has ended need no line's end. */
 static void node_follow(struct supervisor *s, struct running *r, bool ended)
 {
@@ -205,6 +219,8 @@ static void node_follow(struct supervisor *s, struct running *r, bool ended)
     }
     os_close(NULL, fd);
     fflush(stdout);
+    /* Not while it starts: the line that says it is ready must be seen. */
+    if (r->log_at > LOG_BYTES_MAX && r->state != STARTING) node_rotate_log(r, buf, sizeof buf);
 }
 
 static void node_ended(struct supervisor *s, struct running *r)

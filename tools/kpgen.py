@@ -820,6 +820,8 @@ struct kp_api {
 extern const struct kp_api kp_apis[]; /* ascending keys */
 #define KP_APIS_N %(apis_n)d
 #define KP_API_KEY_MAX %(key_max)d
+/* moldau's own APIs (proto/moldau) have keys from here on. They are not among kp_apis. */
+#define KP_API_OWN_FIRST %(own_first)d
 
 /* NULL if there is none of this key. */
 const struct kp_api *kp_api_find(int16_t key);
@@ -862,12 +864,18 @@ const struct kp_api kp_apis[] = {
 };
 _Static_assert(NELEMS(kp_apis) == KP_APIS_N, "one row an API");
 
+static const struct kp_api own_apis[] = {
+%(own_apis)s
+};
+
 static const uint8_t api_rows[KP_API_KEY_MAX + 1] = {
 %(rows)s
 };
 
 const struct kp_api *kp_api_find(int16_t key)
 {
+    for (size_t i = 0; key >= KP_API_OWN_FIRST && i < NELEMS(own_apis); i++)
+        if (own_apis[i].key == key) return &own_apis[i];
     if (key < 0 || key > KP_API_KEY_MAX || api_rows[key] == 0) return NULL;
     return &kp_apis[api_rows[key] - 1];
 }
@@ -923,6 +931,9 @@ const struct kp_message *const kp_messages[] = {
 '''
 
 
+OWN_FIRST = 10000
+
+
 def emit_api(schemas, files):
     apis = sorted((s for s in schemas if s.kind == 'api'), key=lambda s: s.key)
     rows = []
@@ -937,6 +948,7 @@ def emit_api(schemas, files):
             f'     .cluster_action = {str("cluster-action" in s.options).lower()}, '
             f'.forwardable = {str("forwardable" in s.options).lower()},\n'
             f'     .request = &kp_{s.messages[0].c}_message, .response = &kp_{s.messages[1].c}_message}},')
+    kafka = [s for s in apis if s.key < OWN_FIRST]
     records, log_rows = [], []
     for log in LOGS:
         of_log = sorted((s for s in schemas if s.log == log), key=lambda s: s.key)
@@ -953,17 +965,20 @@ def emit_api(schemas, files):
             + ''.join(f'#include "kp/{s.base}.h"\n' for s in of_log) + '\n#endif\n')
     files['kp_api.h'] = API_H % {
         'keys': '\n'.join(f'    KP_API_{snake(s.name).upper()} = {s.key},' for s in apis),
-        'apis_n': len(apis),
-        'key_max': apis[-1].key if apis else 0,
+        'apis_n': len(kafka),
+        'key_max': kafka[-1].key if kafka else 0,
+        'own_first': OWN_FIRST,
         'logs': '\n'.join(f'    KP_LOG_{log.upper()},' for log in LOGS),
     }
     files['kp_api.c'] = API_C % {
         'includes': '\n'.join(f'#include "kp/{s.base}.h"' for s in schemas),
-        'apis': '\n'.join(rows),
-        'rows': '\n'.join(f'    [{s.key}] = {i + 1},' for i, s in enumerate(apis)),
+        'apis': '\n'.join(rows[:len(kafka)]),
+        'own_apis': '\n'.join(rows[len(kafka):]),
+        'rows': '\n'.join(f'    [{s.key}] = {i + 1},' for i, s in enumerate(kafka)),
         'records': '\n'.join(records),
         'log_rows': '\n'.join(log_rows),
-        'messages': '\n'.join(f'    &kp_{m.c}_message,' for s in schemas for m in s.messages),
+        'messages': '\n'.join(f'    &kp_{m.c}_message,' for s in sorted(schemas, key=lambda s: s in apis[len(kafka):])
+                              for m in s.messages),
     }
 
 

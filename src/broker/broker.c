@@ -1,5 +1,6 @@
 #include "broker/broker.h"
 #include "base/hash.h"
+#include "ctl/imports.h"
 
 #include <stdlib.h>
 
@@ -21,6 +22,7 @@ void broker_topic_conf(struct broker *b, const struct image_topic *t, struct con
     for (int i = 0; c && i < c->n; i++) o[i] = (struct conf_override){c->v[i].name, c->v[i].value};
     conf_topic_init(out, &b->conf, o, c ? (size_t)c->n : 0);
     free(o);
+    import_configure(&b->image, t->id, out);
 }
 
 const struct image_endpoint *broker_endpoint(const struct broker *b, const struct conn *c, int32_t node_id)

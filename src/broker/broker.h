@@ -77,6 +77,7 @@ struct broker {
     struct coords *coords;
     struct nodes *nodes;         /* NULL: no other broker was needed yet */
     struct followers *followers; /* NULL: nothing was followed yet */
+    struct mirrors *mirrors;     /* NULL: the cluster has had no mirror */
     struct insync *insync;       /* NULL: no other node can follow */
     struct throttle {
         int64_t until_ns;       /* the rate is used up */

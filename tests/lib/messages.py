@@ -6,13 +6,14 @@ from schema_requests import FORMS, uvarint, within
 from wire import Reader, Wire
 
 SCHEMAS = schema_requests.schemas()
+OWN_SCHEMAS = schema_requests.schemas("moldau")
 
 
 class Codec:
     """A message of one version as dictionaries by field name; of the tagged fields those that are there."""
 
     def __init__(self, key, kind, version):
-        self.message = next(m for m in SCHEMAS[key].messages if m.kind == kind)
+        self.message = next(m for m in (SCHEMAS.get(key) or OWN_SCHEMAS[key]).messages if m.kind == kind)
         self.version, self.flexible = version, within(version, self.message.flexible)
 
     def fields(self, s):

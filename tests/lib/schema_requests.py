@@ -24,10 +24,10 @@ def uvarint(n):
     return out + bytes([n])
 
 
-def schemas():
+def schemas(folder="api"):
     """{API key: its schema}"""
     out = {}
-    for path in sorted(glob.glob(ROOT + "/proto/api/*.kp")):
+    for path in sorted(glob.glob("%s/proto/%s/*.kp" % (ROOT, folder))):
         s = kpgen.Schema(path)
         out[s.key] = s
     return out

@@ -46,6 +46,10 @@ static void answered(struct controller_ask *x, struct shard *home)
         api_answer_here(r);
         return;
     }
+    if (r->key >= KP_API_OWN_FIRST && f->out.error_code == KERR_INVALID_REQUEST) {
+        api_own_refused(r);
+        return;
+    }
     if (f->out.error_code || !f->out.response_data.n) {
         char why[200];
         snprintf(why, sizeof why, "%s could not be forwarded to the controller: %s",

@@ -84,7 +84,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
         hosted_part(b, x->topic_id, x->want->index, x->want->leader_epoch < 0 ? -1 : x->want->leader_epoch,
                     f->replica >= 0 || f->r->version < FETCH_FROM_FOLLOWERS, &p);
     if (x->err) return;
-    x->err = check_last_epoch(x, p);
+    x->err = f->replica < 0 && p->cfg.hidden ? ERR_REPLICA_NOT_AVAILABLE : check_last_epoch(x, p);
     if (x->err) return;
     if (x->diverging.epoch == -1 && !held_back(b, p, f->replica)) {
         int64_t max = min_i64(x->want->max_bytes, fs->budget);

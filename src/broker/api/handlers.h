@@ -104,13 +104,17 @@
     X(FETCH_SNAPSHOT, api_fetch_snapshot, 0, 1)                                                              \
     X(ADD_RAFT_VOTER, api_add_raft_voter, 0, 1)                                                              \
     X(REMOVE_RAFT_VOTER, api_remove_raft_voter, 0, 0)                                                        \
-    X(UPDATE_RAFT_VOTER, api_update_raft_voter, 0, 0)
+    X(UPDATE_RAFT_VOTER, api_update_raft_voter, 0, 0)                                                        \
+    X(ALTER_IMPORTS, api_alter_imports, 0, 0)                                                                \
+    X(IMPORT_RECORDS, api_import_records, 0, 0)
 
 #define X(KEY, fn, min, max) void fn(struct req *r);
 API_HANDLERS(X)
 #undef X
 /* Fetch at a controller listener. */
 void api_fetch_metadata(struct req *r);
+/* Answers a request with one of moldau's own keys that the controller does not know. */
+void api_own_refused(struct req *r);
 /* Produce v0-2: UNSUPPORTED_VERSION in the old encoding. */
 void produce_refuse_old(struct req *r);
 

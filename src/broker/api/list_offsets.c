@@ -100,6 +100,7 @@ static void visit(struct os_msg *m, void *owner)
     struct part *p;
     int rc = hosted_part(s->broker, x->topic_id, x->in->partition_index, x->in->current_leader_epoch,
                          x->lo->in.replica_id != REPLICA_DEBUG, &p);
+    if (rc == 0 && p->cfg.hidden && x->lo->in.replica_id < 0) rc = ERR_REPLICA_NOT_AVAILABLE;
     if (rc == 0 && part_settle(p) && log_faulted(p->log)) rc = ERR_KAFKA_STORAGE_ERROR;
     if (rc == 0) {
         part_read_begin(p, x->warm.tries >= LOG_WARM_TRIES);

@@ -51,7 +51,7 @@ void api_api_versions(struct req *r)
     }
     out.api_keys = arena_zalloc(&r->arena, (size_t)n, sizeof *out.api_keys);
     if (known && out.error_code) n = 0;
-    for (int key = 0, at = 0; at < n && key < 1000; key++)
+    for (int key = 0, at = 0; at < n && key <= KP_API_KEY_MAX; key++)
         for (int i = 0; i < n; i++) {
             if (h[i].key != key) continue;
             if ((!known && key != KP_API_API_VERSIONS) || !api_served(r, h[i].key)) {
@@ -62,6 +62,12 @@ void api_api_versions(struct req *r)
                 (struct kp_api_versions_response_version){h[i].key, h[i].min, h[i].max};
             at++;
         }
+    /* Other clients see only Kafka's keys. */
+    bool ours = known && r->version >= 3 && slice_eq_cstr(in.client_software_name, "moldau");
+    for (int i = 0; ours && i < n; i++)
+        if (h[i].key >= KP_API_OWN_FIRST && api_served(r, h[i].key))
+            out.api_keys[out.api_keys_n++] =
+                (struct kp_api_versions_response_version){h[i].key, h[i].min, h[i].max};
     if (known && out.error_code == 0 && r->version >= 3) {
         const struct image *im = &b->image;
         size_t known_n;

@@ -77,7 +77,8 @@ void api_delete_records(struct req *r)
         else {
             struct conf_topic cfg;
             broker_topic_conf(req_broker(r), topic, &cfg);
-            if (!cfg.cleanup_delete && cfg.cleanup_compact) o->error_code = KERR_POLICY_VIOLATION;
+            if (cfg.importing || (!cfg.cleanup_delete && cfg.cleanup_compact))
+                o->error_code = KERR_POLICY_VIOLATION;
             else spread_to(&d->spread, topic, q.parts[i].index, delete_visit, q.parts[i].in, o);
         }
     }

@@ -106,6 +106,7 @@ static void piece_home(struct os_msg *m, void *owner)
     piece_count(x, req_broker(p->r));
     if (a->err) {
         set_error(p, o, a->err, a->why);
+        if (a->err == ERR_POLICY_VIOLATION) o->error_message = slice_cstr(a->why);
         if (tells_log_start(a->err)) o->log_start_offset = a->log_start_offset;
         if (a->bad_records_n) {
             o->record_errors = arena_zalloc(&p->r->arena, (size_t)a->bad_records_n, sizeof *o->record_errors);

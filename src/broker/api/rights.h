@@ -137,7 +137,10 @@
     X(FETCH_SNAPSHOT, CLUSTER_ACTION, CLUSTER)                                                               \
     X(ADD_RAFT_VOTER, ALTER, CLUSTER)                                                                        \
     X(REMOVE_RAFT_VOTER, ALTER, CLUSTER)                                                                     \
-    X(UPDATE_RAFT_VOTER, CLUSTER_ACTION, CLUSTER)
+    X(UPDATE_RAFT_VOTER, CLUSTER_ACTION, CLUSTER)                                                            \
+    X(ALTER_IMPORTS, ALTER, CLUSTER)                                                                         \
+    X(ALTER_IMPORTS, CLUSTER_ACTION, CLUSTER) /* brokers, for their mirrors */                               \
+    X(IMPORT_RECORDS, ALTER, CLUSTER)
 
 /* Whether who sent r may do this. A refusal is told to the log of access. */
 bool api_authorize(struct req *r, enum acl_operation operation, enum acl_resource type, struct slice name);

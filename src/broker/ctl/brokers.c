@@ -2,6 +2,7 @@
 #include "base/grow.h"
 #include "ctl/elect.h"
 #include "ctl/feature.h"
+#include "ctl/imports.h"
 #include "kp/broker_heartbeat.h"
 #include "kp/broker_registration.h"
 #include "kp/controller_registration.h"
@@ -235,6 +236,18 @@ static int check_features(const struct image *im, registration *q, struct strbuf
     return rc;
 }
 
+/* Such a broker would let producers write to a read-only topic. */
+static int check_imports(const struct image *im, registration *q, struct strbuf *why)
+{
+    for (int32_t i = 0; i < q->features_n; i++)
+        if (slice_eq_cstr(q->features[i].name, CTL_IMPORT_FEATURE)) return 0;
+    const struct image_topic *t = imports_running(im);
+    if (!t) return 0;
+    strbuf_printf(why, "Apache Kafka and earlier releases cannot join while topic %s is mirrored or restored",
+                  t->name);
+    return ERR_UNSUPPORTED_VERSION;
+}
+
 static int check_registration(const struct image *im, const struct ctl_now *now, registration *q,
                               struct strbuf *why)
 {
@@ -258,6 +271,7 @@ static int check_registration(const struct image *im, const struct ctl_now *now,
         return refuse(why, "The broker names too many listeners, features or log directories");
     int rc = image_metadata_version(im) >= MV_DIRECTORIES ? check_dirs(im, q, why) : 0;
     if (rc == 0) rc = check_listeners(q, why);
+    if (rc == 0) rc = check_imports(im, q, why);
     return rc ? rc : check_features(im, q, why);
 }
 

@@ -2,6 +2,7 @@
 #include "base/strbuf.h"
 #include "base/topic_name.h"
 #include "ctl/elect.h"
+#include "ctl/imports.h"
 #include "ctl/placement.h"
 #include "ctl/replicas.h"
 #include "kp/metadata_records.h"
@@ -274,9 +275,8 @@ static int check_new_configs(const struct kp_create_topics_request_creatable_top
     return 0;
 }
 
-int ctl_create_topic(const struct image *im, struct ctl_now *now,
-                     const struct kp_create_topics_request_creatable_topic *t, struct ctl_records *rs,
-                     struct uuid *id_out, int32_t *parts_out, struct strbuf *why)
+static int check_topic(const struct image *im, struct ctl_now *now,
+                       const struct kp_create_topics_request_creatable_topic *t, struct strbuf *why)
 {
     int64_t n = ctl_partitions_asked(t, now->conf);
     int rc = check_new_name(im, t->name, why);
@@ -285,18 +285,41 @@ int ctl_create_topic(const struct image *im, struct ctl_now *now,
         strbuf_add_cstr(why, "Excessively large number of partitions per request.");
         rc = ERR_POLICY_VIOLATION;
     }
-    if (rc == 0) rc = check_new_configs(t, why);
-    if (rc) return rc;
-    struct uuid id = prng_uuid(now->prng);
+    return rc ? rc : check_new_configs(t, why);
+}
+
+static void put_topic(const struct image *im, struct ctl_now *now,
+                      const struct kp_create_topics_request_creatable_topic *t, struct uuid id,
+                      struct ctl_records *rs)
+{
+    int64_t n = ctl_partitions_asked(t, now->conf);
     struct kp_topic_record r = {.name = t->name, .topic_id = id};
     ctl_put(rs, &kp_topic_record_message, 0, &r);
     for (int32_t i = 0; i < t->configs_n; i++)
         ctl_set_config(2, t->name, t->configs[i].name, t->configs[i].value, rs);
     if (t->assignments_n > 0) put_assigned(im, now, id, t, rs);
     else place_partitions(im, now, id, 0, (int32_t)n, ctl_replicas_asked(t, now->conf), rs);
-    *id_out = id;
-    *parts_out = (int32_t)n;
+}
+
+int ctl_create_topic(const struct image *im, struct ctl_now *now,
+                     const struct kp_create_topics_request_creatable_topic *t, struct ctl_records *rs,
+                     struct uuid *id_out, int32_t *parts_out, struct strbuf *why)
+{
+    int rc = check_topic(im, now, t, why);
+    if (rc) return rc;
+    *id_out = prng_uuid(now->prng);
+    *parts_out = (int32_t)ctl_partitions_asked(t, now->conf);
+    put_topic(im, now, t, *id_out, rs);
     return 0;
+}
+
+int ctl_create_topic_with_id(const struct image *im, struct ctl_now *now,
+                             const struct kp_create_topics_request_creatable_topic *t, struct uuid id,
+                             struct ctl_records *rs, struct strbuf *why)
+{
+    int rc = check_topic(im, now, t, why);
+    if (rc == 0) put_topic(im, now, t, id, rs);
+    return rc;
 }
 
 int ctl_delete_topic(const struct image *im, struct uuid id, struct ctl_records *rs)
@@ -304,12 +327,24 @@ int ctl_delete_topic(const struct image *im, struct uuid id, struct ctl_records 
     if (!image_topic_by_id(im, id)) return ERR_UNKNOWN_TOPIC_ID;
     struct kp_remove_topic_record r = {.topic_id = id};
     ctl_put(rs, &kp_remove_topic_record_message, 0, &r);
+    ctl_forget_import(im, id, rs);
     return 0;
 }
 
 int ctl_create_partitions(const struct image *im, struct ctl_now *now,
                           const struct kp_create_partitions_request_topic *t, struct ctl_records *rs,
                           struct strbuf *why)
+{
+    const struct image_topic *topic = image_topic(im, t->name);
+    const struct import x = topic ? import_of(im, topic->id) : (struct import){0};
+    if (!import_runs(&x)) return ctl_grow_topic(im, now, t, rs, why);
+    strbuf_add_cstr(why, "The topic has its source's partitions while it is mirrored or restored.");
+    return ERR_POLICY_VIOLATION;
+}
+
+int ctl_grow_topic(const struct image *im, struct ctl_now *now,
+                   const struct kp_create_partitions_request_topic *t, struct ctl_records *rs,
+                   struct strbuf *why)
 {
     struct image_topic *topic = image_topic(im, t->name);
     if (!topic) return ERR_UNKNOWN_TOPIC_OR_PARTITION;

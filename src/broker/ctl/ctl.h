@@ -72,6 +72,10 @@ void ctl_count_dirs(const struct image *im, struct ctl_now *now);
 int ctl_create_topic(const struct image *im, struct ctl_now *now,
                      const struct kp_create_topics_request_creatable_topic *t, struct ctl_records *rs,
                      struct uuid *id_out, int32_t *parts_out, struct strbuf *why) MUST_USE;
+/* The same with an id that the caller has chosen. */
+int ctl_create_topic_with_id(const struct image *im, struct ctl_now *now,
+                             const struct kp_create_topics_request_creatable_topic *t, struct uuid id,
+                             struct ctl_records *rs, struct strbuf *why) MUST_USE;
 /* What one request may create; and how many partitions a creation comes to. */
 #define CTL_PARTITIONS_MAX 10000
 int64_t ctl_partitions_asked(const struct kp_create_topics_request_creatable_topic *t,
@@ -82,6 +86,10 @@ int ctl_delete_topic(const struct image *im, struct uuid id, struct ctl_records 
 int ctl_create_partitions(const struct image *im, struct ctl_now *now,
                           const struct kp_create_partitions_request_topic *t, struct ctl_records *rs,
                           struct strbuf *why) MUST_USE;
+/* The same, even while the topic is being imported. */
+int ctl_grow_topic(const struct image *im, struct ctl_now *now,
+                   const struct kp_create_partitions_request_topic *t, struct ctl_records *rs,
+                   struct strbuf *why) MUST_USE;
 /* value.p == NULL takes the override back. */
 void ctl_set_config(int8_t type, struct slice resource, struct slice name, struct slice value,
                     struct ctl_records *rs);

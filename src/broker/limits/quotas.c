@@ -169,7 +169,8 @@ static bool settle(struct req *r)
     struct quota_ask found = {.r = r, .done = settled};
     r->settled = true;
     if (!r->client.p || r->bare) return false;
-    if (r->key == KP_API_PRODUCE) add_item(&found, QUOTA_PRODUCE, r->frame_bytes);
+    if (r->key == KP_API_PRODUCE || r->key == KP_API_IMPORT_RECORDS)
+        add_item(&found, QUOTA_PRODUCE, r->frame_bytes);
     bool exempt = r->no_reply || r->key == KP_API_SASL_HANDSHAKE || r->key == KP_API_SASL_AUTHENTICATE;
     if (!exempt) add_item(&found, QUOTA_REQUEST, percent(r->ran_ns));
     if (!found.n) return false;

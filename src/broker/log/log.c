@@ -255,6 +255,22 @@ int log_advance_start(struct log *l, int64_t offset, int64_t now_ms)
     return n ? drop_segs(l, n) : 0;
 }
 
+int log_skip_to(struct log *l, int64_t offset, int64_t now_ms)
+{
+    int rc = log_flush(l);
+    int64_t end = l->end_offset;
+    ASSERT(offset > end);
+    if (rc) return rc;
+    l->end_offset = l->flushed_offset = offset;
+    if ((rc = log_roll(l, now_ms)) != 0) {
+        l->end_offset = l->flushed_offset = end;
+        return rc;
+    }
+    rc = log_advance_start(l, offset, now_ms);
+    log_cut_epochs(l, offset);
+    return rc;
+}
+
 int64_t log_bytes(const struct log *l)
 {
     int64_t n = 0;

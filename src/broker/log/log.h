@@ -265,6 +265,9 @@ int log_find_max_time(struct log *l, int64_t *time_ms, struct log_range *out) MU
 
 /* New log start; whole segments below it are removed (the active one rolls if all of it is below). */
 int log_advance_start(struct log *l, int64_t offset, int64_t now_ms) MUST_USE;
+/* Empties the log, and restarts it at an offset beyond its end. That is durable after the next sync. After an
+ * error, log_end_offset tells whether it has happened. */
+int log_skip_to(struct log *l, int64_t offset, int64_t now_ms) MUST_USE;
 /* Applies retention.ms and retention.bytes; gives the number of segments dropped. */
 int log_retain(struct log *l, int64_t now_ms, int64_t high_watermark) MUST_USE;
 int log_roll(struct log *l, int64_t now_ms) MUST_USE;

@@ -5,6 +5,7 @@
 #include "client/client.h"
 #include "ctl/brokers.h"
 #include "ctl/feature.h"
+#include "ctl/imports.h"
 #include "kp/broker_heartbeat.h"
 #include "kp/broker_registration.h"
 #include "kp/register_broker_record.h"
@@ -153,7 +154,7 @@ static void ask_registration(struct lifecycle *l)
         q->listeners[q->listeners_n++] = (struct kp_broker_registration_request_listener){
             slice_cstr(a->name), slice_cstr(a->host), (uint16_t)a->port, (int16_t)a->security};
     }
-    q->features = arena_zalloc(&l->arena, n + 2, sizeof *q->features);
+    q->features = arena_zalloc(&l->arena, n + 3, sizeof *q->features);
     q->features[q->features_n++] =
         (struct kp_broker_registration_request_feature){slice_cstr("metadata.version"), MV_FIRST, MV_LATEST};
     for (size_t i = 0; i < n; i++)
@@ -161,6 +162,8 @@ static void ask_registration(struct lifecycle *l)
             (struct kp_broker_registration_request_feature){slice_cstr(f[i].name), f[i].min, f[i].max};
     q->features[q->features_n++] =
         (struct kp_broker_registration_request_feature){slice_cstr(CTL_LOG_ENDS_FEATURE), 0, 1};
+    q->features[q->features_n++] =
+        (struct kp_broker_registration_request_feature){slice_cstr(CTL_IMPORT_FEATURE), 0, 1};
     q->rack = slice_cstr(conf_has(conf, CONF_BROKER_RACK) ? conf_str(conf, CONF_BROKER_RACK) : NULL);
     q->log_dirs = arena_zalloc(&l->arena, (size_t)b->node->dirs_n, sizeof *q->log_dirs);
     for (int i = 0; i < b->node->dirs_n; i++)

@@ -172,7 +172,7 @@ static bool fits(const struct part *p)
 {
     const struct log *l = p->log;
     return !log_faulted(l) && p->durable_seg == log_active_segment(l)->base_offset && part_names_synced(p) &&
-           unsafe_bytes(p) > 0 && unsafe_bytes(p) <= PART_BYTES_MAX;
+           unsafe_bytes(p) > 0 && unsafe_bytes(p) <= PART_BYTES_MAX && p->durable_offset >= p->gap_end;
 }
 
 void part_make_durable(struct part *p)

@@ -17,6 +17,7 @@
 #include "kp/batch.h"
 #include "log/txn_index.h"
 #include "part/dir.h"
+#include "part/import.h"
 #include "part/snapshot.h"
 #include "part/validate.h"
 
@@ -150,6 +151,7 @@ void part_configure(struct part *p, const struct conf_topic *cfg)
 {
     if (cfg->flush_ms != p->cfg.flush_ms) timer_cancel(p->home->shard, &p->flush_timer);
     p->cfg = *cfg;
+    producers_set_own_epoch(&p->producers, part_own_epoch(p));
     struct log_cfg log_cfg = *log_config(p->log);
     log_cfg_of(cfg, &log_cfg);
     log_configure(p->log, &log_cfg);
@@ -267,6 +269,14 @@ static void answer_again(struct part *p, struct part_append *a, const struct pro
     } else part_wait_replicas(p, a);
 }
 
+void part_await(struct part *p, struct part_append *a)
+{
+    list_init(&a->link);
+    a->acks_all = true;
+    a->producer_id = -1;
+    answer_again(p, a, &(struct producer_batch){.last_offset = log_end_offset(p->log) - 1});
+}
+
 /* Whether the batch may follow what its producer sent. 1: it did so before, and dup tells what became of it.
  */
 static int check_producer(struct part *p, const struct part_append *a, const struct batch_head *h,
@@ -367,6 +377,10 @@ void part_append(struct part *p, struct part_append *a)
              : a->acks_all && part_under_min(p)                ? ERR_NOT_ENOUGH_REPLICAS
              : a->acks_all && !a->internal && part_isolated(p) ? ERR_NOT_LEADER_OR_FOLLOWER
                                                                : validate_batch(p, a, &h, now);
+    if (rc == 0 && part_own_epoch(p) && (rc = part_admit_own(p, a)) == 1) {
+        append_ends(p, a, 0);
+        return;
+    }
     if (rc == 0 && (rc = check_producer(p, a, &h, &dup)) == 1) {
         answer_again(p, a, &dup);
         return;
@@ -476,6 +490,7 @@ void part_tick(struct part *p, int64_t now_ms, bool retain)
 {
     if (log_faulted(p->log)) return;
     if (part_settle(p) && log_faulted(p->log)) return;
+    if (part_abort_imported(p) && log_faulted(p->log)) return;
     part_look_at_replicas(p);
     producers_expire(&p->producers, now_ms, p->home->producer_expire_ms);
     int n = retain && !p->cleaning && !p->move ? log_retain(p->log, now_ms, p->high_watermark) : 0;

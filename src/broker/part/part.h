@@ -94,6 +94,7 @@ struct part {
     int64_t durable_seg, durable_pos; /* where that is; segment -1: not known */
     int64_t owed;    /* a journal of an earlier run has what its files may not, up to here; 0: none has */
     bool committing; /* a round has it */
+    int64_t gap_end; /* offsets were skipped below this one; the journal cannot restore across a gap */
 
     /* ---- compaction, moves, scrub (cleaner.h, mover.h, scrub.h) ---- */
     int64_t clean_offset; /* compacted below; -1: not known */
@@ -158,6 +159,12 @@ struct parts {
 static inline bool part_leads(const struct part *p)
 {
     return p->role == PART_LEADER;
+}
+
+/* Batches with a lower leader epoch were imported (part/import.h). */
+static inline int32_t part_own_epoch(const struct part *p)
+{
+    return p->index < p->cfg.imported_partitions ? p->cfg.own_epoch : 0;
 }
 
 /* Everything below is on the disk. */

@@ -28,6 +28,13 @@ bool part_under_min(const struct part *p);
 /* An append that is as safe as this node can make it: done, or it waits for the followers. */
 void part_wait_replicas(struct part *p, struct part_append *a);
 
+/* ---- import.c ---- */
+/* Aborts the transactions that a finished import has left open, if p leads. Errors are part_append's. */
+int part_abort_imported(struct part *p) MUST_USE;
+/* Whether a partition with imported batches takes an append of this cluster. 1: it succeeds without a write.
+ */
+int part_admit_own(struct part *p, struct part_append *a) MUST_USE;
+
 /* ---- sync.c ---- */
 void parts_init_syncs(struct parts *ps);
 /* Its directory's name is one that the root has to have on the disk; also when it was there, because a crash

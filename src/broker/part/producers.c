@@ -178,8 +178,7 @@ void producers_remember(const struct producers *p, int64_t id, struct producer_w
 
 void producers_go_back(struct producers *p, int64_t id, int64_t offset, const struct producer_was *was)
 {
-    struct producer *e = producers_find(p, id);
-    if (!e) return;
+    struct producer *e = entry(p, id); /* the marker of an imported transaction has removed it */
     while (p->ended_n && p->ended[p->ended_n - 1].marker_offset >= offset) p->ended_n--;
     list_remove(&e->open);
     if (!was->known) {
@@ -213,10 +212,71 @@ static bool note_marker(struct producers *p, const uint8_t *batch, const struct 
     return txn_ended(p, e, type == CONTROL_ABORT, h->last_offset, aborted);
 }
 
+/* ---- imported producers ---- */
+static void forget(struct producers *p, struct producer *e)
+{
+    map_del(&p->map, hash_u64((uint64_t)e->id), &e->id, eq_id);
+    free(e);
+}
+
+static bool is_imported(const struct producers *p, const struct producer *e)
+{
+    return p->own_epoch && e && e->txn_first_offset >= 0 && e->batches_n == 0;
+}
+
+const struct producer *producers_first_imported(const struct producers *p)
+{
+    const struct producer *e = list_empty(&p->open) ? NULL : LIST_ENTRY(p->open.next, struct producer, open);
+    return is_imported(p, e) ? e : NULL;
+}
+
+void producers_set_own_epoch(struct producers *p, int32_t epoch)
+{
+    bool begins = epoch == INT32_MAX && p->own_epoch != epoch;
+    p->own_epoch = epoch;
+    if (!begins) return;
+    MAP_FOREACH(it, struct producer, e, &p->map)
+    if (e->txn_first_offset < 0) free(e);
+    map_fini(&p->map);
+    map_init(&p->map);
+    LIST_FOREACH(l, &p->open)
+    {
+        struct producer *e = LIST_ENTRY(l, struct producer, open);
+        e->batches_n = 0;
+        map_put(&p->map, hash_u64((uint64_t)e->id), e);
+    }
+}
+
+static bool note_imported(struct producers *p, const uint8_t *batch, const struct batch_head *h,
+                          struct aborted_txn *aborted)
+{
+    if (h->attributes & BATCH_CONTROL) {
+        bool aborts = note_marker(p, batch, h, aborted);
+        struct producer *e = producers_find(p, h->producer_id);
+        if (e && e->txn_first_offset < 0) forget(p, e);
+        return aborts;
+    }
+    if (!(h->attributes & BATCH_TRANSACTIONAL)) return false;
+    struct producer *e = entry(p, h->producer_id);
+    set_epoch(e, h);
+    e->batches_n = 0;
+    if (e->txn_first_offset < 0) txn_opened(p, e, h->base_offset);
+    return false;
+}
+
+static bool comes_imported(const struct producers *p, const struct batch_head *h)
+{
+    if (!p->own_epoch) return false;
+    return h->leader_epoch < p->own_epoch ||
+           ((h->attributes & BATCH_CONTROL) && is_imported(p, producers_find(p, h->producer_id)));
+}
+
+/* ---- all producers ---- */
 bool producers_note(struct producers *p, const uint8_t *batch, const struct batch_head *h,
                     struct aborted_txn *aborted)
 {
     if (h->producer_id < 0) return false;
+    if (comes_imported(p, h)) return note_imported(p, batch, h, aborted);
     if (h->attributes & BATCH_CONTROL) return note_marker(p, batch, h, aborted);
     struct producer *e = entry(p, h->producer_id);
     int32_t delta = (int32_t)(h->last_offset - h->base_offset);

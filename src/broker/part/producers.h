@@ -36,11 +36,18 @@ struct producers {
         int64_t first_offset, marker_offset;
     } * ended;
     int ended_n, ended_cap;
+    int32_t own_epoch; /* see producers_set_own_epoch */
 };
 
 void producers_init(struct producers *p);
 void producers_fini(struct producers *p);
 struct producer *producers_find(const struct producers *p, int64_t id);
+/* Batches with a leader epoch below this one come from another cluster, which issues the same producer ids; 0
+ * means that none do, and INT32_MAX that all do. Such a producer is known only while it has a transaction
+ * open, and without its batches. */
+void producers_set_own_epoch(struct producers *p, int32_t epoch);
+/* Returns the oldest of those producers, or NULL. */
+const struct producer *producers_first_imported(const struct producers *p);
 /* Whether a batch of data may be appended. 0: yes; 1: it is a repetition of *dup; ERR_INVALID_PRODUCER_EPOCH,
  * ERR_OUT_OF_ORDER_SEQUENCE_NUMBER; ERR_UNKNOWN_PRODUCER_ID: it has sequences of a transaction that was
  * decided; ERR_INVALID_TXN_STATE: its producer has a transaction open and the batch is none of it. */

@@ -169,6 +169,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     }
     part_advance(p);
     if (new_epoch) part_fire_watches(p);
+    (void)!part_abort_imported(p); /* the next append or tick tries again */
 }
 
 /* ---- following ---- */
@@ -203,6 +204,7 @@ static int copy_batch(struct part *p, struct slice *records, int64_t now_ms, str
     if (rc) return rc;
     if ((int64_t)records->n < h.bytes) return ERR_EOF;
     if (h.base_offset < log_end_offset(p->log) || !batch_crc_ok(records->p, h.bytes)) return ERR_FORMAT;
+    if (h.base_offset > log_end_offset(p->log)) p->gap_end = h.last_offset + 1;
     if ((rc = part_append_to_log(p, records->p, &h, now_ms)) != 0) return rc;
     if (h.producer_id >= 0) remember(p, c, &h);
     if (h.producer_id >= 0 && producers_note(&p->producers, records->p, &h, &aborted))
@@ -226,7 +228,7 @@ int part_copy(struct part *p, struct slice records, int64_t leader_high_watermar
     int64_t now = os_wall_ms(p->home->shard->os), before = log_end_offset(p->log);
     struct copied copied = {0};
     int rc = 0;
-    ASSERT(!part_leads(p));
+    ASSERT(!part_leads(p) || part_own_epoch(p));
     if (records.n && is_claimed(p, log_end_offset(p->log))) return ERR_BUSY; /* it was here before */
     if (records.n && p->holding) return ERR_BUSY; /* the copy in another directory would lack them */
     while (rc == 0 && records.n) rc = copy_batch(p, &records, now, &copied);
@@ -327,10 +329,12 @@ bool part_reopen(struct part *p)
 int part_truncate(struct part *p, int64_t offset)
 {
     struct log *l = p->log;
-    ASSERT(!part_leads(p));
+    ASSERT(!part_leads(p) || part_own_epoch(p));
     if (is_claimed(p, offset) || files_busy(p)) return ERR_BUSY;
     int64_t from = log_end_offset(l);
     if (offset < log_local_start_offset(l)) return part_restart_at(p, offset);
+    /* Only an import cuts committed records. Compaction may have dropped older values in their favor. */
+    if (p->cfg.importing && offset < p->clean_offset) return part_restart_at(p, log_local_start_offset(l));
     int rc = log_close(l, false);
     if (rc == 0 && (rc = log_cut(l, offset)) != 0) return interrupted(p, offset, false, rc);
     if (rc == 0) rc = reopen(p, offset);
@@ -343,11 +347,12 @@ int part_truncate(struct part *p, int64_t offset)
 
 int part_restart_at(struct part *p, int64_t offset)
 {
-    ASSERT(!part_leads(p));
+    ASSERT(!part_leads(p) || part_own_epoch(p));
     if (is_claimed(p, offset) || files_busy(p)) return ERR_BUSY;
     int rc = log_close(p->log, false);
     if (rc) return rc;
     log_reset_offsets(p->log, offset);
+    if (part_own_epoch(p)) p->clean_offset = -1;
     p->high_watermark = offset;
     if ((rc = log_wipe(p->home->shard->os, log_directory(p->log))) != 0)
         return interrupted(p, offset, true, rc);

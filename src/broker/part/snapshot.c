@@ -148,6 +148,7 @@ int part_open_log(struct part *p, const char *dir, const struct log_cfg *cfg, st
             rc = load_producers(p, dir, &files, o->clean ? latest : min_i64(latest, o->recovery_point),
                                 &o->replay_from);
         o->listing = &listing;
+        producers_set_own_epoch(&p->producers, part_own_epoch(p));
         if (rc == 0) rc = log_open(os, &p->home->files, dir, cfg, o, &p->log);
         o->listing = NULL;
         log_listing_fini(&listing);

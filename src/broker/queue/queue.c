@@ -418,6 +418,7 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     const struct share_key key = {u->group, topic, partition};
     struct part *p;
     int rc = hosted_part(b, topic, partition, -1, true, &p);
+    if (rc == 0 && p->cfg.hidden) rc = ERR_NOT_LEADER_OR_FOLLOWER; /* share consumers retry on this one */
     if (rc) return rc;
     struct queue *q = queue_find(b, &key);
     if (!q) q = queue_new(b, &key);

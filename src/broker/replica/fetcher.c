@@ -131,6 +131,17 @@ static void offsets_free(struct follow *x)
     x->offsets = NULL;
 }
 
+static bool is_empty(const struct part *p)
+{
+    return log_start_offset(p->log) == log_end_offset(p->log) && log_last_epoch(p->log) < 0;
+}
+
+/* An import has moved this empty log forward under an earlier leader, and the present one never followed. */
+static bool starts_too_late(const struct part *p, int64_t leader_start)
+{
+    return part_own_epoch(p) && is_empty(p) && leader_start >= 0 && leader_start < log_start_offset(p->log);
+}
+
 static void begins(struct client_call *call, int rc)
 {
     struct offset_ask *a = call->arg;
@@ -140,7 +151,7 @@ static void begins(struct client_call *call, int rc)
         rc == 0 && a->resp.topics_n == 1 && a->resp.topics[0].partitions_n == 1 ? a->resp.topics[0].partitions
                                                                                 : NULL;
     if (!o || o->error_code || o->offset < 0) rest_after(x, rc, rc ? strbuf_cstr(&call->why) : NULL);
-    else if (o->offset > log_end_offset(p->log)) {
+    else if (o->offset > log_end_offset(p->log) || starts_too_late(p, o->offset)) {
         rc = part_restart_at(p, o->offset);
         if (rc == ERR_BUSY) rest(x, BUSY_MS);
         else if (rc) {
@@ -196,7 +207,13 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     VERIFY(p->leader_epoch == x->asked_epoch);
     if (d->diverging_epoch.epoch >= 0)
         return diverges(x, d->diverging_epoch.epoch, d->diverging_epoch.end_offset);
-    int rc = part_copy(p, d->records.s, d->high_watermark);
+    if (starts_too_late(p, d->log_start_offset)) return part_restart_at(p, d->log_start_offset);
+    /* The leader's log start offset may lie within its first batch. */
+    struct batch_head first;
+    bool within = is_empty(p) && batch_head_parse(d->records.s, &first) == 0 &&
+                  first.base_offset < log_end_offset(p->log) && first.last_offset >= log_end_offset(p->log);
+    int rc = within ? part_restart_at(p, first.base_offset) : 0;
+    if (rc == 0) rc = part_copy(p, d->records.s, d->high_watermark);
     x->fetcher->source->received(x->fetcher, p, (int64_t)d->records.s.n);
     if (rc) return rc;
     x->caught_up = d->high_watermark <= log_end_offset(p->log);

@@ -19,6 +19,7 @@
 #include "host/unopened.h"
 #include "base/hash.h"
 #include "ctl/feature.h"
+#include "ctl/imports.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,7 +54,9 @@ static void config_changed(void *arg, int8_t type, struct slice resource)
         if (b->on_limits) b->on_limits(b->on_settings_arg);
         return;
     }
-    struct image_topic *t = type == 2 ? image_topic(&b->image, resource) : NULL;
+    struct image_topic *t = type == 2                  ? image_topic(&b->image, resource)
+                            : type == CTL_RESOURCE_OWN ? import_topic(&b->image, resource)
+                                                       : NULL;
     if (!t || !b->serving) return;
     struct conf_topic cfg;
     broker_topic_conf(b, t, &cfg);

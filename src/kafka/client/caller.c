@@ -190,7 +190,12 @@ int caller_api_versions(struct caller *c, int32_t node, const struct kp_api_vers
     req.client_software_name = slice_cstr("moldau");
     req.client_software_version = slice_cstr(MOLDAU_VERSION);
     *out = resp;
-    return caller_call(c, node, KP_API_API_VERSIONS, -1, &req, resp, why);
+    int rc = caller_call(c, node, KP_API_API_VERSIONS, -1, &req, resp, why);
+    while (rc == 0 && resp->api_keys_n > 0 &&
+           resp->api_keys[resp->api_keys_n - 1].api_key >= KP_API_OWN_FIRST &&
+           kp_api_find(resp->api_keys[resp->api_keys_n - 1].api_key))
+        resp->api_keys_n--;
+    return rc;
 }
 
 const char *caller_node_host(const struct caller *c, int32_t node, int *port)

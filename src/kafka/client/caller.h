@@ -44,7 +44,7 @@ int caller_group_coordinator(struct caller *c, struct slice group, int32_t *node
                              struct strbuf *why) MUST_USE;
 /* The same of a transactional id. */
 int caller_txn_coordinator(struct caller *c, struct slice id, int32_t *node, struct strbuf *why) MUST_USE;
-/* What a node said it supports. */
+/* What a node said it supports, without moldau's own APIs. */
 int caller_api_versions(struct caller *c, int32_t node, const struct kp_api_versions_response **out,
                         struct strbuf *why) MUST_USE;
 /* Address of a known node, NULL if unknown. */

@@ -307,6 +307,10 @@ struct conf_topic {
     bool remote_storage_enable, remote_log_copy_disable, remote_log_delete_on_disable;
     bool message_timestamp_log_append; /* message.timestamp.type */
     bool errors_deadletterqueue_group_enable;
+    /* No settings, but the state of an import (ctl/imports.h). In the first imported_partitions, batches with
+     * a leader epoch below own_epoch come from another cluster. */
+    bool importing, hidden;
+    int32_t own_epoch, imported_partitions;
     enum conf_compression compression;
     int32_t compression_gzip_level, compression_lz4_level, compression_zstd_level;
     int32_t segment_bytes; /* internal.segment.bytes where that is set */

@@ -1,0 +1,58 @@
+/* Imported topics: topics whose batches come from another cluster, at their own offsets. Pure.
+ *
+ *   (no topic) --begin--> HIDDEN or READABLE --finish--> FINISHED
+ *   (a topic that the source had copied from here) --begin, take_over_below--> READABLE
+ *
+ * The state lies in ConfigRecords of resource type 0, which no API describes or alters, and which Apache
+ * Kafka ignores. docs/FORMATS.md lists the keys.
+ *
+ * Invariants
+ * 1. A partition's leader epoch is above that of every batch that was imported into it (part/import.h).
+ * 2. Finishing gives all partitions one leader epoch, own_epoch. Batches below it are imported ones.
+ * 3. own_epoch is far above the source's epochs, so the two clusters never use one epoch for different
+ *    records. That lets the old source find the divergence in the ordinary way (KIP-595).
+ * 4. A source's topic id is given out only once, since a broker that was away may still have its files. */
+#ifndef MOLDAU_IMPORTS_H
+#define MOLDAU_IMPORTS_H
+
+#include "ctl/ctl.h"
+#include "kp/alter_imports.h"
+#include "kp/import.h"
+
+/* A broker that registers with this feature can host imported topics. It is never finalized. */
+#define CTL_IMPORT_FEATURE "moldau.import"
+#define CTL_RESOURCE_OWN 0 /* ConfigResource.Type.UNKNOWN */
+
+/* The slices belong to the image. */
+struct import {
+    enum import_state state;
+    struct slice owner, source_cluster_id;
+    struct slice stopped; /* why nothing more is imported; null if the import goes on */
+    struct uuid source_id;
+    int32_t own_epoch, partitions_n; /* only when FINISHED; later partitions have nothing imported */
+};
+struct import import_of(const struct image *im, struct uuid topic_id);
+/* Returns the topic whose state a resource of type CTL_RESOURCE_OWN holds, or NULL. */
+struct image_topic *import_topic(const struct image *im, struct slice resource);
+static inline bool import_runs(const struct import *x)
+{
+    return x->state == IMPORT_HIDDEN || x->state == IMPORT_READABLE;
+}
+/* Adds what the import means for the topic's partitions to their settings. */
+void import_configure(const struct image *im, struct uuid topic_id, struct conf_topic *cfg);
+/* Returns a topic that is being imported, or NULL. */
+const struct image_topic *imports_running(const struct image *im);
+/* Returns ERR_UNSUPPORTED_VERSION with why if a registered broker other than `self` cannot take part. */
+int imports_check_brokers(const struct image *im, int32_t self, struct strbuf *why) MUST_USE;
+
+/* Decides a whole request. Fills out, with memory from a; a topic with an error adds no records. */
+void ctl_alter_imports(const struct image *im, struct ctl_now *now, const struct kp_alter_imports_request *q,
+                       struct arena *a, struct ctl_records *rs, struct kp_alter_imports_response *out);
+/* Makes a topic writable whose import runs. No imported batch has an epoch above source_epoch or its
+ * partition's leader epoch. Returns own_epoch. */
+int32_t ctl_finish_import(const struct image *im, const struct image_topic *t, int32_t source_epoch,
+                          struct ctl_records *rs);
+/* Adds the records that go with the deletion of a topic. */
+void ctl_forget_import(const struct image *im, struct uuid topic_id, struct ctl_records *rs);
+
+#endif

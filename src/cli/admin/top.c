@@ -96,22 +96,40 @@ static void text_print(const struct view *v, const struct top_sample *s, const s
 }
 
 /* ---- JSON ---- */
-static json_t *rows_json(enum top_list list, const struct top_rows *rows, size_t limit)
+static void rates_set(json_t *row, const double *rates, int n)
 {
     static const char *const fields[TOP_MEASURES_N] = {"records_in_per_s", "bytes_in_per_s",
                                                        "bytes_out_per_s", "requests_per_s"};
+    for (int m = 0; m < n; m++)
+        json_object_set_new(row, fields[m], rates[m] < 0 ? json_null() : json_real(rates[m]));
+}
+
+static json_t *brokers_json(const struct top_sample *before, const struct top_sample *now)
+{
+    json_t *all = json_array();
+    for (int32_t i = 0; i < now->brokers_n + now->silent_n; i++) {
+        double rates[TOP_MEASURES_N] = {-1, -1, -1, -1};
+        if (i < now->brokers_n) top_broker_rates(before, &now->brokers[i], rates);
+        int32_t id = i < now->brokers_n ? now->brokers[i].id : now->silent[i - now->brokers_n];
+        rates_set(report_add(all, "{s:i}", "id", id), rates, TOP_REQUESTS);
+    }
+    return all;
+}
+
+static json_t *rows_json(enum top_list list, const struct top_rows *rows, size_t limit)
+{
     json_t *all = json_array();
     for (const struct top_row *r = rows->v; json_array_size(all) < min_size(limit, rows->n); r++) {
         json_t *row = report_add(all, "{s:o}", list < TOP_CLIENTS ? "topic" : "user", report_text(r->name));
         if (list == TOP_PARTITIONS) json_object_set_new(row, "partition", json_integer(r->partition));
         if (list == TOP_CLIENTS) json_object_set_new(row, "client_id", report_text(r->client_id));
-        for (int m = 0; m < (list < TOP_CLIENTS ? TOP_REQUESTS : TOP_MEASURES_N); m++)
-            json_object_set_new(row, fields[m], r->rates[m] < 0 ? json_null() : json_real(r->rates[m]));
+        rates_set(row, r->rates, list < TOP_CLIENTS ? TOP_REQUESTS : TOP_MEASURES_N);
     }
     return all;
 }
 
-static void json_print(const struct view *v, const struct top_sample *s, const struct top_rows *lists)
+static void json_print(const struct view *v, const struct top_sample *before, const struct top_sample *s,
+                       const struct top_rows *lists)
 {
     json_t *all = json_object();
     for (int l = 0; l < TOP_LISTS_N; l++)
@@ -119,6 +137,7 @@ static void json_print(const struct view *v, const struct top_sample *s, const s
                             l >= TOP_CLIENTS && !sample_has_clients(s)
                                 ? json_null()
                                 : rows_json((enum top_list)l, &lists[l], v->limit ? (size_t)v->limit : ROWS));
+    json_object_set_new(all, "brokers", brokers_json(before, s));
     json_object_set_new(all, "notes", report_lines(strbuf_cstr(&s->notes)));
     report_print("o", all);
 }
@@ -127,7 +146,7 @@ static void view_show(const struct view *v, const struct top_sample *before, str
 {
     struct top_rows lists[TOP_LISTS_N] = {0};
     top_rates(before, now, lists);
-    if (v->json) json_print(v, now, lists);
+    if (v->json) json_print(v, before, now, lists);
     else text_print(v, now, lists);
     for (int l = 0; l < TOP_LISTS_N; l++) free(lists[l].v);
     if (fflush(stdout)) cli_die("moldau top: cannot write the output");

@@ -31,6 +31,7 @@ struct top_sample {
     struct arena arena;
     struct top_broker *brokers; /* those that responded */
     int32_t brokers_n;
+    int32_t *silent, silent_n; /* the ids of the others */
     struct strbuf notes; /* what is missing and why, a sentence a line */
 };
 struct top_row {
@@ -52,5 +53,8 @@ void top_sample_clear(struct top_sample *s);
 int top_reading_cmp(const void *a, const void *b);
 /* The rows borrow their names from `now`, to whose notes this may add. Idle ones are left out. */
 void top_rates(const struct top_sample *before, struct top_sample *now, struct top_rows lists[TOP_LISTS_N]);
+/* The sum of a broker's partitions, idle or not. */
+void top_broker_rates(const struct top_sample *before, const struct top_broker *now,
+                      double rates[TOP_MEASURES_N]);
 
 #endif

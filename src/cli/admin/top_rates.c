@@ -111,13 +111,35 @@ static void broker_compare(const struct top_broker *before, const struct top_bro
     rows_add(&lists[TOP_USERS], others);
 }
 
+/* NULL if the broker was missing then, or has restarted since. */
+static const struct top_broker *broker_before(const struct top_sample *before, const struct top_broker *now)
+{
+    for (const struct top_broker *b = before->brokers; b < before->brokers + before->brokers_n; b++)
+        if (b->id == now->id && uuid_eq(b->incarnation, now->incarnation)) return b;
+    return NULL;
+}
+
+void top_broker_rates(const struct top_sample *before, const struct top_broker *now,
+                      double rates[TOP_MEASURES_N])
+{
+    const struct top_broker *was = broker_before(before, now);
+    struct top_rows lists[TOP_LISTS_N] = {0};
+    if (was) broker_compare(was, now, lists);
+    for (int m = 0; m < TOP_MEASURES_N; m++) {
+        rates[m] = !was || (m >= TOP_BYTES_OUT && uuid_is_zero(now->incarnation)) ? -1 : 0;
+        for (size_t i = 0; rates[m] >= 0 && i < lists[TOP_PARTITIONS].n; i++) {
+            double more = lists[TOP_PARTITIONS].v[i].rates[m];
+            rates[m] = more < 0 ? -1 : rates[m] + more;
+        }
+    }
+    for (int l = 0; l < TOP_LISTS_N; l++) free(lists[l].v);
+}
+
 void top_rates(const struct top_sample *before, struct top_sample *now, struct top_rows lists[TOP_LISTS_N])
 {
     for (int32_t i = 0; i < now->brokers_n; i++) {
-        const struct top_broker *b = &now->brokers[i], *was = NULL;
-        for (int32_t k = 0; k < before->brokers_n; k++)
-            if (before->brokers[k].id == b->id) was = &before->brokers[k];
-        if (was && uuid_eq(was->incarnation, b->incarnation)) broker_compare(was, b, lists);
+        const struct top_broker *b = &now->brokers[i], *was = broker_before(before, b);
+        if (was) broker_compare(was, b, lists);
         else strbuf_printf(&now->notes, "Broker %d has just appeared, so its traffic is missing.\n", b->id);
     }
     for (int l = 0; l < TOP_LISTS_N; l++) rows_finish(&lists[l]);

@@ -133,6 +133,7 @@ int top_sample_take(struct admin *a, struct top_sample *out)
     int rc = caller_metadata(&a->c, NULL, -1, &s.meta, &a->why);
     if (rc) return rc;
     out->brokers = arena_zalloc(&out->arena, (size_t)s.meta.brokers_n, sizeof *out->brokers);
+    out->silent = arena_zalloc(&out->arena, (size_t)s.meta.brokers_n, sizeof *out->silent);
     for (int32_t i = 0; i < s.meta.brokers_n; i++) {
         struct top_broker b = {.id = s.meta.brokers[i].node_id};
         strbuf_reset(&a->why);
@@ -140,6 +141,7 @@ int top_sample_take(struct admin *a, struct top_sample *out)
         else {
             strbuf_printf(&out->notes, "Broker %d does not respond, so its traffic is missing: %s.\n", b.id,
                           strbuf_cstr(&a->why));
+            out->silent[out->silent_n++] = b.id;
             free(b.readings);
         }
     }

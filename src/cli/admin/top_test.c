@@ -64,3 +64,17 @@ TEST(evicted_clients_remain_in_the_total)
     CHECK(lists[TOP_USERS].v[0].rates[TOP_BYTES_IN] == 35);
     CHECK(!lists[TOP_USERS].v[1].name.p && lists[TOP_USERS].v[1].rates[TOP_BYTES_IN] == 15);
 }
+
+TEST(a_broker_is_idle_only_if_it_was_measured)
+{
+    struct top_reading a[] = {partition(0, 10, 100, 0)},
+                       b[] = {partition(0, 20, 100, 0), partition(1, 2, 0, 0)};
+    struct top_broker was = {1, 1000, FIRST, a, 1, 1}, is = {1, 3000, FIRST, b, 2, 2};
+    const struct top_sample before = {.brokers = &was, .brokers_n = 1};
+    double rates[TOP_MEASURES_N];
+    top_broker_rates(&before, &is, rates);
+    CHECK(rates[TOP_RECORDS_IN] == 6 && rates[TOP_BYTES_OUT] == 0);
+    is.incarnation = SECOND;
+    top_broker_rates(&before, &is, rates);
+    CHECK(rates[TOP_RECORDS_IN] < 0 && rates[TOP_BYTES_OUT] < 0);
+}

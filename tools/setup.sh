@@ -5,7 +5,7 @@
 moldau_packages() {
     case $1 in
     build) echo gcc g++ make python3 libc6-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev librdkafka-dev libjansson-dev libmicrohttpd-dev libsqlite3-dev libyaml-dev libcurl4-openssl-dev libpcre2-dev libxxhash-dev libkrb5-dev ;;
-    test) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit pkg-config openssl libfaketime libsasl2-dev clang libclang-rt-14-dev kcat wamerican zsh fish groff-base procps chromium systemd strace nftables debootstrap dpkg-dev podman runc containernetworking-plugins golang-github-containernetworking-plugin-dnsname dnsmasq-base docker-compose iptables iproute2 golang-go nodejs npm python3-venv ;;
+    test) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit pkg-config openssl libfaketime libsasl2-dev clang libclang-rt-14-dev kcat jq wamerican zsh fish groff-base procps chromium systemd strace nftables debootstrap dpkg-dev podman runc containernetworking-plugins golang-github-containernetworking-plugin-dnsname dnsmasq-base docker-compose iptables iproute2 golang-go nodejs npm python3-venv ;;
     checks) echo ccache git curl clang-tidy shellcheck ;;
     arm64) echo g++-aarch64-linux-gnu ;;
     amd64) echo g++-x86-64-linux-gnu ;;

@@ -1,14 +1,14 @@
 /* Descriptions and changes that are moldau commands. The console runs the command that it shows, so the two
  * cannot differ. A request chooses an action from the table and supplies values, never options. */
-#include "console/command_line.h"
+#include "console/editing.h"
 #include "base/props.h"
 #include "base/text.h"
+#include "console/secret.h"
 #include "os/blocking.h"
 #include "os/child.h"
 #include "records/json_text.h"
 
 #include <stdlib.h>
-#include <strings.h>
 
 #define OUTPUT_BYTES_MAX (32 << 20)
 #define LOOK_MS 15000
@@ -27,27 +27,9 @@ struct action {
 };
 
 /* ---- arguments ---- */
-static const char *required(struct command_line *c, const char *name)
-{
-    const char *text = ask_text(c->ask, name, "");
-    if (!*text) ask_fail(c->ask, 400, "%s is missing", name);
-    return text;
-}
-
-static long long number(struct command_line *c, const char *name, int64_t min)
-{
-    required(c, name);
-    return ask_number(c->ask, name, 0, min, INT64_MAX);
-}
-
-static void number_add(struct command_line *c, const char *option, int64_t min)
-{
-    command_line_option(c, option, arena_printf(&c->ask->arena, "%lld", number(c, option + 2, min)));
-}
-
 static void number_add_if_given(struct command_line *c, const char *option, int64_t min)
 {
-    if (ask_text(c->ask, option + 2, NULL)) number_add(c, option, min);
+    if (ask_text(c->ask, option + 2, NULL)) command_line_number(c, option, min);
 }
 
 static void input_take(struct command_line *c, const char *option, struct strbuf *text)
@@ -82,38 +64,6 @@ static void with_topic(struct command_line *c, const char *topic)
     command_line_option(c, "--topic", topic);
 }
 
-/* moldau topics takes a regular expression, in which a.b would also match a-b. */
-static void with_topic_pattern(struct command_line *c, const char *topic)
-{
-    struct strbuf pattern = {0};
-    for (; *topic; topic++) strbuf_printf(&pattern, "%s%c", *topic == '.' ? "\\" : "", *topic);
-    with_topic(c, strbuf_cstr(&pattern));
-    strbuf_fini(&pattern);
-}
-
-/* The page shows times and sizes with these units, so it takes them, too. Other text is left to the broker.
- */
-static const char *setting_value(struct ask *a, const char *name, const char *value)
-{
-    static const struct {
-        const char *ending, *unit;
-        int64_t worth;
-    } units[] = {{".ms", "ms", 1},          {".ms", "s", 1000},
-                 {".ms", "min", 60000},     {".ms", "h", 3600000},
-                 {".ms", "d", 86400000},    {".bytes", "B", 1},
-                 {".bytes", "KB", 1 << 10}, {".bytes", "MB", 1 << 20},
-                 {".bytes", "GB", 1 << 30}, {".bytes", "TB", INT64_C(1) << 40}};
-    const char *ending = strrchr(name, '.'), *unit = value + strspn(value, "0123456789");
-    int64_t n;
-    if (!ending || !text_i64(slice_of(value, (size_t)(unit - value)), &n)) return value;
-    unit += strspn(unit, " ");
-    for (size_t i = 0; i < NELEMS(units); i++)
-        if (strcmp(ending, units[i].ending) == 0 && strcasecmp(unit, units[i].unit) == 0 &&
-            n <= INT64_MAX / units[i].worth)
-            return arena_printf(&a->arena, "%lld", (long long)n * units[i].worth);
-    return value;
-}
-
 static void with_new_topic(struct command_line *c, const char *topic)
 {
     struct props p;
@@ -133,19 +83,19 @@ static void with_new_topic(struct command_line *c, const char *topic)
 
 static void with_partition_count(struct command_line *c, const char *topic)
 {
-    with_topic_pattern(c, topic);
-    number_add(c, "--partitions", 1);
+    command_line_topic_pattern(c, topic);
+    command_line_number(c, "--partitions", 1);
 }
 
 static void with_setting(struct command_line *c, const char *topic)
 {
-    const char *name = required(c, "name"), *value = ask_text(c->ask, "value", NULL);
     with_topic(c, topic);
-    if (!value) command_line_option(c, "--delete-config", name);
-    else
-        command_line_option(c, "--add-config",
-                            arena_printf(&c->ask->arena, strchr(value, ',') ? "%s=[%s]" : "%s=%s", name,
-                                         setting_value(c->ask, name, value)));
+    with_setting_value(c, ask_required(c->ask, "name"), ask_text(c->ask, "value", NULL));
+}
+
+static void with_topic_list(struct command_line *c, const char *topic)
+{
+    command_line_option(c, "--topic-list", topic);
 }
 
 static void with_cuts(struct command_line *c, const char *topic)
@@ -155,7 +105,7 @@ static void with_cuts(struct command_line *c, const char *topic)
 
 static void with_election(struct command_line *c, const char *topic)
 {
-    command_line_option(c, "--election-type", required(c, "type"));
+    command_line_option(c, "--election-type", ask_required(c->ask, "type"));
     partitions_add(c, "--path-to-json-file", topic, NULL);
 }
 
@@ -194,7 +144,7 @@ static void with_offsets(struct command_line *c, const char *group)
 
 static void with_goal(struct command_line *c, const char *group)
 {
-    const char *goal = required(c, "goal"), *topic = ask_text(c->ask, "topic", NULL);
+    const char *goal = ask_required(c->ask, "goal"), *topic = ask_text(c->ask, "topic", NULL);
     bool streams = is_type(c->ask, "streams");
     with_group(c, group);
     if (topic)
@@ -202,8 +152,8 @@ static void with_goal(struct command_line *c, const char *group)
     else command_line_words(c, streams ? "--all-input-topics" : "--all-topics");
     if (strcmp(goal, "earliest") == 0) command_line_words(c, "--to-earliest");
     else if (strcmp(goal, "latest") == 0) command_line_words(c, "--to-latest");
-    else if (strcmp(goal, "time") == 0) command_line_option(c, "--to-datetime", required(c, "time"));
-    else if (strcmp(goal, "shift") == 0) number_add(c, "--shift-by", -INT64_MAX);
+    else if (strcmp(goal, "time") == 0) command_line_option(c, "--to-datetime", ask_required(c->ask, "time"));
+    else if (strcmp(goal, "shift") == 0) command_line_number(c, "--shift-by", -INT64_MAX);
     else command_line_words(c, "--to-current");
 }
 
@@ -211,32 +161,38 @@ static void with_goal(struct command_line *c, const char *group)
 static void with_broker(struct command_line *c, const char *name)
 {
     (void)name;
-    number_add(c, "--broker", 0);
+    command_line_number(c, "--broker", 0);
+}
+
+static void with_drained(struct command_line *c, const char *name)
+{
+    (void)name;
+    command_line_drained(c);
 }
 
 static void with_broker_id(struct command_line *c, const char *name)
 {
     (void)name;
-    number_add(c, "--broker-id", 0);
+    command_line_number(c, "--broker-id", 0);
 }
 
 static void with_transaction(struct command_line *c, const char *name)
 {
     (void)name;
-    command_line_option(c, "--transactional-id", required(c, "id"));
+    command_line_option(c, "--transactional-id", ask_required(c->ask, "id"));
 }
 
 static void with_producer(struct command_line *c, const char *name)
 {
     (void)name;
-    command_line_option(c, "--transactionalId", required(c, "id"));
+    command_line_option(c, "--transactionalId", ask_required(c->ask, "id"));
 }
 
 static void with_transaction_start(struct command_line *c, const char *topic)
 {
     with_topic(c, topic);
-    number_add(c, "--partition", 0);
-    number_add(c, "--start-offset", 0);
+    command_line_number(c, "--partition", 0);
+    command_line_number(c, "--start-offset", 0);
 }
 
 static const struct action actions[] = {
@@ -254,7 +210,10 @@ static const struct action actions[] = {
     {"transactions", ROLE_SEE, OF_CLUSTER, "transactions", "list", NULL},
     {"transaction", ROLE_SEE, OF_CLUSTER, "transactions", "describe", with_transaction},
     {"hanging", ROLE_SEE, OF_CLUSTER, "transactions", "find-hanging", with_broker_id},
-    {"partitions", ROLE_SEE, OF_TOPIC, "topics", "--describe", with_topic_pattern},
+    {"plan-balance", ROLE_SEE, OF_CLUSTER, "balance", "", NULL},
+    {"plan-drain", ROLE_SEE, OF_CLUSTER, "drain", "", with_drained},
+    {"partition-sizes", ROLE_SEE, OF_TOPIC, "log-dirs", "--describe", with_topic_list},
+    {"partitions", ROLE_SEE, OF_TOPIC, "topics", "--describe", command_line_topic_pattern},
     {"topic-settings", ROLE_SEE, OF_TOPIC, "configs", "--describe --all", with_topic},
     {"members", ROLE_SEE, OF_GROUP, NULL, "--describe", with_group},
     {"plan-offsets", ROLE_WORK, OF_GROUP, NULL, "--reset-offsets --dry-run --export", with_goal},
@@ -262,7 +221,7 @@ static const struct action actions[] = {
     {"set-offsets", ROLE_WORK, OF_GROUP, NULL, "--reset-offsets --execute", with_offsets},
     {"delete-group", ROLE_ADMINISTER, OF_GROUP, NULL, "--delete", with_group},
     {"create-topic", ROLE_ADMINISTER, OF_TOPIC, "topics", "--create", with_new_topic},
-    {"delete-topic", ROLE_ADMINISTER, OF_TOPIC, "topics", "--delete", with_topic_pattern},
+    {"delete-topic", ROLE_ADMINISTER, OF_TOPIC, "topics", "--delete", command_line_topic_pattern},
     {"add-partitions", ROLE_ADMINISTER, OF_TOPIC, "topics", "--alter", with_partition_count},
     {"change-setting", ROLE_ADMINISTER, OF_TOPIC, "configs", "--alter", with_setting},
     {"delete-records", ROLE_ADMINISTER, OF_TOPIC, "delete-records", "", with_cuts},
@@ -271,6 +230,13 @@ static const struct action actions[] = {
     {"abort-transaction", ROLE_ADMINISTER, OF_TOPIC, "transactions", "abort", with_transaction_start},
     {"elect-all", ROLE_ADMINISTER, OF_CLUSTER, "leader-election",
      "--election-type preferred --all-topic-partitions", NULL},
+    {"undo-drain", ROLE_ADMINISTER, OF_CLUSTER, "drain", "--undo", with_broker},
+    {"change-broker-setting", ROLE_ADMINISTER, OF_CLUSTER, "configs", "--alter", with_broker_setting},
+    {"add-acl", ROLE_ADMINISTER, OF_CLUSTER, "acls", "--add", with_acl},
+    {"remove-acl", ROLE_ADMINISTER, OF_CLUSTER, "acls", "--remove --force", with_acl},
+    {"set-password", ROLE_ADMINISTER, OF_CLUSTER, "configs", "--alter", with_password},
+    {"delete-user", ROLE_ADMINISTER, OF_CLUSTER, "configs", "--alter", without_password},
+    {"change-quota", ROLE_ADMINISTER, OF_CLUSTER, "configs", "--alter", with_quota},
     {"end-transaction", ROLE_ADMINISTER, OF_CLUSTER, "transactions", "forceTerminateTransaction",
      with_producer},
 };
@@ -292,7 +258,8 @@ static bool patience_over(void *arg)
  * prefixes. */
 static const char *complaint_of(struct ask *a, const struct os_child_run *r)
 {
-    static const char *const preambles[] = {"Exception: ", "command : ", "Error: "};
+    static const char *const preambles[] = {
+        "Exception: ", "command : ", "Error: ", "moldau drain: ", "moldau balance: "};
     const char *text = strstr(strbuf_cstr(&r->out), "Error");
     if (!text) text = strbuf_cstr(r->err.n ? &r->err : &r->out);
     for (size_t i = 0; i < NELEMS(preambles); i++)
@@ -323,6 +290,10 @@ static void command_run(struct ask *a, const struct command_line *c, bool json)
                              .arg = &patience};
     struct slice value;
     int rc = os_child_run(&r);
+    if (c->secret) {
+        secret_scrub(&r.out, c->secret);
+        secret_scrub(&r.err, c->secret);
+    }
     if (rc == ERR_REQUEST_TIMED_OUT)
         ask_fail(a, 504, "the cluster did not respond in time%s",
                  a->changes ? "; the change may still happen" : "");
@@ -345,8 +316,8 @@ static void action_run(struct ask *a, const struct action *x)
                              : is_type(a, "streams") ? "streams-groups"
                                                      : "consumer-groups";
     command_line_init(&c, a, x->tool ? x->tool : group_tool);
-    const char *name = x->scope == OF_TOPIC   ? ask_topic(a, required(&c, "topic"), x->role)
-                       : x->scope == OF_GROUP ? required(&c, "group")
+    const char *name = x->scope == OF_TOPIC   ? ask_topic(a, ask_required(a, "topic"), x->role)
+                       : x->scope == OF_GROUP ? ask_required(a, "group")
                                               : "";
     if (!ask_needs(a, x->role, name)) return;
     command_line_words(&c, x->words);

@@ -34,6 +34,13 @@ const char *ask_text(struct ask *a, const char *name, const char *otherwise)
     return json_string_length(v) ? json_string_value(v) : otherwise;
 }
 
+const char *ask_required(struct ask *a, const char *name)
+{
+    const char *text = ask_text(a, name, "");
+    if (!*text) ask_fail(a, 400, "%s is missing", name);
+    return text;
+}
+
 int64_t ask_number(struct ask *a, const char *name, int64_t otherwise, int64_t min, int64_t max)
 {
     const char *text = ask_text(a, name, NULL);
@@ -61,6 +68,14 @@ bool ask_needs(struct ask *a, enum role role, const char *name)
         ask_fail(a, 403, "this needs the role \"%s\" for %.250s", role_name(role),
                  *name ? name : "the whole cluster");
     return !a->status;
+}
+
+void ask_dispatch(struct ask *a, const struct ask_action *actions, const char *name)
+{
+    const char *wanted = ask_text(a, "action", "");
+    while (actions->name && strcmp(actions->name, wanted) != 0) actions++;
+    if (!actions->name) ask_fail(a, 400, "there is no such action");
+    else if (ask_needs(a, actions->role, name)) actions->run(a);
 }
 
 const char *ask_topic(struct ask *a, const char *topic, enum role role)

@@ -60,6 +60,17 @@ void audit_end(struct ask *a, const char *action, const char *detail)
     audit_write(a, action, outcome, a->status && !*detail ? strbuf_cstr(&a->why) : detail);
 }
 
+bool audit_change(struct ask *a, const char *command)
+{
+    if (!a->status) ask_put(a, "{s:o}", "command", json_of_text(slice_cstr(command)));
+    return !ask_flag(a, "preview") && audit_begin(a, ask_text(a, "action", ""), command);
+}
+
+void audit_changed(struct ask *a, const char *name)
+{
+    audit_end(a, ask_text(a, "action", ""), a->status ? "" : name);
+}
+
 void audit_read(struct ask *a)
 {
     const struct setup *s = a->console->setup;

@@ -197,6 +197,8 @@ static void links_close(struct cluster *c, int64_t used_before_ms)
 void cluster_upkeep(struct cluster *c)
 {
     links_close(c, os_mono_ms(c->console->shard.os) - LINK_IDLE_MS);
+    traffic_upkeep(c->traffic);
+    moving_upkeep(c->moving);
 }
 
 /* ---- the whole ---- */
@@ -206,6 +208,9 @@ int cluster_init(struct cluster *c, struct strbuf *why)
         .listed = on_listed, .groups_listed = on_groups_listed, .groups_looked = on_groups_looked, .arg = c};
     c->crew.free = CLUSTER_WORKERS;
     c->brokers = json_array();
+    c->traffic = traffic_new(c);
+    c->sizes = sizes_new(c);
+    c->moving = moving_new(c);
     c->patience.fire = waiting_release;
     c->links = xcalloc(1, sizeof *c->links);
     list_init(&c->crew.queue);
@@ -231,6 +236,9 @@ void cluster_fini(struct cluster *c)
     timer_cancel(&c->console->shard, &c->patience);
     links_close(c, INT64_MAX);
     if (c->watch) watch_free(c->watch);
+    traffic_free(c->traffic);
+    sizes_free(c->sizes);
+    moving_free(c->moving);
     groups_fini(&c->groups);
     groups_fini(&c->arriving);
     json_decref(c->id);

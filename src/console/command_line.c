@@ -27,6 +27,27 @@ void command_line_option(struct command_line *c, const char *option, const char 
     word_add(c, slice_cstr(value));
 }
 
+void command_line_number(struct command_line *c, const char *option, int64_t min)
+{
+    ask_required(c->ask, option + 2);
+    long long n = ask_number(c->ask, option + 2, 0, min, INT64_MAX);
+    command_line_option(c, option, arena_printf(&c->ask->arena, "%lld", n));
+}
+
+void command_line_topic_pattern(struct command_line *c, const char *topic)
+{
+    struct strbuf pattern = {0};
+    for (; *topic; topic++) strbuf_printf(&pattern, "%s%c", *topic == '.' ? "\\" : "", *topic);
+    command_line_option(c, "--topic", strbuf_cstr(&pattern));
+    strbuf_fini(&pattern);
+}
+
+void command_line_drained(struct command_line *c)
+{
+    command_line_number(c, "--broker", 0);
+    if (ask_flag(c->ask, "allow-fewer-racks")) command_line_words(c, "--allow-fewer-racks");
+}
+
 void command_line_init(struct command_line *c, struct ask *a, const char *tool)
 {
     *c = (struct command_line){.ask = a};
@@ -49,7 +70,8 @@ const char *command_line_show(const struct command_line *c)
     struct strbuf b = {0};
     size_t n;
     if (c->input) strbuf_add_cstr(&b, "printf '%s\\n'");
-    for (const char *p = c->input; p && *p; p += n + (p[n] == '\n')) {
+    if (c->secret) strbuf_printf(&b, " \"%s${SECRET//\\\\/\\\\\\\\}\"", c->secret_prefix);
+    for (const char *p = c->secret ? NULL : c->input; p && *p; p += n + (p[n] == '\n')) {
         n = strcspn(p, "\n");
         text_add_shell_word(&b, slice_of(p, n));
     }

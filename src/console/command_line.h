@@ -10,12 +10,20 @@ struct command_line {
     char **argv;     /* ends with NULL */
     size_t n, cap;
     const char *input; /* may be NULL */
+    /* If the input is a prefix and a secret, the shown command has $SECRET instead. */
+    const char *secret, *secret_prefix;
 };
 void command_line_init(struct command_line *c, struct ask *a, const char *tool);
 /* Fixed words, separated by spaces. */
 void command_line_words(struct command_line *c, const char *words);
 /* Adds nothing if value is NULL. */
 void command_line_option(struct command_line *c, const char *option, const char *value);
+/* The request's member that is named like the option; it is required. */
+void command_line_number(struct command_line *c, const char *option, int64_t min);
+/* moldau topics takes a regular expression, in which a.b would also match a-b. */
+void command_line_topic_pattern(struct command_line *c, const char *topic);
+/* What moldau drain is to empty, for its plan and for its run. */
+void command_line_drained(struct command_line *c);
 /* The cluster's registry, without a login that its URL may contain. */
 void command_line_registry(struct command_line *c);
 /* Returns the text, and adds it to the response. */

@@ -94,6 +94,20 @@ static int listener_start(struct console *c, struct arena *a, struct web **out, 
     return 0;
 }
 
+static int upstreams_check(const struct setup_cluster *c, struct strbuf *why)
+{
+    const char *const urls[][2] = {{"connect", c->connect}, {"services", c->services}, {"msk", c->msk}};
+    for (size_t i = 0; i < NELEMS(urls); i++) {
+        const char *url = urls[i][1];
+        if (url &&
+            ((strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) || strchr(url, ','))) {
+            strbuf_printf(why, "%s must be one URL that begins with http:// or https://", urls[i][0]);
+            return ERR_INVALID_CONFIG;
+        }
+    }
+    return c->connect || c->services || c->msk ? http_load(why) : 0;
+}
+
 static int console_init(struct console *c, struct strbuf *why)
 {
     const struct setup *s = c->setup;
@@ -122,6 +136,7 @@ static int console_init(struct console *c, struct strbuf *why)
     for (size_t i = 0; rc == 0 && i < s->clusters_n; i++) {
         c->clusters[i] = (struct cluster){.console = c, .setup = &s->clusters[i]};
         rc = cluster_init(&c->clusters[i], why);
+        if (rc == 0) rc = upstreams_check(&s->clusters[i], why);
     }
     return rc;
 }
@@ -140,8 +155,10 @@ static void console_serve(struct console *c, struct web *web, struct os_msg *sto
     atomic_store(&c->stopping, true);
     timer_cancel(&c->shard, &c->upkeep);
     web_stop(web);
-    while (web_busy(web) || history_busy(c->history))
+    while (web_busy(web) || history_busy(c->history) || c->background) {
+        for (size_t i = 0; i < c->setup->clusters_n; i++) moving_upkeep(c->clusters[i].moving);
         shard_turn(&c->shard, os_mono_ns(c->shard.os) + 1000000);
+    }
     web_free(web);
 }
 
@@ -156,7 +173,8 @@ int console_run(const struct setup *setup, struct strbuf *why)
     os_share_heap();
     os_files_private();
     /* The last three are for the history and for name lookups. */
-    struct os_pool *pool = os_linux_pool_new((int)setup->clusters_n * CLUSTER_WORKERS + LOGIN_WORKERS + 3);
+    struct os_pool *pool = os_linux_pool_new((int)setup->clusters_n * (CLUSTER_WORKERS + CLUSTER_BACKGROUND) +
+                                             LOGIN_WORKERS + 3);
     c->setup = setup;
     shard_init(&c->shard, 0, 1, peers, os_linux_new(pool));
     int rc = console_init(c, why);

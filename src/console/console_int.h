@@ -23,6 +23,7 @@
 #include <stdatomic.h>
 
 #define CLUSTER_WORKERS 6 /* a cluster that hangs cannot take those of another */
+#define CLUSTER_BACKGROUND 2 /* threads: its traffic and its sizes */
 #define LOGIN_WORKERS 2
 #define THROTTLES 1024
 
@@ -54,6 +55,9 @@ struct cluster {
     struct watch *watch;
     struct crew crew;
     struct link *links; /* idle ones */
+    struct traffic *traffic;
+    struct sizes *sizes;
+    struct moving *moving;
     json_t *id, *brokers;
     struct group_list groups, arriving;
     int64_t heard_ms;     /* wall clock; 0: never */
@@ -80,6 +84,7 @@ struct console {
         int failures;
         int64_t until_ms;
     } throttles[THROTTLES];
+    int background; /* jobs and commands that belong to no request; the console waits for them */
     atomic_bool stopping;
 };
 
@@ -109,6 +114,7 @@ struct ask {
     struct link *link;
     struct arena arena;
     bool changes; /* the cluster may have been changed */
+    int moving_pid; /* of the command that was moving replicas when the ask arrived; 0: none */
     /* ---- the response ---- */
     json_t *result;
     struct strbuf data; /* JSON that becomes result's member "data" without being parsed */
@@ -122,6 +128,8 @@ void ask_fail(struct ask *a, int status, const char *fmt, ...) PRINTF_LIKE(3, 4)
 bool ask_ok(struct ask *a, int rc);
 /* A member of the request; `otherwise` if it is missing or empty. A wrong type fails the ask. */
 const char *ask_text(struct ask *a, const char *name, const char *otherwise);
+/* Fails the ask, and returns "", if it is missing or empty. */
+const char *ask_required(struct ask *a, const char *name);
 int64_t ask_number(struct ask *a, const char *name, int64_t otherwise, int64_t min, int64_t max);
 bool ask_flag(const struct ask *a, const char *name);
 /* Fails the ask unless the name is a valid topic's for which the person has the role. */
@@ -129,6 +137,13 @@ const char *ask_topic(struct ask *a, const char *topic, enum role role);
 enum role ask_role(const struct ask *a, const char *name);
 /* False if the ask has failed, now or before. */
 bool ask_needs(struct ask *a, enum role role, const char *name);
+struct ask_action {
+    const char *name; /* NULL ends a table */
+    enum role role;
+    void (*run)(struct ask *a);
+};
+/* Runs the request's "action" if the person has its role for the name. */
+void ask_dispatch(struct ask *a, const struct ask_action *actions, const char *name);
 /* Adds members, given as for json_pack, to the response. */
 void ask_put(struct ask *a, const char *format, ...);
 /* Nobody waits for the response any more. */
@@ -165,6 +180,10 @@ int audit_check(const struct setup *s, struct strbuf *why) MUST_USE;
 bool audit_begin(struct ask *a, const char *action, const char *detail);
 /* Records the outcome. An empty detail stands for the reason of the failure. */
 void audit_end(struct ask *a, const char *action, const char *detail);
+/* For the request's "action": adds its command to the response, and returns whether to carry it out, which
+ * is not so for a preview or after a failure. audit_changed must follow then. */
+bool audit_change(struct ask *a, const char *command) MUST_USE;
+void audit_changed(struct ask *a, const char *name);
 void audit_read(struct ask *a);
 
 /* ---- logins.c and oidc.c ---- */
@@ -198,13 +217,39 @@ void lags_group(struct ask *a);
 void lags_history(struct ask *a);
 void lags_record(struct console *c);
 
-/* ---- on a worker: actions.c, reading.c, writing.c, subjects.c ---- */
+void settings_describe(struct ask *a); /* editing.c */
+
+/* ---- traffic.c, sizes.c and moving.c: on the loop. They are freed when nothing is in the background ---- */
+struct traffic *traffic_new(struct cluster *c);
+void traffic_free(struct traffic *t);
+void traffic_upkeep(struct traffic *t);
+void traffic_read(struct ask *a);
+struct sizes *sizes_new(struct cluster *c);
+void sizes_free(struct sizes *s);
+/* Asks for new sizes if they are old. Returns whether some are on their way. */
+bool sizes_refresh(struct sizes *s);
+/* -1: unknown. */
+int64_t sizes_of(const struct sizes *s, const char *topic);
+struct moving *moving_new(struct cluster *c);
+void moving_free(struct moving *m);
+void moving_upkeep(struct moving *m);
+void moving_read(struct ask *a);
+void moving_admit(struct ask *a);
+void moving_audit(struct ask *a); /* on a worker */
+void moving_start(struct ask *a);
+
+/* ---- on a worker: actions.c, reading.c, writing.c, subjects.c, scaling.c, msk.c, connectors.c ---- */
+void scaling_run(struct ask *a);
+void msk_clusters_run(struct ask *a);
+void connectors_run(struct ask *a);
+void subjects_change(struct ask *a);
 void actions_run(struct ask *a);
 void reading_page(struct ask *a);
 void reading_download(struct ask *a);
 void writing_upload(struct ask *a);
 void writing_send_back(struct ask *a);
 void subjects_read(struct ask *a);
+void subjects_add_topics(struct ask *a);
 /* Whether the person may see a subject that has this schema. */
 bool subjects_show_id(struct ask *a, int32_t id);
 

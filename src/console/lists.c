@@ -103,9 +103,10 @@ static json_t *topic_row(struct ask *a, const void *item)
 {
     const struct watched_topic *t = item;
     struct topic_facts f = topic_facts(a->cluster, t);
-    return json_pack("{s:o, s:i, s:i, s:o, s:f, s:i, s:i}", "name", json_of_text(t->name), "partitions",
+    return json_pack("{s:o, s:i, s:i, s:o, s:f, s:i, s:i, s:o}", "name", json_of_text(t->name), "partitions",
                      t->partitions_n, "replicas", t->replicas_n, "records", json_of_count(f.records), "rate",
-                     f.rate, "under_replicated", t->under_replicated, "offline", f.offline);
+                     f.rate, "under_replicated", t->under_replicated, "offline", f.offline, "bytes",
+                     json_of_count(sizes_of(a->cluster->sizes, topic_name(t))));
 }
 
 static double topic_rank(const struct cluster *c, const struct watched_topic *t, const char *column)
@@ -113,6 +114,7 @@ static double topic_rank(const struct cluster *c, const struct watched_topic *t,
     if (strcmp(column, "name") == 0) return 0;
     if (strcmp(column, "partitions") == 0) return t->partitions_n;
     if (strcmp(column, "replicas") == 0) return t->replicas_n;
+    if (strcmp(column, "bytes") == 0) return (double)sizes_of(c->sizes, topic_name(t));
     struct topic_facts f = topic_facts(c, t);
     if (strcmp(column, "records") == 0) return (double)f.records;
     return strcmp(column, "rate") == 0 ? f.rate : f.offline * 1e6 + t->under_replicated;
@@ -135,6 +137,7 @@ void lists_topics(struct ask *a)
                *one = ask_text(a, "topic", NULL);
     bool internal = ask_flag(a, "internal") || *search;
     size_t n = 0, it = 0;
+    if (ask_flag(a, "sizes")) ask_put(a, "{s:b}", "measuring", sizes_refresh(a->cluster->sizes));
     if (one) {
         topic_put(a, one);
         return;

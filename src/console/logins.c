@@ -106,8 +106,10 @@ static json_t *cluster_describe(const struct person *p, const struct setup *s, c
             const char *prefix = p->accounts[i]->grants[k].prefix;
             json_object_set_new(roles, prefix, json_string(role_name(person_role(p, s, c, prefix))));
         }
-    return json_pack("{s:o, s:o, s:b, s:b}", "name", json_of_text(slice_cstr(c->name)), "roles", roles,
-                     "registry", c->registry != NULL, "read_only", s->read_only || c->read_only);
+    return json_pack("{s:o, s:o, s:b, s:b, s:b, s:b, s:b}", "name", json_of_text(slice_cstr(c->name)),
+                     "roles", roles, "registry", c->registry != NULL, "connect", c->connect != NULL,
+                     "services", c->services != NULL, "msk", c->msk != NULL, "read_only",
+                     s->read_only || c->read_only);
 }
 
 void session_describe(struct ask *a)

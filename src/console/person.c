@@ -30,16 +30,30 @@ bool person_is_auditor(const struct person *p, const struct setup *s)
     return role_granted(p, s, NULL, "") == ROLE_ADMINISTER;
 }
 
+static bool is_unmasked(const struct person *p, const struct setup *s, const struct setup_cluster *c,
+                        const char *topic)
+{
+    for (size_t i = 0; i < p->accounts_n; i++) {
+        const struct person alone = {.accounts = {p->accounts[i]}, .accounts_n = 1};
+        if (p->accounts[i]->unmasked && role_granted(&alone, s, c, topic)) return true;
+    }
+    return false;
+}
+
+bool person_is_masked(const struct person *p, const struct setup *s, const struct setup_cluster *c)
+{
+    for (size_t i = 0; i < s->masks_n; i++)
+        if (setup_mask_covers(&s->masks[i], s, c, NULL)) return !is_unmasked(p, s, c, "");
+    return false;
+}
+
 const struct mask *person_mask(const struct person *p, const struct setup *s, const struct setup_cluster *c,
                                const char *topic, struct arena *a)
 {
     struct mask *all = arena_zalloc(a, 1, sizeof *all);
     size_t n = 0;
     bool any = false;
-    for (size_t i = 0; i < p->accounts_n; i++) {
-        const struct person alone = {.accounts = {p->accounts[i]}, .accounts_n = 1};
-        if (p->accounts[i]->unmasked && role_granted(&alone, s, c, topic)) return NULL;
-    }
+    if (is_unmasked(p, s, c, topic)) return NULL;
     for (size_t i = 0; i < s->masks_n; i++) n += 2 * s->masks[i].fields.n;
     all->fields = arena_zalloc(a, n, sizeof *all->fields);
     for (size_t i = 0; i < s->masks_n; i++) {

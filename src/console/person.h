@@ -18,6 +18,8 @@ enum role person_role(const struct person *p, const struct setup *s, const struc
                       const char *name);
 /* Whether the person administers all clusters, even if they are read-only. */
 bool person_is_auditor(const struct person *p, const struct setup *s);
+/* Whether any mask of the cluster applies. Logs and errors may quote records of any topic. */
+bool person_is_masked(const struct person *p, const struct setup *s, const struct setup_cluster *c);
 /* NULL: nothing is hidden. mask_fini follows. */
 const struct mask *person_mask(const struct person *p, const struct setup *s, const struct setup_cluster *c,
                                const char *topic, struct arena *a);

@@ -13,9 +13,14 @@
     X(style, "style.css", "text/css; charset=utf-8")                                                         \
     X(icon, "icon.svg", "image/svg+xml")                                                                     \
     SCRIPT(X, main)                                                                                          \
-    SCRIPT(X, api) SCRIPT(X, dom) SCRIPT(X, format) SCRIPT(X, table) SCRIPT(X, dialog) SCRIPT(X, chart)      \
-        SCRIPT(X, cluster) SCRIPT(X, topics) SCRIPT(X, groups) SCRIPT(X, records) SCRIPT(X, transfer)        \
-            SCRIPT(X, schemas) SCRIPT(X, settings)
+    SCRIPT(X, api)                                                                                           \
+    SCRIPT(X, dom)                                                                                           \
+    SCRIPT(X, format)                                                                                        \
+    SCRIPT(X, table) SCRIPT(X, dialog) SCRIPT(X, chart) SCRIPT(X, cluster) SCRIPT(X, topics)                 \
+        SCRIPT(X, groups) SCRIPT(X, records) SCRIPT(X, transfer) SCRIPT(X, schemas) SCRIPT(X, settings)      \
+            SCRIPT(X, fields) SCRIPT(X, record) SCRIPT(X, logical) SCRIPT(X, scaling) SCRIPT(X, alarms)      \
+                SCRIPT(X, traffic) SCRIPT(X, moving) SCRIPT(X, access) SCRIPT(X, connect) SCRIPT(X, msk)     \
+                    SCRIPT(X, health)
 
 #define X(name, file, type) WEB_EMBED(console_page_##name, "src/console/page/" file)
 FILES(X)
@@ -38,7 +43,15 @@ static const struct call calls[] = {
     {"/api/download", CALL_CLUSTER | CALL_LINK, NULL, reading_download, NULL},
     {"/api/upload", CALL_CLUSTER | CALL_LINK, NULL, writing_upload, NULL},
     {"/api/send-back", CALL_CLUSTER | CALL_LINK, NULL, writing_send_back, NULL},
-    {"/api/subjects", CALL_CLUSTER | CALL_LINK, NULL, subjects_read, NULL},
+    {"/api/settings", CALL_CLUSTER, settings_describe, NULL, NULL},
+    {"/api/traffic", CALL_CLUSTER, traffic_read, NULL, NULL},
+    {"/api/moving", CALL_CLUSTER, moving_read, NULL, NULL},
+    {"/api/move", CALL_CLUSTER, moving_admit, moving_audit, moving_start},
+    {"/api/scaling", CALL_CLUSTER, NULL, scaling_run, NULL},
+    {"/api/msk", CALL_CLUSTER, NULL, msk_clusters_run, NULL},
+    {"/api/connect", CALL_CLUSTER, NULL, connectors_run, NULL},
+    {"/api/registry", CALL_CLUSTER | CALL_LINK, NULL, subjects_change, NULL},
+    {"/api/subjects", CALL_CLUSTER | CALL_LISTS | CALL_LINK, NULL, subjects_read, subjects_add_topics},
 };
 
 /* ---- workers ---- */

@@ -42,6 +42,11 @@ static const struct field cluster_fields[] = {
     FIELD("bootstrap-server", setup_cluster, bootstrap, TEXT, true),
     FIELD("command-config", setup_cluster, command_config, PATH, false),
     FIELD("registry", setup_cluster, registry, TEXT, false),
+    FIELD("connect", setup_cluster, connect, TEXT, false),
+    FIELD("services", setup_cluster, services, TEXT, false),
+    FIELD("msk", setup_cluster, msk, TEXT, false),
+    FIELD("aws-credentials", setup_cluster, aws_credentials, PATH, false),
+    FIELD("aws-region", setup_cluster, aws_region, TEXT, false),
     FIELD("read-only", setup_cluster, read_only, FLAG, false),
     {0},
 };

@@ -16,6 +16,8 @@ struct setup_texts {
 struct setup_cluster {
     const char *name, *bootstrap;
     const char *command_config, *registry; /* may be NULL */
+    const char *connect, *services, *msk;  /* URLs; may be NULL */
+    const char *aws_credentials, *aws_region; /* for the last two; may be NULL */
     bool read_only;
 };
 struct setup_grant {

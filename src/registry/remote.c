@@ -93,6 +93,12 @@ int remote_get(struct remote *r, const char *path, struct strbuf *body, struct s
     return remote_http_call(r->http, path, NULL, body, why);
 }
 
+int remote_send(struct remote *r, const char *method, const char *path, const char *request,
+                struct strbuf *body, struct strbuf *why)
+{
+    return remote_http_send(r->http, method, path, request, body, why);
+}
+
 static void path_of_subject(struct remote *r, const char *subject)
 {
     strbuf_reset(&r->path);

@@ -44,5 +44,8 @@ int remote_register(struct remote *r, const char *subject, const char *request, 
                     int32_t *id, struct strbuf *why) MUST_USE;
 /* path is percent-encoded and begins with a slash. The response is not cached. */
 int remote_get(struct remote *r, const char *path, struct strbuf *body, struct strbuf *why) MUST_USE;
+/* The same with any method. request is JSON, or NULL. */
+int remote_send(struct remote *r, const char *method, const char *path, const char *request,
+                struct strbuf *body, struct strbuf *why) MUST_USE;
 
 #endif

@@ -188,3 +188,12 @@ int remote_http_call(struct remote_http *h, const char *path, const char *reques
     strbuf_add_slice(rc ? why : body, strbuf_slice(rc ? &h->failure : &h->request.response));
     return rc;
 }
+
+int remote_http_send(struct remote_http *h, const char *method, const char *path, const char *request,
+                     struct strbuf *body, struct strbuf *why)
+{
+    h->request.method = method;
+    int rc = remote_http_call(h, path, request, body, why);
+    h->request.method = NULL;
+    return rc;
+}

@@ -14,4 +14,8 @@ void remote_http_free(struct remote_http *h);
 int remote_http_call(struct remote_http *h, const char *path, const char *request, struct strbuf *body,
                      struct strbuf *why) MUST_USE;
 
+/* The same with any method. */
+int remote_http_send(struct remote_http *h, const char *method, const char *path, const char *request,
+                     struct strbuf *body, struct strbuf *why) MUST_USE;
+
 #endif

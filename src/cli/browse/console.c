@@ -35,9 +35,16 @@ static int setup_make(struct setup *s, const struct cli_option *o, struct strbuf
     else if (path) rc = setup_read(s, path, strbuf_slice(&text), why);
     else {
         s->clusters = arena_alloc(&s->arena, sizeof *s->clusters);
-        s->clusters[s->clusters_n++] = (struct setup_cluster){
-            usage_value(o, "cluster", "local"), usage_value(o, "bootstrap-server", "localhost:9092"),
-            cli_value(o, "command-config"), cli_value(o, "registry"), false};
+        s->clusters[s->clusters_n++] =
+            (struct setup_cluster){.name = usage_value(o, "cluster", "local"),
+                                   .bootstrap = usage_value(o, "bootstrap-server", "localhost:9092"),
+                                   .command_config = cli_value(o, "command-config"),
+                                   .registry = cli_value(o, "registry"),
+                                   .connect = cli_value(o, "connect"),
+                                   .services = cli_value(o, "services"),
+                                   .msk = cli_value(o, "msk"),
+                                   .aws_credentials = cli_value(o, "aws-credentials"),
+                                   .aws_region = cli_value(o, "aws-region")};
     }
     s->listen = usage_value(o, "listen", s->listen);
     s->url = usage_value(o, "url", s->url);
@@ -64,6 +71,12 @@ int console_main(int argc, char **argv)
         USAGE_FLAG("read-only", "refuse every change"),
         USAGE_FLAG("no-login", "serve other machines although no users are configured"),
         USAGE_FLAG("hash-password", "read a password and print its hash for the file"),
+        USAGE_ADDED,
+        USAGE_VALUE("connect", "the URL of a Kafka Connect worker"),
+        USAGE_VALUE("services", "the URL of the moldau lag that has the cluster's alarms and services"),
+        USAGE_VALUE("msk", "the URL of the control plane of moldau up --msk"),
+        USAGE_VALUE("aws-credentials", "a file whose first key signs the requests to these two"),
+        USAGE_VALUE("aws-region", "the region of these requests (default: us-east-1)"),
         {0},
     };
     struct setup setup = {0};
@@ -73,7 +86,10 @@ int console_main(int argc, char **argv)
                 "usage: moldau console [--bootstrap-server HOST:PORT | --config FILE] [OPTION]...\nServes a "
                 "web console for any Kafka cluster.",
                 o, NULL, NULL);
-    for (size_t i = 0; strcmp(o[i].name, "config") != 0; i++) USAGE_AT_MOST_ONE(o, o[i].name, "config");
+    static const char *const of_cluster[] = {
+        "bootstrap-server", "command-config", "registry", "cluster", "connect", "services", "msk",
+        "aws-credentials",  "aws-region"};
+    for (size_t i = 0; i < NELEMS(of_cluster); i++) USAGE_AT_MOST_ONE(o, of_cluster[i], "config");
     logline_setup(LOG_WARN, os_write_stderr, os_boot_wall_ms);
     if (cli_given(o, "hash-password")) hash_print();
     else if ((rc = setup_make(&setup, o, &why)) == 0) rc = console_run(&setup, &why);

@@ -279,6 +279,12 @@ static void place_services(struct fleet *f)
     snprintf(f->served, sizeof f->served, "%s", msk_text(json_array_get(msk_clusters(&f->m), 0), "folder"));
     for (struct up_service *s = f->services.v; s < f->services.v + UP_SERVICES_N; s++)
         if (s->requested && !s->port) s->port = os_free_port();
+    char text[4200];
+    snprintf(text, sizeof text, "http://localhost:%u", f->port);
+    setenv(UP_CONSOLE_MSK, text, 1);
+    snprintf(text, sizeof text, "%s/" FLEET_KEYS, f->home);
+    setenv(UP_CONSOLE_KEYS, text, 1);
+    setenv(UP_CONSOLE_REGION, msk_text(f->m.state, "region"), 1);
 }
 
 /* The monitor logs in to the first cluster as its administrator. Consumers get its first open listener. */

@@ -135,6 +135,8 @@ void up_scaler_open(struct up_scaler *s, const struct up_scaler_setup *setup)
     logs_link(s, setup);
     umask(mask);
     setenv(SERVICES_BOOTSTRAP, setup->client_servers, 1);
+    setenv(UP_CONSOLE_SERVICES, arena_printf(&s->arena, "http://localhost:%u", s->port), 1);
+    setenv(UP_CONSOLE_KEYS, path_of(s, "credentials"), 1);
     if (setup->region) setenv("AWS_REGION", setup->region, 1);
     const char *const argv[] = {self,
                                 "lag",

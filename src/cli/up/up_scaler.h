@@ -7,6 +7,12 @@
 #include "os/child.h"
 
 #define UP_SCALER_POLL_MS 100
+/* The console's options for the scaler and for MSK's control plane. They are variables of the environment,
+ * because under --msk another process starts the console. */
+#define UP_CONSOLE_SERVICES "MOLDAU_UP_SERVICES"
+#define UP_CONSOLE_MSK "MOLDAU_UP_MSK"
+#define UP_CONSOLE_KEYS "MOLDAU_UP_KEYS"
+#define UP_CONSOLE_REGION "MOLDAU_UP_REGION"
 
 struct up_scaler {
     const char *file; /* NULL: there are no services, and the functions below do nothing */

@@ -17,6 +17,11 @@
 #define HOST "localhost:"
 #define URL "http://" HOST
 
+static char *const console_options[][2] = {{"--services", UP_CONSOLE_SERVICES},
+                                           {"--msk", UP_CONSOLE_MSK},
+                                           {"--aws-credentials", UP_CONSOLE_KEYS},
+                                           {"--aws-region", UP_CONSOLE_REGION}};
+
 void up_services_init(struct up_services *s, const struct cli_option *o)
 {
     static const struct {
@@ -58,16 +63,21 @@ static void service_start(struct up_service *x, const struct up_service *registr
     up_bootstrap(c, &bootstrap);
     snprintf(address, sizeof address, HOST "%u", x->port);
     snprintf(url, sizeof url, URL "%u", registry->port);
-    char *argv[11] = {(char *)program, (char *)x->name, "--bootstrap-server",
-                      bootstrap.s,     "--listen",      address},
-         **more = argv + 6;
+    char *argv[11 + 2 * NELEMS(console_options)] = {(char *)program, (char *)x->name, "--bootstrap-server",
+                                                    bootstrap.s,     "--listen",      address},
+                        **more = argv + 6;
     if (login) {
         *more++ = "--command-config";
         *more++ = login;
     }
     if (x != registry && registry->state == SERVICE_READY) {
         *more++ = "--registry";
-        *more = url;
+        *more++ = url;
+    }
+    for (size_t i = 0; x != registry && i < NELEMS(console_options); i++) {
+        if (!getenv(console_options[i][1])) continue;
+        *more++ = console_options[i][0];
+        *more++ = getenv(console_options[i][1]);
     }
     snprintf(old_log, sizeof old_log, "%s.1", log);
     (void)!os_rename(NULL, log, old_log); /* the first start has none */

@@ -89,7 +89,7 @@ export class Page {
       else if (!loadedAt) fill(content);
       fill(problem, error && notice(error.message + (loadedAt ? ` This is what was known ${duration(Date.now() - loadedAt)} ago.` : ""), "warn"));
       element.removeAttribute("aria-busy");
-      later(result?.refreshing && !result.trouble ? 400 : 1000 * (error ? 5 : seconds));
+      later((result?.refreshing || result?.measuring) && !result.trouble ? 400 : 1000 * (error ? 5 : seconds));
     };
     this.#parts.push(element.refresh);
     element.refresh();

@@ -17,11 +17,11 @@ function runs(points, gap) {
   return all;
 }
 
-/** element.show(points, gap) takes [milliseconds, value] in the order of time. */
+/** element.show(points, gap, limits) takes [milliseconds, value] in the order of time. A limit is a line: {value, label, tone}. */
 export function chart(title, format, axisFormat, units) {
-  const plot = svg("svg", { role: "img", tabindex: 0 }), readout = h("span.quiet", "No values yet"), dot = svg("circle", { r: 4 });
-  const element = h("figure.chart.stack.tight", h("figcaption.row", h("h3.grow", title), readout), plot);
-  let points = [], gap, chosen, x, y;
+  const plot = svg("svg", { role: "img", tabindex: 0 }), readout = h("span.quiet", "No values yet"), dot = svg("circle", { r: 4 }), legend = h(".row");
+  const element = h("figure.chart.stack.tight", h("figcaption.row", h("h3.grow", title), readout), plot, legend);
+  let points = [], limits = [], gap, chosen, x, y;
 
   function choose(index) {
     if (!points.length || !x) return;
@@ -32,7 +32,7 @@ export function chart(title, format, axisFormat, units) {
   }
 
   function draw() {
-    const right = plot.clientWidth - 6, max = Math.max(0, ...points.map(([, value]) => value)), top = ceiling(max, units);
+    const right = plot.clientWidth - 6, max = Math.max(0, ...points.map(([, value]) => value)), top = ceiling(Math.max(max, ...limits.map((limit) => limit.value)), units);
     const end = points.at(-1)?.[0] ?? Date.now(), start = Math.min(points[0]?.[0] ?? end, end - 120000);
     plot.ariaLabel = points.length ? `${title}: from ${format(points[0][1])} to ${format(points.at(-1)[1])}, at most ${format(max)}` : `${title}: no values yet`;
     if (right <= LEFT) return;
@@ -48,7 +48,9 @@ export function chart(title, format, axisFormat, units) {
       const d = `M${run.map(([at, value]) => `${x(at)},${y(value)}`).join("L")}h0`;
       return [svg("path", { class: "area", d: `${d}V${BOTTOM}H${x(run[0][0])}z` }), svg("path", { class: "curve", d })];
     });
-    fill(plot, levels, times, lines, points.length > 0 && dot);
+    const level = (limit) => y(Math.max(limit.value, 0));
+    const marks = limits.map((limit) => svg("line", { class: `limit ${limit.tone}`, x1: LEFT, x2: right, y1: level(limit), y2: level(limit) }));
+    fill(plot, levels, times, lines, marks, points.length > 0 && dot);
     choose(plot.matches(":hover, :focus") ? chosen ?? Infinity : Infinity);
   }
 
@@ -57,7 +59,8 @@ export function chart(title, format, axisFormat, units) {
   plot.addEventListener("focus", () => (readout.ariaLive = "polite"));
   plot.addEventListener("blur", () => (readout.ariaLive = null));
   new ResizeObserver(() => requestAnimationFrame(draw)).observe(element);
-  element.show = (values, longestStep) => {
+  element.show = (values, longestStep, lines = []) => {
+    fill(legend, (limits = lines).map((limit) => h(`span.legend.${limit.tone}`, limit.label)));
     points = values.filter(([, value]) => value !== null);
     gap = longestStep;
     draw();

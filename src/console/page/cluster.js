@@ -4,26 +4,26 @@ import { closeButton, commandDialog, openDialog } from "./dialog.js";
 import { badge, button, card, facts, fill, h, heading, notice, quiet, tiles, toast } from "./dom.js";
 import { bytes, count, duration, rate, sum, time } from "./format.js";
 import { lagOf } from "./groups.js";
-import { settingsCard } from "./settings.js";
+import { healthCard } from "./health.js";
+import { balanceDialog, drainDialog, electDialog, progressCard, uncordonDialog } from "./moving.js";
+import { brokerSettings } from "./settings.js";
 import { localTable, table } from "./table.js";
+import { trafficCard } from "./traffic.js";
 
 export function overviewPage(page) {
   const top = (title, section, sort, columns, empty) => {
     const show = localTable(title, [["Name", (row) => page.link(section, row.name), "name"], ...columns], empty);
     return card([title, h("a", { href: page.href(section) }, `All ${section}`)],
-      page.live(() => page.call(section, { sort, descending: true, limit: 6 }), (r) => r.age_ms !== null && show(r.rows)));
+      page.live(() => page.call(section, { sort, descending: true, limit: 6, sizes: section === "topics" }), (r) => r.age_ms !== null && show(r.rows)));
   };
   const summary = (s) => s.age_ms !== null &&
     tiles({ Brokers: count(s.broker_count), Topics: count(s.topics), Partitions: count(s.partitions), Groups: count(s.groups), "Records/s": rate(s.rate) });
-  const health = ({ problems }) => problems.length
-    ? [...problems.slice(0, 20).map((text) => notice(text, "warn")), problems.length > 20 && quiet(`moldau doctor lists ${problems.length - 20} more.`)]
-    : notice("All is well.", "good");
   return [
     heading("Overview", badge(page.cluster.name)),
     page.live(() => page.call("summary"), summary),
-    page.may("see") && card("Health", page.live(() => page.describe("doctor"), health, 30)),
+    page.may("see") && healthCard(page),
     h(".pair",
-      top("Largest topics", "topics", "records", [["Records", (t) => count(t.records), "number"], ["Records/s", (t) => rate(t.rate), "number"]], "There are no topics yet."),
+      top("Largest topics", "topics", "bytes", [["Size", (t) => bytes(t.bytes), "number"], ["Records", (t) => count(t.records), "number"], ["Records/s", (t) => rate(t.rate), "number.minor"]], "There are no topics yet."),
       top("Most lag", "groups", "lag", [["Lag", lagOf, "number"], ["Behind", (g) => duration(g.behind_ms), "number"]], "No group has read anything yet.")),
   ];
 }
@@ -35,21 +35,19 @@ function listCard(page, title, action, list, columns, empty, seconds = 15) {
 }
 
 export function brokersPage(page, broker) {
-  if (broker) return [heading(`Broker ${broker}`), settingsCard(page, "broker-settings", { broker })];
+  if (broker) {
+    const actions = page.may("administer") && [button("Drain", () => drainDialog(page, broker), "danger"), button("Lift cordon", () => uncordonDialog(page, broker))];
+    return [heading(`Broker ${broker}`, actions), trafficCard(page, { broker }), brokerSettings(page, broker)];
+  }
   const brokers = localTable("brokers", [
-    ["Broker", (b) => b.id],
+    ["Broker", (b) => page.link("brokers", b.id)],
     ["Address", (b) => `${b.host}:${b.port}`, "name"],
     ["Rack", (b) => b.rack ?? quiet("none"), "minor"],
     ["_Settings", (b) => h("a", { href: page.href("brokers", b.id), "aria-label": `Settings of broker ${b.id}` }, "Settings"), "number"],
   ], "No broker is known.");
-  const elect = () => commandDialog(page, "elect-all", {
-    title: "Elect preferred leaders",
-    fields: h("p", "The first replica of every partition becomes its leader, if it is in sync."),
-    verb: "Elect",
-    done: (_, output) => output.slice(0, 300) || "Every partition already has its preferred leader.",
-  });
   return [
-    heading("Brokers", page.may("administer") && button("Elect preferred leaders", elect)),
+    heading("Brokers", page.may("administer") && [button("Balance", () => balanceDialog(page)), button("Elect preferred leaders", () => electDialog(page))]),
+    progressCard(page),
     card(null, page.live(() => page.call("summary"), (s) => [facts({ "Cluster ID": s.id ?? "unknown" }), brokers((s.brokers ?? []).sort((a, b) => a.id - b.id))])),
     listCard(page, "Controller quorum", "quorum", "nodes", [
       ["Node", (n) => n.id],
@@ -62,7 +60,7 @@ export function brokersPage(page, broker) {
       ["Broker", (d) => d.broker],
       ["Path", (d) => [h("code", d.path), " ", d.error && badge("Offline", "bad")], "name"],
       ["Replicas", (d) => count(d.partitions.length), "number.minor"],
-      ["Size", (d) => bytes(sum(d.partitions, (p) => p.bytes)), "number"],
+      ["Size", (d) => bytes(d.error ? null : sum(d.partitions, (p) => p.bytes)), "number"],
       ["Free", (d) => bytes(d.usable_bytes), "number"],
       ["Disk", (d) => bytes(d.total_bytes), "number.minor"],
     ], "There are no log directories.", 60),
@@ -124,31 +122,6 @@ export function transactionsPage(page) {
       page.may("administer") && ["_Actions", (t) => t.state === "Ongoing" && button("End", () => end(t.transactional_id), "plain", `End ${t.transactional_id}`), "number"],
     ], "No producer uses transactions.", 5),
     hangingCard(page),
-  ];
-}
-
-export function accessPage(page) {
-  const words = (text) => text.toLowerCase().replaceAll("_", " ");
-  const acls = localTable("ACLs", [
-    ["Principal", (a) => a.principal, "name"],
-    ["Permission", (a) => badge(words(a.permission), /deny/i.test(a.permission) ? "bad" : "good")],
-    ["Operation", (a) => words(a.operation)],
-    ["Resource", (a) => [quiet(words(a.resource_type) + (/prefixed/i.test(a.pattern_type) ? " prefix " : " ")), a.resource_name], "name"],
-    ["Host", (a) => a.host],
-  ], "There are no ACLs.");
-  const loadAcls = () => page.describe("acls").catch((error) => (/no authorizer/i.test(error.message) ? null : Promise.reject(error)));
-  const quotas = localTable("quotas", [
-    ["Applies to", (q) => Object.entries(q.entity).map(([kind, name]) => h("div", quiet(`${kind} `), name ?? badge("default"))), "name"],
-    ["Limits", (q) => Object.entries(q.values).map(([name, value]) => h("div", quiet(`${words(name)} `), /byte/.test(name) ? `${bytes(value)}/s` : value)), "name"],
-  ], "There are no quotas.");
-  const loadQuotas = () => Promise.all(["users", "clients", "user-clients", "ips"].map((action) => page.describe(action)));
-  return [
-    heading("Access"),
-    card("ACLs", page.live(loadAcls, (r) => (r ? acls(r.acls) : h("p.empty", "The cluster has no authorizer, so every client may do everything.")), 30)),
-    h(".pair",
-      listCard(page, "Users", "users", "credentials", [["User", (u) => u.user, "name"], ["Mechanism", (u) => u.mechanism], ["Iterations", (u) => count(u.iterations), "number.minor"]],
-        "There are no SCRAM users.", 30),
-      card("Quotas", page.live(loadQuotas, (all) => quotas(all.flatMap((r) => r.quotas)), 30))),
   ];
 }
 

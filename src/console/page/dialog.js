@@ -15,7 +15,8 @@ export function openDialog(title, ...content) {
 export const closeButton = (label) => button(label, (event) => event.target.closest("dialog").close());
 
 const commandBox = (text) =>
-  h(".command.stack.tight", h(".row", h("span.grow.quiet", "The same on the command line"), copyButton(text, "the command")), h("pre", { tabindex: 0 }, text));
+  h(".command.stack.tight", h(".row", h("span.grow.quiet", "The same on the command line"), copyButton(text, "the command")), h("pre", { tabindex: 0 }, text),
+    /\$\{SECRET|env\.SECRET/.test(text) && h("p.quiet", "It takes the secret from the exported variable SECRET."));
 
 /**
  * preview(values, task) resolves to {command, content, blocked, ...}, and act(values, task, thatResult) to a message.
@@ -82,15 +83,15 @@ export function actionDialog(page, { title, fields, verb, danger, quick, preview
   look(0);
 }
 
-/** For an action that is one moldau command. body(values) gives its arguments, and done(values, output) a message. check() may throw an objection. */
-export function commandDialog(page, action, { body = (values) => values, check, done, ...rest }) {
+/** For an action that is one command. body(values) gives its arguments, and done(values, output) a message. check() may throw an objection. */
+export function commandDialog(page, action, { call = "run", body = (values) => values, check, done, ...rest }) {
   actionDialog(page, {
     ...rest,
     quick: true,
     preview: async (values, task) => {
       await check?.();
-      return page.call("run", { action, ...body(values), preview: true }, task.signal);
+      return page.call(call, { action, ...body(values), preview: true }, task.signal);
     },
-    act: async (values) => done(values, (await page.call("run", { action, ...body(values) }, null)).output.trim()),
+    act: async (values) => done(values, (await page.call(call, { action, ...body(values) }, null)).output?.trim()),
   });
 }

@@ -53,12 +53,12 @@ export function select(name, options, chosen, attributes) {
 export const valuesOf = (form) =>
   Object.fromEntries([...form.querySelectorAll("[name]")].map((e) => [e.name, e.type === "checkbox" ? e.checked : e.value]));
 
-/** Shows an element with data-when="name=value" only while that control has that value. */
+/** Shows an element with data-when="name=value" only while that control has that value, or with "name!=value" any other. */
 export function reveal(form) {
   const values = valuesOf(form);
   for (const element of form.querySelectorAll("[data-when]")) {
-    const [name, value] = element.dataset.when.split("=");
-    element.hidden = String(values[name]) !== value;
+    const [name, sign, value] = element.dataset.when.split(/(!?=)/);
+    element.hidden = (String(values[name]) === value) !== (sign === "=");
   }
 }
 export function when(condition, element) {

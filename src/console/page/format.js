@@ -36,7 +36,7 @@ export const exactTime = (ms) => (time(ms) === UNKNOWN ? UNKNOWN : `${time(ms)}.
 export const isoTime = (local) => (isNaN(new Date(local)) ? "" : new Date(local).toISOString());
 
 const COLOURED_MAX = 100000;
-const TOKEN = /"(?:[^"\\]|\\.)*"?|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\],:]+/g;
+export const TOKEN = /"(?:[^"\\]|\\.)*"?|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\],:]+/g;
 
 function readable(string) {
   try {
@@ -46,18 +46,24 @@ function readable(string) {
   }
 }
 
-/** Lays JSON out token by token: parsing it would round large numbers. */
-export function json(text, indented) {
+/** Lays JSON out token by token: parsing it would round large numbers. meaning(path, token) may explain a number. */
+export function json(text, indented, meaning) {
   if (text.length > COLOURED_MAX) return text;
   const tokens = text.match(TOKEN) ?? [], out = h("span");
   let depth = 0;
+  const path = [];
   const line = (otherwise) => (indented ? "\n" + "  ".repeat(Math.max(depth, 0)) : otherwise);
   tokens.forEach((token, i) => {
+    if (token === "{" || token === "[") path.push(0);
+    else if (token === "}" || token === "]") path.pop();
+    else if (meaning && tokens[i + 1] === ":") path[path.length - 1] = token.slice(1, -1);
+    const explained = /^-?\d/.test(token) && meaning?.(path, token);
     if (token === "{" || token === "[") out.append(token + (depth++, line("")));
     else if (token === "}" || token === "]") out.append((depth--, line("")) + token);
     else if (token === "," || token === ":") out.append(token + (token === "," ? line(" ") : " "));
     else if (token[0] === '"') out.append(h(tokens[i + 1] === ":" ? "span.json-name" : "span.json-string", readable(token)));
-    else out.append(h("span.json-other", token));
+    else if (explained && !indented) out.append(h("span.json-other", explained));
+    else out.append(h("span.json-other", token), ...(explained ? [h("span.quiet", ` (${explained})`)] : []));
   });
   return out;
 }

@@ -1,23 +1,32 @@
 // The frame: signing in, the menu, and which page an address shows. Addresses are #/CLUSTER/SECTION/NAME/TAB?CHOICES.
+import { accessPage } from "./access.js";
 import { Page, post } from "./api.js";
-import { accessPage, auditPage, brokersPage, overviewPage, transactionsPage } from "./cluster.js";
+import { auditPage, brokersPage, overviewPage, transactionsPage } from "./cluster.js";
+import { connectPage } from "./connect.js";
 import { openDialog } from "./dialog.js";
 import { badge, button, card, field, fill, h, heading, input, notice, quiet, select, svg, toast, valuesOf } from "./dom.js";
 import { groupsPage } from "./groups.js";
+import { clustersPage } from "./msk.js";
 import { searchPage } from "./records.js";
+import { scalingPage } from "./scaling.js";
 import { schemasPage } from "./schemas.js";
 import { topicsPage } from "./topics.js";
+import { trafficPage } from "./traffic.js";
 
 const always = () => true, wholeCluster = (page) => page.may("see");
 const SECTIONS = [
   ["overview", "Overview", overviewPage, always, "M3 12h4l3-8 4 16 3-8h4"],
   ["topics", "Topics", topicsPage, always, "M4 6h16M4 12h12M4 18h15"],
   ["groups", "Groups", groupsPage, always, "M3 12h7m0 0 5-7h6m-11 7h11m-11 0 5 7h6"],
+  ["scaling", "Scaling", scalingPage, (page) => page.cluster.services && page.may("see"), "M3 20h5v-6h5V8h5V4h3"],
   ["search", "Search", searchPage, always, "M4 10.5a6.5 6.5 0 1 0 13 0 6.5 6.5 0 1 0-13 0M15.5 15.5 21 21"],
   ["schemas", "Schemas", schemasPage, (page) => page.cluster.registry, "M9 4C4 4 9 12 3 12c6 0 1 8 6 8M15 4c5 0 0 8 6 8-6 0-1 8-6 8"],
+  ["connect", "Connect", connectPage, (page) => page.cluster.connect && page.may("see"), "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4"],
+  ["traffic", "Traffic", trafficPage, wholeCluster, "M5 20v-7M12 20V4M19 20V9"],
   ["brokers", "Brokers", brokersPage, wholeCluster, "M4 4h16v6H4zM4 14h16v6H4zM8 7h0M8 17h0"],
   ["transactions", "Transactions", transactionsPage, wholeCluster, "M4 8h16l-4-4M20 16H4l4 4"],
   ["access", "Access", accessPage, wholeCluster, "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3"],
+  ["clusters", "Clusters", clustersPage, (page) => page.cluster.msk && page.may("see"), "M12 3l9 5-9 5-9-5zM3 13l9 5 9-5"],
   ["audit", "Audit log", auditPage, () => session.audit, "M6 3h12v18H6zM10 8h4M10 12h4"],
 ];
 
@@ -65,6 +74,7 @@ function showMenu(current) {
     h("nav", { "aria-label": "Sections" }, links),
     page.cluster.read_only && h("p", badge("Read-only", "warn")),
     session.user && h(".row", quiet(session.user), button("Sign out", signOut, "plain")));
+  menu.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
 }
 
 function pathOf(text) {

@@ -1,13 +1,16 @@
 // Browsing, searching and following records.
 import { sleep } from "./api.js";
 import { closeButton, openDialog } from "./dialog.js";
-import { badge, button, card, checkbox, copyButton, facts, field, fill, h, heading, input, notice, quiet, reveal, select, toast, valuesOf, when } from "./dom.js";
-import { bytes, count, exactTime, isoTime, json, plural, time, zone, zoneName } from "./format.js";
+import { button, card, checkbox, field, fill, h, heading, input, notice, quiet, reveal, select, toast, valuesOf, when } from "./dom.js";
+import { columnsOf, fieldsIn, termsOf } from "./fields.js";
+import { count, isoTime, plural, time, zone, zoneName } from "./format.js";
+import { logicalTypes } from "./logical.js";
+import { failureOf, fieldCell, formatCell, FORMATS, lacks, originLink, partCell, recordDetails } from "./record.js";
 import { table, tableRow } from "./table.js";
-import { downloadDialog, produceDialog, sendBackDialog } from "./transfer.js";
+import { downloadDialog, sendBackDialog } from "./transfer.js";
 
 const STEP = 50, TAIL_STEP = 200, SHOWN_MAX = 1000, TAIL_SHOWN_MAX = 200;
-const FORMATS = { auto: "Detect", json: "JSON", avro: "Avro", protobuf: "Protobuf", msgpack: "MessagePack", integer: "Integer", float: "Float", text: "Text", hex: "Hex" };
+const DEAD_LETTER_NAME = /(^|[._-])(dlt|dlq|dead.?letters?)([._-]|$)/i;
 const STARTS = { newest: "Newest first", oldest: "Oldest first", time: "From a time", offset: "From an offset", end: "Live" };
 const EXAMPLES = [
   ["timed out", "this text anywhere, in either case"],
@@ -16,47 +19,6 @@ const EXAMPLES = [
   ['value.items.name contains "tea"', "any element of a list"],
   ['header.trace-id exists or key ~ "^eu-\\d+"', "headers and regular expressions"],
 ];
-
-/** holder is a record with the part "key" or "value", or a header. */
-function partText(holder, part, opened) {
-  const text = opened ? holder[part] : holder[part]?.slice(0, 300), format = holder[`${part}_format`];
-  if (holder[part] === null) return quiet("null");
-  if (format === "hex") return text.slice(0, 65536).replace(/../g, "$& ") + (text.length > 65536 ? "…" : "");
-  return format === "text" ? text || quiet("empty") : json(text, opened);
-}
-
-function partBox(record, part, title) {
-  const of = (fact) => record[`${part}_${fact}`];
-  return h(".stack.tight",
-    h(".row", h("h3", title), of("format") && [badge(FORMATS[of("format")]), of("schema_id") !== undefined && badge(`Schema ${of("schema_id")}`),
-      h("span.quiet.grow", bytes(of("size"))), copyButton(record[part], `the ${part}`)]),
-    of("problem") && notice(`The ${part} was not decoded: ${of("problem")}`, "warn"),
-    h("pre", partText(record, part, true)));
-}
-
-/** A dead letter is corrected in the topic that it came from, without the headers that describe its failure. */
-function produceAgain(page, record, { origin_headers, failure_prefixes }) {
-  const origin = origin_headers.map((name) => record.headers.find((x) => x.name === name)?.value).find(Boolean);
-  const headers = record.headers.filter((x) => !origin || !failure_prefixes.some((prefix) => x.name.startsWith(prefix)));
-  produceDialog(page, origin ?? record.topic, { ...record, headers });
-}
-
-async function recordDialog(page, { query, last }, listed) {
-  const { topic, partition, offset } = listed, one = { ...query, topics: [topic], partition, from: "offset", offset, search: "", one: true };
-  const record = (listed.truncated && (await page.call("records", one).catch((error) => toast(error.message)))?.data[0]) || listed;
-  const instead = (open) => () => (dialog.close(), open());
-  const dialog = openDialog(`Offset ${offset} of ${topic}-${partition}`,
-    facts({ Time: exactTime(record.timestamp) }),
-    record.masked && notice("Some fields of this topic are masked."),
-    record.truncated && notice("Only the beginning of this record is shown. The download has all of it.", "warn"),
-    partBox(record, "key", "Key"),
-    partBox(record, "value", "Value"),
-    record.headers.length > 0 && table("headers", [["Header", (x) => x.name, "name"], ["Value", (x) => h("code", partText(x, "value", true)), "name"]], record.headers),
-    h(".row.buttons",
-      page.may("work", null) && !record.masked && !record.truncated && button("Produce again", instead(() => produceAgain(page, record, last))),
-      button("Download", instead(() => downloadDialog(page, one))),
-      closeButton("Close")));
-}
 
 /** Suggests topics for the last name in a list. */
 function topicsField(page) {
@@ -117,37 +79,113 @@ class Browser {
   none = h("p.empty");
   toggle = button("", () => (this.running ? this.stop() : this.go()));
   more = button("Show more", () => this.go());
+  grid = h(".records");
+  meanings = new Map(); // of each Avro schema, by its ID
+  completing = Promise.resolve();
 
   constructor(page, topic) {
-    this.page = page;
-    const sends = topic && page.may("work", topic);
-    const choose = (r) => h("input", { type: "checkbox", value: `${r.partition}:${r.offset}`, "aria-label": `Select offset ${r.offset} of partition ${r.partition}` });
+    Object.assign(this, { page, topic });
     const chosen = () => [...this.grid.querySelectorAll(":checked")].map((box) => box.value);
-    this.columns = [
-      sends && ["_Selected", choose],
-      [`Time (${zoneName()})`, (r) => quiet(time(r.timestamp)), "minor"],
-      !topic && ["Topic", (r) => r.topic, "clipped"],
-      ["Partition", (r) => r.partition, "number.minor"],
-      ["Offset", (r) => button(r.offset, () => recordDialog(page, this.search, r), "plain", `Open offset ${r.offset} of partition ${r.partition}`), "number"],
-      ["Key", (r) => h("code", partText(r, "key")), "clipped.minor"],
-      ["Value", (r) => h("code", partText(r, "value")), "clipped.wide"],
-    ];
-    this.grid = table("records", this.columns, []);
-    this.grid.addEventListener("click", (event) => getSelection().isCollapsed && event.target.closest("td.clipped")?.parentNode.querySelector("button").click());
+    const rowOf = (event) => event.target.closest("tr.opened")?.previousSibling ?? event.target.closest("tr");
+    this.grid.addEventListener("click", (event) => getSelection().isCollapsed && !event.target.closest("a") && event.target.closest("td.clipped")?.parentNode.querySelector("button").click());
+    this.grid.addEventListener("keydown", (event) => {
+      const opener = event.key === "Escape" && rowOf(event)?.querySelector("[aria-expanded=true]");
+      if (opener) (opener.click(), opener.focus());
+    });
     this.download = button("Download", () => downloadDialog(page, this.search.query));
     this.sendBack = button("Send back", () => sendBackDialog(page, this.search.query, chosen()));
-    this.element = h(".stack", { hidden: true }, h(".stack.tight", h(".row", this.status, h(".row", this.toggle, this.download, sends && this.sendBack)), this.bar),
-      this.notes, this.grid, this.none, this.more);
+    const buttons = h(".row", this.toggle, button("Columns", () => this.chooseColumns()), this.download, this.sendBack);
+    this.element = h(".stack", { hidden: true }, h(".stack.tight", h(".row", this.status, buttons), this.bar), this.notes, this.grid, this.none, this.more);
     page.signal.addEventListener("abort", () => this.running?.abort());
   }
 
   start(query) {
     this.running?.abort();
-    this.search = { query, found: 0, undecided: 0, expired: 0, rows: [] };
-    this.download.hidden = this.sendBack.hidden = query.from === "end";
+    this.search = { query, terms: termsOf(query.search), found: 0, undecided: 0, expired: 0, rows: [] };
+    this.download.hidden = query.from === "end";
     this.element.hidden = false;
-    fill(this.grid.querySelector("tbody"));
+    this.layOut();
     this.go();
+  }
+
+  /** Builds the table anew. The fields that the search names are columns, too. */
+  layOut() {
+    const { page, topic, search: s } = this, failure = (r) => failureOf(r, s.last);
+    const sends = topic && page.may("work", topic) && (s.dead || DEAD_LETTER_NAME.test(topic)), fields = [...new Set([...s.terms.fields, ...columnsOf(page.query.columns)])];
+    const choose = (r) => h("input", { type: "checkbox", value: `${r.partition}:${r.offset}`, "aria-label": `Select offset ${r.offset} of partition ${r.partition}` });
+    const opener = (r) => h("button.plain", { type: "button", onclick: () => this.open(r), "aria-expanded": "false", "aria-label": `Open offset ${r.offset} of partition ${r.partition}` }, r.offset);
+    const brief = (r) => h("small.narrow.quiet", time(r.timestamp).slice(5), r.key !== null && [" ", partCell(r, "key", s.terms.pattern)]);
+    const crowded = this.grid.classList.toggle("crowded", fields.length > 1 || Boolean(s.dead));
+    this.fields = fields;
+    this.sendBack.hidden = !sends || s.query.from === "end";
+    this.columns = [
+      sends && ["_Selected", choose],
+      [`Time (${zoneName()})`, (r) => quiet(time(r.timestamp)), "minor"],
+      !topic && ["Topic", (r) => r.topic, "clipped"],
+      !crowded && ["Partition", (r) => r.partition, "number.minor"],
+      ["Offset", opener, "number"],
+      ["Key", (r) => partCell(r, "key", s.terms.pattern), "clipped.minor"],
+      ...fields.map((column) => [column, (r) => fieldCell(r, column, s.terms.fields.includes(column)), "clipped.field-cell"]),
+      s.dead && ["Reason", (r) => failure(r)?.reason, "clipped.reason"],
+      s.dead && ["Origin", (r) => failure(r) && originLink(page, failure(r)), "clipped.minor"],
+      ["Value", (r) => [brief(r), formatCell(r), " ", partCell(r, "value", s.terms.pattern, crowded || innerWidth < 600)], "clipped.wide"],
+    ];
+    fill(this.grid, table("records", this.columns, []));
+    for (const entry of s.rows) entry[1] = tableRow(this.columns, entry[0]);
+    fill(this.grid.querySelector("tbody"), (s.query.from === "end" ? s.rows.toReversed() : s.rows).map(([, row]) => row));
+    for (const [r] of s.rows) this.completeLater(r);
+  }
+
+  chooseColumns() {
+    const chosen = columnsOf(this.page.query.columns), offered = [...new Set([...chosen, ...fieldsIn(this.search.rows.map(([r]) => r))])];
+    const other = input("other", { placeholder: "value.items[0].name" });
+    const apply = () => {
+      this.page.remember({ columns: columnsOf([...offered.filter((_, i) => valuesOf(dialog)[i]), other.value].join()).join() });
+      this.layOut();
+    };
+    const dialog = openDialog("Columns", h(".choices", { onchange: apply }, offered.map((path, i) => checkbox(path, i, { checked: chosen.includes(path) }))),
+      field("Another field, written as in a search", other), h(".row.buttons", closeButton("Close")));
+    other.addEventListener("input", apply);
+  }
+
+  queryFor({ topic, partition, offset }) {
+    return { ...this.search.query, topics: [topic], partition, from: "offset", offset, search: "", one: true };
+  }
+
+  /** A list has only the beginning of a large record. This replaces it with up to 1 MB. */
+  async complete(r) {
+    const whole = r.truncated && !r.completed && (await this.page.call("records", this.queryFor(r))).data[0];
+    if (whole) Object.assign(r, { truncated: false }, whole, { completed: true });
+  }
+
+  completeLater(r) {
+    const s = this.search, entry = () => s === this.search && s.rows.find(([other]) => other === r);
+    if (r.completed || !lacks(r, this.fields, s.terms.pattern)) return;
+    this.completing = this.completing.then(async () => {
+      if (entry()) await this.complete(r);
+      const cells = entry() ? [...tableRow(this.columns, r).cells] : [];
+      cells.forEach((cell, i) => cell.matches(".clipped") && entry()[1].cells[i].replaceWith(cell));
+    }).catch(() => null); // its cells go on saying "unknown"
+  }
+
+  async open(r) {
+    const s = this.search;
+    await this.complete(r).catch((error) => toast(error.message));
+    const row = s.rows.find(([other]) => other === r)?.[1], opened = row?.nextSibling?.matches(".opened");
+    if (!row?.isConnected) return;
+    row.querySelector("button").ariaExpanded = String(!opened);
+    if (opened) row.nextSibling.remove();
+    else row.after(h("tr.opened", h("td", { colspan: row.cells.length }, recordDetails(this.page, r, s, this.queryFor(r)))));
+  }
+
+  /** Without its schema, a record's times stay numbers. */
+  async explain(result) {
+    for (const [r, part] of result.data.flatMap((r) => [[r, "key"], [r, "value"]]).filter(([r, part]) => r[`${part}_format`] === "avro")) {
+      const id = r[`${part}_schema_id`];
+      if (id && !this.meanings.has(id)) this.meanings.set(id, await this.page.call("subjects", { id }).then((x) => logicalTypes(x.schema.schema)).catch(() => null));
+      r.meanings = { ...r.meanings, [part]: this.meanings.get(id) };
+    }
+    return result;
   }
 
   stop(error) {
@@ -163,7 +201,9 @@ class Browser {
       do {
         this.update();
         if (live && s.last) await sleep(s.last.more ? 50 : 500);
-        this.take(await this.page.call("records", { ...s.query, cursor: s.last?.cursor, limit: live ? TAIL_STEP : goal - s.found }, signal));
+        const result = await this.explain(await this.page.call("records", { ...s.query, cursor: s.last?.cursor, limit: live ? TAIL_STEP : goal - s.found }, signal));
+        signal.throwIfAborted();
+        this.take(result);
       } while (live || (s.last.more && s.found < goal));
       this.stop();
     } catch (error) {
@@ -172,18 +212,25 @@ class Browser {
   }
 
   take(result) {
-    const s = this.search, live = s.query.from === "end", body = this.grid.querySelector("tbody"), sign = s.query.from === "newest" ? -1 : 1;
+    const s = this.search, live = s.query.from === "end", sign = s.query.from === "newest" ? -1 : 1;
     Object.assign(s, { last: result, reached: result.reached_ms ?? s.reached, found: s.found + result.data.length });
     s.undecided += result.undecided;
     s.expired += result.expired;
+    if (!s.dead && (s.dead = result.data.some((r) => failureOf(r, result)))) this.layOut();
+    const body = this.grid.querySelector("tbody");
     for (const r of result.data) {
       // Partitions are searched at different speeds, so a record may belong before those of earlier responses.
       const precedes = ([other]) => sign * (r.timestamp - other.timestamp) >= 0 || (other.topic === r.topic && other.partition === r.partition);
       const at = live ? s.rows.length : s.rows.findLastIndex(precedes) + 1, row = tableRow(this.columns, r);
       body.insertBefore(row, live ? body.firstChild : s.rows[at]?.[1] ?? null);
       s.rows.splice(at, 0, [r, row]);
+      this.completeLater(r);
     }
-    while (s.rows.length > (live ? TAIL_SHOWN_MAX : SHOWN_MAX)) s.rows.shift()[1].remove();
+    while (s.rows.length > (live ? TAIL_SHOWN_MAX : SHOWN_MAX)) {
+      const [, row] = s.rows.shift();
+      if (row.nextSibling?.matches(".opened")) row.nextSibling.remove();
+      row.remove();
+    }
   }
 
   update(error) {

@@ -42,12 +42,12 @@ function searchBox(label, state, changed) {
 }
 
 /** Returns a function that shows rows which are all in the browser. */
-export function localTable(label, columns, empty) {
+export function localTable(label, columns, empty, searchable = true) {
   const state = { search: "", skip: 0 };
   let all = [];
   const update = () => {
     const rows = state.search ? all.filter((row) => JSON.stringify(Object.values(row)).toLowerCase().includes(state.search.toLowerCase())) : all;
-    search.hidden = all.length <= 15 && !state.search;
+    search.hidden = !searchable || (all.length <= 15 && !state.search);
     pages.show(rows.slice(state.skip, state.skip + ROWS), rows.length);
     return element;
   };

@@ -2,11 +2,14 @@
 import { sleep } from "./api.js";
 import { commandDialog } from "./dialog.js";
 import { badge, button, card, checkbox, facts, field, h, heading, input, notice, select, textarea, when } from "./dom.js";
-import { count, plural, rate } from "./format.js";
+import { bytes, count, plural, rate } from "./format.js";
 import { groupList } from "./groups.js";
+import { replicasDialog } from "./moving.js";
 import { recordBrowser } from "./records.js";
-import { settingsCard } from "./settings.js";
+import { topicSchemas } from "./schemas.js";
+import { topicSettings } from "./settings.js";
 import { localTable, serverTable } from "./table.js";
+import { trafficCard } from "./traffic.js";
 import { mayWrite, produceDialog, uploadDialog } from "./transfer.js";
 
 function health(t) {
@@ -101,16 +104,19 @@ function partitionsTab(page, topic) {
     ["Partition", (p) => p.partition],
     ["Leader", (p) => (p.leader === null || p.leader < 0 ? badge("None", "bad") : p.leader)],
     ["Replicas", replicaBadges],
+    ["Size", (p) => bytes(p.bytes), "number.minor"],
     ["First offset", (p) => count(p.start), "number.minor"],
     ["End offset", (p) => count(p.end), "number.minor"],
     administers && ["_Actions", (p) => [button("Elect", () => open.elect(p), "plain", `Elect the leader of partition ${p.partition}`), "\u2003",
       button("Move", () => open.move(p), "plain", `Move partition ${p.partition}`)], "number"],
   ], "There are no partitions.");
   let now = [];
-  const head = h("h2.grow"), bar = h(".row", head, administers && [button("Add partitions", () => open.add(now)), button("Delete all records", () => open.empty(now), "danger")]);
+  const head = h("h2.grow"), bar = h(".row", head, administers && [button("Add partitions", () => open.add(now)),
+    page.may("administer") && button("Change replicas", () => replicasDialog(page, topic, now[0]?.replicas.length)), button("Delete all records", () => open.empty(now), "danger")]);
   const load = async () => {
-    const [described, listed] = await Promise.all([page.describe("partitions", { topic }), page.call("topics", { topic })]);
-    return { ...listed, partitions: described.topics[0]?.partitions ?? [] };
+    const [described, listed, disks] = await Promise.all([page.describe("partitions", { topic }), page.call("topics", { topic }), page.describe("partition-sizes", { topic }).catch(() => null)]);
+    const sizes = new Map(disks?.log_dirs.flatMap((d) => d.partitions.filter((p) => !p.future).map((p) => [`${d.broker} ${p.partition}`, p.bytes])));
+    return { ...listed, partitions: (described.topics[0]?.partitions ?? []).map((p) => ({ ...p, bytes: sizes.get(`${p.leader} ${p.partition}`) })) };
   };
   return card(null, page.live(load, ({ partitions, offsets }) => {
     now = partitions.map((p) => ({ ...p, ...offsets[p.partition] })).sort((a, b) => a.partition - b.partition);
@@ -119,35 +125,26 @@ function partitionsTab(page, topic) {
   }));
 }
 
-function settingsTab(page, topic) {
-  const change = ({ name, value }) => commandDialog(page, "change-setting", {
-    title: `Change ${name}`,
-    fields: field("Value, or nothing for the default", input("value", { value })),
-    verb: "Save",
-    body: (values) => ({ topic, name, value: values.value.trim() }),
-    done: () => `Changed ${name}.`,
-  });
-  return settingsCard(page, "topic-settings", { topic }, page.may("administer", topic) && change);
-}
-
 const TABS = [
   ["records", "Records", recordBrowser],
   ["partitions", "Partitions", partitionsTab],
   ["groups", "Groups", groupList],
-  ["settings", "Settings", settingsTab],
+  ["traffic", "Traffic", (page, topic) => trafficCard(page, { topic })],
+  ["schemas", "Schemas", topicSchemas],
+  ["settings", "Settings", topicSettings],
 ];
 
 function topicPage(page, topic, tab) {
-  const current = TABS.find(([name]) => name === tab) ?? TABS[0];
+  const tabs = TABS.filter(([name]) => name !== "schemas" || page.cluster.registry), current = tabs.find(([name]) => name === tab) ?? tabs[0];
   const summary = ({ topic: t, age_ms, refreshing }) => t
-    ? h(".row.fields", health(t), facts({ Records: count(t.records), "Records/s": rate(t.rate), Partitions: count(t.partitions), Replicas: t.replicas }))
+    ? h(".row.fields", health(t), facts({ Records: count(t.records), Size: bytes(t.bytes), "Records/s": rate(t.rate), Partitions: count(t.partitions), Replicas: t.replicas }))
     : age_ms !== null && !refreshing && notice("This topic does not exist. It may have been deleted.", "bad");
   return [
     heading(topic,
       mayWrite(page, topic) && [button("Produce", () => produceDialog(page, topic), "primary"), button("Upload", () => uploadDialog(page, topic))],
       page.may("administer", topic) && button("Delete", () => deleteDialog(page, topic), "danger")),
-    page.live(() => page.call("topics", { topic }), summary),
-    h("nav.tabs", { "aria-label": "Topic" }, TABS.map(([name, label]) => h("a", { href: page.href("topics", topic, name), "aria-current": name === current[0] && "page" }, label))),
+    page.live(() => page.call("topics", { topic, sizes: true }), summary),
+    h("nav.tabs", { "aria-label": "Topic" }, tabs.map(([name, label]) => h("a", { href: page.href("topics", topic, name), "aria-current": name === current[0] && "page" }, label))),
     current[2](page, topic),
   ];
 }
@@ -162,11 +159,12 @@ export function topicsPage(page, topic, tab) {
     heading("Topics", page.may("administer", null) && button("Create topic", () => createDialog(page), "primary")),
     card(null, serverTable(page, "topics", "topics", [
       ["Name", (t) => page.link("topics", t.name), "name", "name"],
-      ["Records", (t) => count(t.records), "number", "records"],
+      ["Records", (t) => count(t.records), "number.minor", "records"],
+      ["Size", (t) => bytes(t.bytes), "number", "bytes"],
       ["Records/s", (t) => rate(t.rate), "number.minor", "rate"],
       ["Partitions", (t) => count(t.partitions), "number.minor", "partitions"],
       ["Replicas", (t) => t.replicas, "number.minor", "replicas"],
       ["Health", health, "number", "health"],
-    ], "There are no topics yet.", () => ({ internal: Boolean(page.query.internal) }), checkbox("Internal topics", "internal", { checked: Boolean(page.query.internal), onchange }))),
+    ], "There are no topics yet.", () => ({ sizes: true, internal: Boolean(page.query.internal) }), checkbox("Internal topics", "internal", { checked: Boolean(page.query.internal), onchange }))),
   ];
 }

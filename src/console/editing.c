@@ -1,0 +1,165 @@
+/* The arguments of the commands that change ACLs, SCRAM users, quotas and settings. A secret goes to a
+ * command's standard input, never into its arguments. */
+#include "console/editing.h"
+#include "base/text.h"
+#include "conf/conf.h"
+
+#include <strings.h>
+
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+/* choices has a space before and after each word. */
+static const char *choice(struct ask *a, const char *name, const char *choices)
+{
+    const char *text = ask_required(a, name);
+    if (!strchr(text, ' ') && strstr(choices, arena_printf(&a->arena, " %s ", text))) return text;
+    ask_fail(a, 400, "%s must be one of:%.*s", name, (int)strlen(choices) - 1, choices);
+    return "";
+}
+
+/* ---- settings ---- */
+const char *setting_value(struct ask *a, const char *name, const char *value)
+{
+    static const struct {
+        const char *kind, *unit;
+        int64_t worth;
+    } units[] = {{".ms", "ms", 1},          {".ms", "s", 1000},
+                 {".ms", "min", 60000},     {".ms", "h", 3600000},
+                 {".ms", "d", 86400000},    {".bytes", "B", 1},
+                 {".bytes", "KB", 1 << 10}, {".bytes", "MB", 1 << 20},
+                 {".bytes", "GB", 1 << 30}, {".bytes", "TB", INT64_C(1) << 40}};
+    const char *kind = strstr(name, "_byte_rate") ? ".bytes" : strrchr(name, '.'),
+               *unit = value + strspn(value, "0123456789");
+    int64_t n;
+    if (!kind || !text_i64(slice_of(value, (size_t)(unit - value)), &n)) return value;
+    unit += strspn(unit, " ");
+    for (size_t i = 0; i < NELEMS(units); i++)
+        if (strcmp(kind, units[i].kind) == 0 && strcasecmp(unit, units[i].unit) == 0 &&
+            n <= INT64_MAX / units[i].worth)
+            return arena_printf(&a->arena, "%lld", (long long)n * units[i].worth);
+    return value;
+}
+
+void with_setting_value(struct command_line *c, const char *name, const char *value)
+{
+    if (!value) command_line_option(c, "--delete-config", name);
+    else
+        command_line_option(c, "--add-config",
+                            arena_printf(&c->ask->arena, strchr(value, ',') ? "%s=[%s]" : "%s=%s", name,
+                                         setting_value(c->ask, name, value)));
+}
+
+void settings_describe(struct ask *a)
+{
+    bool topic = ask_flag(a, "topic");
+    json_t *all = json_object();
+    for (int id = topic ? CONF_BROKER_COUNT : 0; id < (topic ? CONF_TOPIC_END : CONF_BROKER_COUNT); id++) {
+        const struct conf_def *d = conf_def((enum conf_id)id);
+        json_object_set_new(all, d->name,
+                            json_pack("{s:s, s:b, s:b}", "doc", d->doc, "fixed",
+                                      d->scope == CONF_SCOPE_READ_ONLY, "shared",
+                                      d->scope == CONF_SCOPE_CLUSTER));
+    }
+    ask_put(a, "{s:o}", "settings", all);
+}
+
+/* The line is `prefix` and the secret, in a properties file, where a backslash is special. */
+static void secret_add(struct command_line *c, const char *prefix, const char *secret)
+{
+    struct strbuf line = {0};
+    size_t n = strlen(secret);
+    strbuf_add_cstr(&line, prefix);
+    for (size_t i = 0; i < n; i++) {
+        if ((uint8_t)secret[i] < ' ' || (secret[i] == ' ' && (i == 0 || i == n - 1)))
+            ask_fail(c->ask, 400, "a secret cannot have control characters, or begin or end with a space");
+        if (secret[i] == '\\') strbuf_add_char(&line, '\\');
+        strbuf_add_char(&line, secret[i]);
+    }
+    c->secret = secret;
+    c->secret_prefix = prefix;
+    c->input = arena_strndup(&c->ask->arena, line.s, line.n);
+    command_line_option(c, "--add-config-file", "/dev/stdin");
+    explicit_bzero(line.s, line.n);
+    strbuf_fini(&line);
+}
+
+/* A setting that moldau does not know may be another broker's secret. */
+void with_broker_setting(struct command_line *c, const char *unused)
+{
+    struct ask *a = c->ask;
+    const char *name = ask_required(a, "name"), *value = ask_text(a, "value", NULL);
+    const struct conf_def *d = conf_def_broker(slice_cstr(name));
+    (void)unused;
+    if (!d) d = conf_def_prefixed(slice_cstr(name));
+    if (name[strspn(name, NAME_CHARACTERS)]) ask_fail(a, 400, "this is not the name of a setting");
+    if (ask_flag(a, "all")) command_line_words(c, "--broker-defaults");
+    else command_line_number(c, "--broker", 0);
+    if (value && (!d || d->type == CONF_TYPE_PASSWORD))
+        secret_add(c, arena_printf(&a->arena, "%s=", name), value);
+    else with_setting_value(c, name, value);
+}
+
+/* ---- who may do what ---- */
+void with_acl(struct command_line *c, const char *unused)
+{
+    struct ask *a = c->ask;
+    const char *permission = choice(a, "permission", " allow deny "),
+               *type = choice(a, "type",
+                              " topic group cluster transactional-id delegation-token user-principal ");
+    (void)unused;
+    command_line_option(c, arena_printf(&a->arena, "--%s-principal", permission),
+                        ask_required(a, "principal"));
+    command_line_option(c, arena_printf(&a->arena, "--%s-host", permission), ask_text(a, "host", "*"));
+    command_line_option(c, "--operation", ask_required(a, "operation"));
+    if (strcmp(type, "cluster") == 0) command_line_words(c, "--cluster");
+    else {
+        command_line_option(c, arena_printf(&a->arena, "--%s", type), ask_required(a, "resource"));
+        command_line_option(c, "--resource-pattern-type", choice(a, "pattern", " literal prefixed "));
+    }
+}
+
+static const char *user_add(struct command_line *c)
+{
+    command_line_option(c, "--user", ask_required(c->ask, "user"));
+    return choice(c->ask, "mechanism", " SCRAM-SHA-256 SCRAM-SHA-512 ");
+}
+
+void with_password(struct command_line *c, const char *unused)
+{
+    (void)unused;
+    const char *prefix = arena_printf(&c->ask->arena, "%s=password=", user_add(c));
+    secret_add(c, prefix, ask_required(c->ask, "password"));
+}
+
+void without_password(struct command_line *c, const char *unused)
+{
+    (void)unused;
+    command_line_option(c, "--delete-config", user_add(c));
+}
+
+/* "entity" maps the kinds to names, with null for the default, as moldau configs describes a quota. */
+void with_quota(struct command_line *c, const char *unused)
+{
+    static const char *const kinds[][2] = {{"user", "--user"}, {"client-id", "--client"}, {"ip", "--ip"}};
+    struct ask *a = c->ask;
+    const json_t *entity = json_object_get(a->body, "entity");
+    size_t found = 0;
+    (void)unused;
+    for (size_t i = 0; i < NELEMS(kinds); i++) {
+        const json_t *name = json_object_get(entity, kinds[i][0]);
+        if (json_is_null(name)) command_line_words(c, arena_printf(&a->arena, "%s-defaults", kinds[i][1]));
+        else if (json_string_length(name)) command_line_option(c, kinds[i][1], json_string_value(name));
+        else continue;
+        found++;
+    }
+    if (!found || found != json_object_size(entity))
+        ask_fail(a, 400, "a quota applies to a user, a client-id, both, or an ip");
+    const char *value = ask_text(a, "value", NULL);
+    if (value && strpbrk(value, ",[]=")) ask_fail(a, 400, "a limit is a number without separators");
+    with_setting_value(
+        c,
+        choice(a, "name",
+               " producer_byte_rate consumer_byte_rate request_percentage controller_mutation_rate "
+               "connection_creation_rate "),
+        value);
+}

@@ -1,0 +1,18 @@
+/* Arguments for the table of actions.c. The name of the action's topic or group is not used. */
+#ifndef MOLDAU_CONSOLE_EDITING_H
+#define MOLDAU_CONSOLE_EDITING_H
+
+#include "console/command_line.h"
+
+/* The page shows times and sizes with units, so it takes them, too. Other text is left to the broker. */
+const char *setting_value(struct ask *a, const char *name, const char *value);
+/* A NULL value restores the default. */
+void with_setting_value(struct command_line *c, const char *name, const char *value);
+
+void with_broker_setting(struct command_line *c, const char *unused);
+void with_acl(struct command_line *c, const char *unused);
+void with_password(struct command_line *c, const char *unused);
+void without_password(struct command_line *c, const char *unused);
+void with_quota(struct command_line *c, const char *unused);
+
+#endif

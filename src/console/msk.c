@@ -1,0 +1,101 @@
+/* The clusters of MSK's control plane, as moldau up --msk serves it (docs/MSK.md). */
+#include "console/amazon.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#define PAGES_MAX 20
+#define ZONES_MAX 3
+
+static json_t *control_call(struct ask *a, const char *path, const json_t *body)
+{
+    return amazon_call(a, &(struct amazon_request){"MSK's control plane", a->cluster->setup->msk, "kafka",
+                                                   path, NULL, body});
+}
+
+static void clusters_read(struct ask *a)
+{
+    json_t *all = json_array();
+    const char *path = "/api/v2/clusters";
+    for (int pages = 0; path && pages < PAGES_MAX; pages++) {
+        json_t *page = control_call(a, path, NULL);
+        const char *token = json_string_value(json_object_get(page, "nextToken"));
+        json_array_extend(all, json_object_get(page, "clusterInfoList"));
+        path = token ? arena_printf(&a->arena, "/api/v2/clusters?nextToken=%s", upstream_segment(a, token))
+                     : NULL;
+        json_decref(page);
+    }
+    if (path) ask_fail(a, 500, "there are too many clusters; use the command line");
+    ask_put(a, "{s:o}", "clusters", all);
+}
+
+/* moldau up --msk keeps the trust store beside the keys. */
+static json_t *trust_store(struct ask *a)
+{
+    const char *keys = a->cluster->setup->aws_credentials, *slash = keys ? strrchr(keys, '/') : NULL;
+    char *path = realpath(
+        arena_printf(&a->arena, "%.*struststore.jks", slash ? (int)(slash + 1 - keys) : 0, slash ? keys : ""),
+        NULL);
+    json_t *found = json_of_text(slice_cstr(keys ? path : NULL));
+    free(path);
+    return found;
+}
+
+static void bootstrap_read(struct ask *a)
+{
+    const char *path = arena_printf(&a->arena, "/v1/clusters/%s/bootstrap-brokers",
+                                    upstream_segment(a, ask_required(a, "arn")));
+    json_t *strings = control_call(a, path, NULL);
+    ask_put(a, "{s:o?, s:o}", "strings", strings, "trust_store", trust_store(a));
+}
+
+/* The CLI's members begin with a capital letter, and those on the wire do not. */
+static json_t *wire_form(struct ask *a, json_t *input)
+{
+    if (!json_is_object(input)) return json_incref(input);
+    json_t *out = json_object(), *value;
+    const char *name;
+    json_object_foreach(input, name, value)
+    {
+        json_object_set_new(out, arena_printf(&a->arena, "%c%s", tolower((uint8_t)*name), name + 1),
+                            wire_form(a, value));
+    }
+    return out;
+}
+
+static void cluster_create(struct ask *a)
+{
+    const char *name = ask_required(a, "name");
+    int64_t zones = ask_number(a, "zones", ZONES_MAX, 1, ZONES_MAX),
+            brokers = ask_number(a, "brokers", zones, 1, 1000);
+    bool iam = ask_flag(a, "iam"), scram = ask_flag(a, "scram"), plain = ask_flag(a, "plaintext"),
+         anybody = plain || ask_flag(a, "tls");
+    json_t *subnets = json_array();
+    if (!iam && !scram && !anybody) ask_fail(a, 400, "choose at least one way to log in");
+    if (brokers % zones) ask_fail(a, 400, "the number of brokers must be a multiple of the number of zones");
+    for (int i = 0; i < zones; i++) json_array_append_new(subnets, json_sprintf("subnet-%c", 'a' + i));
+    const char *transit = !plain ? "TLS" : iam || scram || ask_flag(a, "tls") ? "TLS_PLAINTEXT" : "PLAINTEXT";
+    json_t *input = json_pack("{s:s, s:s, s:I, s:{s:o, s:s}, s:{s:{s:{s:b}, s:{s:b}}, s:{s:b}}, s:{s:{s:s}}}",
+                              "ClusterName", name, "KafkaVersion", "3.7.x", "NumberOfBrokerNodes",
+                              (json_int_t)brokers, "BrokerNodeGroupInfo", "ClientSubnets", subnets,
+                              "InstanceType", "kafka.t3.small", "ClientAuthentication", "Sasl", "Iam",
+                              "Enabled", iam, "Scram", "Enabled", scram, "Unauthenticated", "Enabled",
+                              anybody, "EncryptionInfo", "EncryptionInTransit", "ClientBroker", transit);
+    if (audit_change(a, amazon_command(a, a->cluster->setup->msk, "kafka create-cluster", input))) {
+        json_t *wire = wire_form(a, input);
+        json_decref(control_call(a, "/v1/clusters", wire));
+        json_decref(wire);
+        audit_changed(a, name);
+    }
+    json_decref(input);
+}
+
+void msk_clusters_run(struct ask *a)
+{
+    static const struct ask_action actions[] = {{"clusters", ROLE_SEE, clusters_read},
+                                                {"bootstrap", ROLE_SEE, bootstrap_read},
+                                                {"create-cluster", ROLE_ADMINISTER, cluster_create},
+                                                {0}};
+    if (a->cluster->setup->msk) ask_dispatch(a, actions, "");
+    else ask_fail(a, 404, "no MSK control plane is configured for this cluster");
+}

@@ -1,0 +1,77 @@
+// Lag alarms, as CloudWatch's API describes them: their list and their dialogs.
+import { commandDialog } from "./dialog.js";
+import { badge, button, checkbox, field, h, input, notice, quiet, select } from "./dom.js";
+import { count, duration, plural } from "./format.js";
+import { localTable } from "./table.js";
+
+export const METRICS = { SumOffsetLag: "Lag", MaxOffsetLag: "Lag of the worst partition", EstimatedMaxTimeLag: "Seconds behind", RollingEstimatedTimeLagMax: "Seconds behind, rolling" };
+const SIGNS = { GreaterThanThreshold: ">", GreaterThanOrEqualToThreshold: "≥", LessThanThreshold: "<", LessThanOrEqualToThreshold: "≤" };
+const STATES = { ALARM: ["In alarm", "bad"], OK: ["OK", "good"], INSUFFICIENT_DATA: ["No data", ""] };
+const MISSING = { missing: "Is unknown", ignore: "Keeps the state", breaching: "Breaches", notBreaching: "Does not breach" };
+const DIMENSIONS = { monitored: "Cluster Name", group: "Consumer Group", topic: "Topic" };
+const LISTS = ["AlarmActions", "OKActions", "InsufficientDataActions"];
+
+export const subjectOf = (alarm) => Object.fromEntries(Object.entries(DIMENSIONS).map(([key, name]) => [key, alarm.Dimensions.find((d) => d.Name === name)?.Value]));
+export const limitOf = (alarm) => ({ value: alarm.Threshold, tone: STATES[alarm.StateValue][1], label: `${alarm.AlarmName} ${SIGNS[alarm.ComparisonOperator]} ${count(alarm.Threshold)}: ${STATES[alarm.StateValue][0]}` });
+const isArn = (action) => action.startsWith("arn:");
+const isDeleted = (action, policies) => action.includes(":scalingPolicy:") && !policies.some((p) => p.PolicyARN === action);
+const actionName = (action) => action.match(/:policyName\/(.*)$/)?.[1] ?? action;
+const isFromFile = (alarm) => alarm.AlarmDescription === "Defined in the services file";
+
+export function alarmDialog(page, { policies, clusters }, old, proposed = {}) {
+  const a = old ?? { Threshold: 100, Period: 60, EvaluationPeriods: 1, Statistic: "Maximum", ActionsEnabled: true }, subject = { monitored: clusters[0], ...(old ? subjectOf(old) : proposed) };
+  const number = (name, more) => input(name, { type: "number", min: 1, value: a[name], required: true, ...more });
+  const isPolicy = (action) => policies.some((p) => p.PolicyARN === action);
+  const kept = (list) => (a[list] ?? []).filter((action) => isArn(action) && !isDeleted(action, policies) && !(list === LISTS[0] && isPolicy(action)));
+  const body = (v) => ({
+    new: !old, AlarmName: old?.AlarmName ?? v.AlarmName, AlarmDescription: a.AlarmDescription, Unit: a.Unit, ActionsEnabled: v.ActionsEnabled,
+    ...Object.fromEntries(["MetricName", "Statistic", "ComparisonOperator", "TreatMissingData"].map((name) => [name, v[name]])),
+    ...Object.fromEntries(["Threshold", "Period", "EvaluationPeriods", "DatapointsToAlarm"].filter((name) => v[name]).map((name) => [name, Number(v[name])])),
+    Dimensions: Object.entries(DIMENSIONS).map(([key, Name]) => ({ Name, Value: v[key] ?? subject[key] })),
+    ...Object.fromEntries(LISTS.map((list) => [list, kept(list)])),
+    AlarmActions: [...policies.filter((_, i) => v[`policy-${i}`]).map((p) => p.PolicyARN), ...kept(LISTS[0])],
+  });
+  commandDialog(page, "put-alarm", {
+    call: "scaling", title: old ? `Change ${old.AlarmName}` : "Create an alarm", verb: old ? "Save" : "Create", body,
+    fields: [
+      h(".row.fields", !old && field("Name", input("AlarmName", { required: true }), "grow"), clusters.length > 1 && field("Cluster", select("monitored", [...new Set([subject.monitored, ...clusters])])),
+        field("Group", input("group", { required: true, value: subject.group }), "grow"), field("Topic", input("topic", { required: true, value: subject.topic }), "grow")),
+      h(".row.fields", field("Statistic", select("Statistic", ["Maximum", "Average", "Minimum", "Sum", "SampleCount"], a.Statistic)), field("Metric", select("MetricName", METRICS, a.MetricName)),
+        field("Is", select("ComparisonOperator", SIGNS, a.ComparisonOperator)), field("Threshold", number("Threshold", { min: null, step: "any" }))),
+      h(".row.fields", field("Period in seconds", number("Period")), field("Periods", number("EvaluationPeriods")),
+        field("Of which breach", number("DatapointsToAlarm", { required: false, placeholder: "all" })), field("Missing data", select("TreatMissingData", MISSING, a.TreatMissingData))),
+      h(".row.fields", policies.map((p, i) => (p.PolicyType === "StepScaling" || a.AlarmActions?.includes(p.PolicyARN)) &&
+        checkbox(`Run the policy ${p.PolicyName} (${p.ResourceId.split("/").at(-1)})`, `policy-${i}`, { checked: Boolean(a.AlarmActions?.includes(p.PolicyARN)) })),
+      checkbox("Actions are enabled", "ActionsEnabled", { checked: a.ActionsEnabled })),
+      LISTS.some((list) => a[list]?.some((action) => isDeleted(action, policies))) && notice("Saving removes the deleted policy from this alarm.", "warn"),
+      LISTS.some((list) => a[list]?.some((action) => !isArn(action))) && notice("The alarm keeps its URLs. The command has them as $HOOK_1 and so on."),
+    ],
+    done: (v) => `Saved ${old?.AlarmName ?? v.AlarmName}.`,
+  });
+}
+
+/** Returns a function that shows some alarms of a state. */
+export function alarmTable(page) {
+  let state;
+  const remove = ({ AlarmName }) => commandDialog(page, "delete-alarm", {
+    call: "scaling", title: `Delete ${AlarmName}`, fields: h("p", "Its actions no longer run. Its policies stay."),
+    verb: "Delete alarm", danger: true, body: () => ({ AlarmName }), done: () => `Deleted ${AlarmName}.`,
+  });
+  const condition = (a) => [h("div", `${METRICS[a.MetricName] ?? a.MetricName} ${SIGNS[a.ComparisonOperator]} ${count(a.Threshold)}`,
+    quiet(` for ${a.DatapointsToAlarm < a.EvaluationPeriods ? `${a.DatapointsToAlarm} of ` : ""}${plural(a.EvaluationPeriods, "period")} of ${duration(a.Period * 1000)}`)),
+  h("div", page.link("groups", subjectOf(a).group), quiet(" in "), page.link("topics", subjectOf(a).topic))];
+  const actions = (a) => [isFromFile(a) && quiet("As the services file says"), LISTS.flatMap((list) => a[list] ?? []).map((action) => h("div", actionName(action))), !a.ActionsEnabled && badge("Disabled", "warn")];
+  const show = localTable("alarms", [
+    ["Alarm", (a) => [h("div", a.AlarmName), h("span", { title: a.StateReason }, badge(...STATES[a.StateValue]))], "name"],
+    ["Condition", condition, "name"],
+    ["Runs", actions, "name.minor"],
+    page.may("administer") && ["_Actions", (a) => !isFromFile(a) && h(".row.buttons",
+      button("Change", () => alarmDialog(page, state, a), "plain", `Change ${a.AlarmName}`), button("Delete", () => remove(a), "plain", `Delete ${a.AlarmName}`)), "number"],
+  ], "There are no alarms.");
+  return (now, alarms) => {
+    state = now;
+    const broken = alarms.flatMap((a) => LISTS.flatMap((list) => a[list] ?? []).filter((action) => isDeleted(action, now.policies))
+      .map((action) => notice(`The alarm ${a.AlarmName} cannot scale: its policy ${actionName(action)} was deleted.`, "bad")));
+    return [...broken, show(alarms)];
+  };
+}

@@ -1,0 +1,62 @@
+// The findings of moldau doctor. Each is a sentence of the form "what is wrong: what to do".
+import { commandDialog } from "./dialog.js";
+import { button, card, h, notice, quiet } from "./dom.js";
+import { sentence } from "./format.js";
+import { balanceDialog, drainDialog, electDialog, replicasDialog } from "./moving.js";
+
+const SHOWN_MAX = 20;
+const PARTITIONS = /\(((?:[\w.-]+-\d+(?:, )?)+)( and \d+ more)?\)/;
+const NAMED = /\b([Bb]roker) (\d+)|\b(topic) (?!can)([\w.-]*\w)|^((?:Share|Streams) group) (\S+)/g;
+
+function linked(page, text) {
+  const out = [];
+  let at = 0;
+  for (const match of text.matchAll(NAMED)) {
+    const [kind, name] = match.slice(1).filter(Boolean);
+    out.push(text.slice(at, match.index), `${kind} `, page.link({ b: "brokers", t: "topics", s: "groups" }[kind[0].toLowerCase()], name));
+    at = match.index + match[0].length;
+  }
+  return [...out, text.slice(at)];
+}
+
+const createDialog = (page, topic, settings) => commandDialog(page, "create-topic", {
+  title: `Create ${topic}`, verb: "Create", fields: h("p", "The topic gets the cluster's default partitions and replicas."),
+  body: () => ({ topic, settings }), done: () => `Created ${topic}.`,
+});
+const settingDialog = (page, topic, name, value) => commandDialog(page, "change-setting", {
+  title: `Change ${name} of ${topic}`, verb: "Save", body: () => ({ topic, name, value }), done: () => `Changed ${name}.`,
+});
+
+/** What the console can do of the advice. */
+function remedies(page, advice, topics) {
+  const found = (pattern, make) => advice.match(pattern) && make(...advice.match(pattern).slice(1));
+  return [
+    found(/--election-type preferred/, () => button("Elect preferred leaders", () => electDialog(page))),
+    found(/moldau balance/, () => button("Balance", () => balanceDialog(page))),
+    found(/moldau drain --broker (\d+)/, (broker) => button(`Drain broker ${broker}`, () => drainDialog(page, broker))),
+    found(/--replication-factor ?(\d*)/, (n) => topics.map((topic) => button(`Add replicas to ${topic}`, () => replicasDialog(page, topic, n)))),
+    found(/--create --topic ([\w.-]+)(?: --config ([^`]+))?`/, (topic, settings) => button(`Create ${topic}`, () => createDialog(page, topic, settings))),
+    found(/--alter --topic ([\w.-]+) --(?:add|delete)-config ([\w.]+)(?:=([\w.-]+))?`/, (topic, name, value) => button(`Change ${name}`, () => settingDialog(page, topic, name, value))),
+  ];
+}
+
+function finding(page, text) {
+  const [, problem, advice] = text.match(/^((?:\([^)]*\)|[^(])*?)(?:: |; (?=if you))(.*)$/s) ?? [null, text.replace(/\.$/, ""), ""];
+  const [listed, names, more] = problem.match(PARTITIONS) ?? [], partitions = names?.split(", ") ?? [], topicOf = (name) => name.replace(/-\d+$/, "");
+  const topics = [...new Set([...partitions.map(topicOf), ...(problem.match(/^The internal topic (\S+)/)?.slice(1) ?? [])])];
+  return h("li.finding.stack.tight",
+    h("p", h("strong", linked(page, problem.replace(` ${listed}`, ""))), listed && ": ",
+      partitions.map((name, i) => [i > 0 && ", ", h("a", { href: page.href("topics", topicOf(name), "partitions") }, name)]), more),
+    advice && h("details", h("summary", "What to do"), h("p", sentence(advice).split("`").map((piece, i) => (i % 2 ? h("code", piece) : linked(page, piece))))),
+    page.may("administer") && h(".row", remedies(page, advice, topics)));
+}
+
+export function healthCard(page) {
+  const list = h("ul.stack.tight");
+  let shown;
+  return card("Health", page.live(() => page.describe("doctor"), ({ problems }) => {
+    if (shown !== problems.join()) list.replaceChildren(...problems.slice(0, SHOWN_MAX).map((text) => finding(page, text)));
+    shown = problems.join();
+    return problems.length ? [list, problems.length > SHOWN_MAX && quiet(`moldau doctor lists ${problems.length - SHOWN_MAX} more.`)] : notice("All is well.", "good");
+  }, 30));
+}

@@ -1,0 +1,247 @@
+/* Alarms, services and their output, from the lag monitor that runs them (docs/SERVICES.md). The console
+ * keeps none of this, so an alarm that it creates is in the monitor's one list. */
+#include "console/amazon.h"
+#include "base/percent.h"
+#include "os/blocking.h"
+
+#define WHO "the lag monitor"
+#define PAGES_MAX 20
+#define LINES_MAX 200
+#define YEAR_S (365 * INT64_C(86400))
+#define CHART_POINTS 200
+
+struct api {
+    const char *prefix, *service;
+};
+static const struct api CLOUDWATCH = {"GraniteServiceVersion20100801.", "monitoring"},
+                        ECS = {"AmazonEC2ContainerServiceV20141113.", "ecs"},
+                        AUTOSCALING = {"AnyScaleFrontendService.", "application-autoscaling"},
+                        LOGS = {"Logs_20140328.", "logs"};
+static const char *const action_lists[][2] = {{"AlarmActions", "--alarm-actions"},
+                                              {"OKActions", "--ok-actions"},
+                                              {"InsufficientDataActions", "--insufficient-data-actions"}};
+
+/* ---- requests ---- */
+/* Takes the input. */
+static json_t *api_call(struct ask *a, const struct api *api, const char *operation, json_t *input)
+{
+    json_t *response = amazon_call(
+        a, &(struct amazon_request){WHO, a->cluster->setup->services, api->service, "/",
+                                    arena_printf(&a->arena, "%s%s", api->prefix, operation), input});
+    json_decref(input);
+    return response;
+}
+
+/* The elements of all pages. Takes the input. */
+static json_t *api_list(struct ask *a, const struct api *api, const char *operation, json_t *input,
+                        const char *list, const char *token)
+{
+    json_t *all = json_array();
+    bool more = true;
+    for (int pages = 0; more && pages < PAGES_MAX; pages++) {
+        json_t *page = api_call(a, api, operation, json_incref(input));
+        json_array_extend(all, json_object_get(page, list));
+        more = json_is_string(json_object_get(page, token));
+        json_object_set(input, token, json_object_get(page, token));
+        json_decref(page);
+    }
+    if (more) ask_fail(a, 500, "%s has too many results; use the command line", operation);
+    json_decref(input);
+    return all;
+}
+
+static json_t *monitor_get(struct ask *a, const char *path, struct http_request *q)
+{
+    return upstream_call(a, WHO, a->cluster->setup->services, path, q);
+}
+
+/* ---- descriptions ---- */
+static bool is_arn(const json_t *action)
+{
+    return json_is_string(action) && strncmp(json_string_value(action), "arn:", 4) == 0;
+}
+
+/* A hook has its token in its URL. */
+static void hooks_hide(json_t *alarm)
+{
+    for (size_t k = 0; k < NELEMS(action_lists); k++) {
+        json_t *list = json_object_get(alarm, action_lists[k][0]);
+        for (size_t i = 0; i < json_array_size(list); i++) {
+            struct strbuf shown = {0};
+            if (!json_is_string(json_array_get(list, i)) || is_arn(json_array_get(list, i))) continue;
+            url_add_shown(&shown, json_string_value(json_array_get(list, i)));
+            json_array_set_new(list, i, json_of_text(slice_cstr(strbuf_cstr(&shown))));
+            strbuf_fini(&shown);
+        }
+    }
+}
+
+static void services_put(struct ask *a)
+{
+    json_t *names = api_list(a, &ECS, "ListServices", json_object(), "serviceArns", "nextToken");
+    if (a->status && strstr(strbuf_cstr(&a->why), "not supported without --services")) {
+        a->status = 0; /* a monitor that has only alarms */
+        ask_put(a, "{s:[], s:[]}", "services", "policies");
+    } else {
+        json_t *services = json_array();
+        for (size_t i = 0; i < json_array_size(names); i++) {
+            json_t *one = api_call(a, &ECS, "DescribeServices",
+                                   json_pack("{s:[O]}", "services", json_array_get(names, i)));
+            json_array_extend(services, json_object_get(one, "services"));
+            json_decref(one);
+        }
+        ask_put(a, "{s:o, s:o}", "services", services, "policies",
+                api_list(a, &AUTOSCALING, "DescribeScalingPolicies",
+                         json_pack("{s:s}", "ServiceNamespace", "ecs"), "ScalingPolicies", "NextToken"));
+    }
+    json_decref(names);
+}
+
+/* As ask_put would round times to six digits, the response goes out as text. */
+static void result_as_data(struct ask *a)
+{
+    ask_put(a, "{s:I}", "now_ms", (json_int_t)os_now_wall_ms());
+    strbuf_add_cstr(&a->data, upstream_json(a, a->result));
+    json_object_clear(a->result);
+}
+
+static void state_read(struct ask *a)
+{
+    json_t *alarms = api_list(a, &CLOUDWATCH, "DescribeAlarms", json_object(), "MetricAlarms", "NextToken"),
+           *clusters = monitor_get(a, "/v3/kafka", &(struct http_request){0});
+    for (size_t i = 0; i < json_array_size(alarms); i++) hooks_hide(json_array_get(alarms, i));
+    ask_put(a, "{s:o, s:O?}", "alarms", alarms, "clusters", json_object_get(clusters, "clusters"));
+    json_decref(clusters);
+    if (!a->status) services_put(a);
+    result_as_data(a);
+}
+
+/* NULL, without a failure, if nothing has been recorded. */
+static json_t *history_get(struct ask *a, const char *path)
+{
+    struct http_request q = {0};
+    json_t *response = monitor_get(a, path, &q);
+    if (q.status == 404) a->status = 0;
+    return response;
+}
+
+static void data_take(struct ask *a, json_t *data)
+{
+    strbuf_add_cstr(&a->data, upstream_json(a, data));
+    json_decref(data);
+}
+
+static long long span_s(struct ask *a)
+{
+    return ask_number(a, "seconds", 3600, 60, YEAR_S);
+}
+
+static void events_read(struct ask *a)
+{
+    json_t *response = history_get(a, arena_printf(&a->arena, "/v1/history/decisions?from=-%lld", span_s(a))),
+           *all = json_object_get(response, "decisions");
+    for (size_t i = 0; i < json_array_size(all); i++) /* an alarm's details may list its hooks */
+        if (!json_object_get(json_object_get(json_array_get(all, i), "more"), "to"))
+            json_object_del(json_array_get(all, i), "more");
+    data_take(a, response);
+}
+
+static void lag_read(struct ask *a)
+{
+    data_take(a,
+              history_get(a, arena_printf(&a->arena, "/v1/history/groups/%s/%s?topic=%s&from=-%lld&step=%lld",
+                                          upstream_segment(a, ask_required(a, "monitored")),
+                                          upstream_segment(a, ask_required(a, "group")),
+                                          upstream_segment(a, ask_required(a, "topic")), span_s(a),
+                                          span_s(a) / CHART_POINTS)));
+}
+
+static void output_read(struct ask *a)
+{
+    if (person_is_masked(&a->person, a->console->setup, a->cluster->setup))
+        ask_fail(a, 403, "consumers may print what a mask hides, so their output needs unmasked = true");
+    json_t *response =
+        api_call(a, &LOGS, "FilterLogEvents",
+                 json_pack("{s:s+, s:s*, s:s*, s:i, s:b}", "logGroupName", "/ecs/",
+                           ask_required(a, "service"), "filterPattern", ask_text(a, "search", NULL),
+                           "nextToken", ask_text(a, "token", NULL), "limit", LINES_MAX, "startFromHead", 0));
+    if (a->status == 422 && strstr(strbuf_cstr(&a->why), "There is no log group")) a->status = 0;
+    data_take(a, response);
+}
+
+/* ---- changes ---- */
+/* The page chooses among ARNs. An alarm's hooks stay as they are, and the command has variables for them. */
+static void actions_add(struct ask *a, json_t *alarm, const json_t *old, struct strbuf *command)
+{
+    int hooks = 0;
+    for (size_t k = 0; k < NELEMS(action_lists); k++) {
+        const json_t *given = json_object_get(a->body, action_lists[k][0]),
+                     *had = json_object_get(old, action_lists[k][0]);
+        json_t *list = json_array();
+        struct strbuf words = {0};
+        for (size_t i = 0; i < json_array_size(given); i++) {
+            json_t *arn = json_array_get(given, i);
+            if (is_arn(arn)) strbuf_add_cstr(&words, upstream_word(a, json_string_value(arn)));
+            else ask_fail(a, 400, "an action must be an ARN");
+            json_array_append(list, arn);
+        }
+        for (size_t i = 0; i < json_array_size(had); i++) {
+            if (is_arn(json_array_get(had, i))) continue;
+            strbuf_printf(&words, " \"$HOOK_%d\"", ++hooks);
+            json_array_append(list, json_array_get(had, i));
+        }
+        if (words.n) strbuf_printf(command, " %s%s", action_lists[k][1], words.s);
+        json_object_set_new(alarm, action_lists[k][0], list);
+        strbuf_fini(&words);
+    }
+}
+
+static void alarm_put(struct ask *a)
+{
+    static const char *const members[] = {
+        "AlarmName",          "AlarmDescription", "MetricName", "Dimensions",        "Statistic",
+        "ComparisonOperator", "Threshold",        "Period",     "EvaluationPeriods", "TreatMissingData",
+        "DatapointsToAlarm",  "ActionsEnabled",   "Unit"};
+    const char *name = ask_required(a, "AlarmName");
+    json_t *alarm = json_pack("{s:s}", "Namespace", "AWS/Kafka"),
+           *found = api_call(a, &CLOUDWATCH, "DescribeAlarms", json_pack("{s:[s]}", "AlarmNames", name));
+    const json_t *old = json_array_get(json_object_get(found, "MetricAlarms"), 0);
+    struct strbuf command = {0};
+    if (old && ask_flag(a, "new")) ask_fail(a, 409, "an alarm with this name exists");
+    for (size_t i = 0; i < NELEMS(members); i++)
+        json_object_set(alarm, members[i], json_object_get(a->body, members[i]));
+    strbuf_add_cstr(&command,
+                    amazon_command(a, a->cluster->setup->services, "cloudwatch put-metric-alarm", alarm));
+    actions_add(a, alarm, old, &command);
+    if (audit_change(a, command.s)) {
+        json_decref(api_call(a, &CLOUDWATCH, "PutMetricAlarm", json_incref(alarm)));
+        audit_changed(a, name);
+    }
+    strbuf_fini(&command);
+    json_decref(found);
+    json_decref(alarm);
+}
+
+static void alarm_delete(struct ask *a)
+{
+    const char *name = ask_required(a, "AlarmName");
+    json_t *input = json_pack("{s:[s]}", "AlarmNames", name);
+    if (audit_change(a, amazon_command(a, a->cluster->setup->services, "cloudwatch delete-alarms", input))) {
+        json_decref(api_call(a, &CLOUDWATCH, "DeleteAlarms", json_incref(input)));
+        audit_changed(a, name);
+    }
+    json_decref(input);
+}
+
+void scaling_run(struct ask *a)
+{
+    static const struct ask_action actions[] = {{"state", ROLE_SEE, state_read},
+                                                {"events", ROLE_SEE, events_read},
+                                                {"lag", ROLE_SEE, lag_read},
+                                                {"output", ROLE_SEE, output_read},
+                                                {"put-alarm", ROLE_ADMINISTER, alarm_put},
+                                                {"delete-alarm", ROLE_ADMINISTER, alarm_delete},
+                                                {0}};
+    if (a->cluster->setup->services) ask_dispatch(a, actions, "");
+    else ask_fail(a, 404, "no lag monitor is configured for this cluster");
+}

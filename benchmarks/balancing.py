@@ -10,7 +10,7 @@ from broker import MOLDAU, ROOT, sh
 from cluster import Cluster
 from clusters import LOAD
 from kafka import java_says
-from report import table
+from rounds import table
 from writing import in_sync
 
 CASE_NAMES = ["balance"]

@@ -38,7 +38,7 @@ import browsing
 import clients
 import clusters
 import listeners
-import report
+import rounds
 from warm import warm_up
 CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "registry", "console", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "share", "offsets"]
 CASE_NAMES += clients.CASE_NAMES + listeners.CASE_NAMES + clusters.CASE_NAMES + balancing.CASE_NAMES
@@ -233,7 +233,7 @@ def systems(floor=True):
 
 
 def table(title, unit, rows):
-    report.table("%s (%s)" % (title, unit) if unit else title, rows)
+    rounds.table("%s (%s)" % (title, unit) if unit else title, rows)
 
 
 def produce():
@@ -843,4 +843,4 @@ for case in CASES:
     module = next((m for m in (clients, listeners, balancing, clusters) if case in m.CASE_NAMES), None)
     # These cases compare nothing that drifts, or repeat their measurements themselves.
     once = module is listeners or case in ("packages", "experiments", "lag", "console")
-    report.run((lambda: getattr(module, case)(System, QUICK, not NO_KAFKA)) if module else globals()[case], 1 if once else ROUNDS)
+    rounds.run((lambda: getattr(module, case)(System, QUICK, not NO_KAFKA)) if module else globals()[case], 1 if once else ROUNDS)

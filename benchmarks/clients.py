@@ -10,7 +10,7 @@ import urllib.request
 from collections.abc import Callable
 from typing import Any
 
-import report
+import rounds
 from broker import ROOT, free_port
 from warm import warm_up
 
@@ -72,7 +72,7 @@ def records(system: Any, quick: bool, kafka: bool) -> None:
         if name == "moldau":
             note_shards(s, rows)
         s.stop()
-    report.table(f"{n:,} JSON records through librdkafka: zstd, linger.ms=5, 300 partitions, one consumer", rows.items())
+    rounds.table(f"{n:,} JSON records through librdkafka: zstd, linger.ms=5, 300 partitions, one consumer", rows.items())
 
 
 def fanout(system: Any, quick: bool, kafka: bool) -> None:
@@ -81,7 +81,7 @@ def fanout(system: Any, quick: bool, kafka: bool) -> None:
         s = started(system, name, 12)
         note_load(rows, "", name, steady_load(s, records=2000 if quick else 10000, rate=1000, groups=100))
         s.stop()
-    report.table("100 groups read one topic of 12 partitions: 1,000 records a second", rows.items())
+    rounds.table("100 groups read one topic of 12 partitions: 1,000 records a second", rows.items())
 
 
 def highest_rate(p99_ms: Callable[[int], float]) -> float | None:
@@ -114,7 +114,7 @@ def messaging(system: Any, quick: bool, kafka: bool) -> None:
         s = started(system, name, 1000)
         rates[name] = messaging_rate(s, 2 if quick else 5)
         s.stop()
-    report.table("Java's producer and consumer: 100 bytes, keys, lz4, acks=all, 1,000 partitions",
+    rounds.table("Java's producer and consumer: 100 bytes, keys, lz4, acks=all, 1,000 partitions",
                  [(f"records a second with a p99 below {P99_MS_MAX} ms", rates)])
 
 
@@ -135,4 +135,4 @@ def connections(system: Any, quick: bool, kafka: bool) -> None:
         for key, label in ("cores", "broker CPU (cores)"), ("p99_ms", "p99 (ms)"), ("peak_mb", "peak resident memory (MB)"):
             rows.setdefault(label, {})[name] = figures.get(key)
         s.stop()
-    report.table(f"{n:,} connections produce in turn: 1 KB, 5,000 requests a second", rows.items())
+    rounds.table(f"{n:,} connections produce in turn: 1 KB, 5,000 requests a second", rows.items())

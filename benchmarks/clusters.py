@@ -8,7 +8,7 @@ import time
 
 from broker import MOLDAU, ROOT, sh, until
 from cluster import Cluster
-from report import table
+from rounds import table
 from warm import warm_up
 from writing import create, describe, in_sync
 

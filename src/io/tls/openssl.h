@@ -117,6 +117,7 @@
     X(ERR_clear_error)                                                                                       \
     X(ERR_reason_error_string)                                                                               \
     X(d2i_AutoPrivateKey)                                                                                    \
+    X(EVP_md5)                                                                                               \
     X(EVP_sha1)                                                                                              \
     X(EVP_sha256)                                                                                            \
     X(EVP_sha384)                                                                                            \

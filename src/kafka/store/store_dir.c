@@ -1,0 +1,184 @@
+/* A store in a directory: each key is the path of a file. A put writes a hidden file beside it, syncs that,
+ * renames it and syncs the directory. Exclusive puts take turns by locking the file .lock at the top. */
+#include "os/blocking.h"
+#include "store/backend.h"
+
+#include <stdlib.h>
+
+#define TEMPORARY ".part-"
+#define DEPTH_MAX 32
+
+struct dir_store {
+    struct store store;
+    char *root;
+    struct arena paths; /* of the call under way */
+};
+
+static struct dir_store *dir_of(struct store *s)
+{
+    struct dir_store *d = CONTAINER_OF(s, struct dir_store, store);
+    arena_reset(&d->paths);
+    return d;
+}
+
+static char *path_of(struct dir_store *d, const char *key)
+{
+    return arena_printf(&d->paths, "%s/%s", d->root, key);
+}
+
+static int failed(int rc, struct strbuf *why)
+{
+    if (rc) strbuf_add_cstr(why, os_why());
+    return rc;
+}
+
+/* ---- writing ---- */
+static int file_write(struct os *os, const char *path, struct slice bytes)
+{
+    int fd = os_open(os, path, OS_WRITE | OS_CREATE | OS_EXCL);
+    if (fd < 0) return fd;
+    int rc = os_pwrite(os, fd, bytes.p, bytes.n, 0);
+    if (rc == 0) rc = os_fdatasync(os, fd);
+    os_close(os, fd);
+    return rc;
+}
+
+static int rename_if_new(struct dir_store *d, const char *from, const char *to)
+{
+    struct os *os = d->store.os;
+    struct os_stat st;
+    int lock = os_open(os, path_of(d, ".lock"), OS_WRITE | OS_CREATE);
+    if (lock < 0) return lock;
+    int rc = os_lock(os, lock);
+    if (rc == 0) {
+        rc = os_stat(os, to, &st);
+        rc = rc == ERR_NOENT ? os_rename(os, from, to) : rc ? rc : ERR_EXISTS;
+    }
+    os_close(os, lock);
+    return rc == ERR_BUSY ? STORE_RETRY : rc;
+}
+
+static int dir_put(struct store *s, const char *key, struct slice bytes, bool exclusive, struct strbuf *why)
+{
+    struct dir_store *d = dir_of(s);
+    uint64_t random;
+    os_entropy(s->os, &random, sizeof random);
+    const char *path = path_of(d, key),
+               *parent = arena_strndup(&d->paths, path, (size_t)(strrchr(path, '/') - path));
+    const char *temporary =
+        arena_printf(&d->paths, "%s/" TEMPORARY "%016llx", parent, (unsigned long long)random);
+    int rc = file_write(s->os, temporary, bytes);
+    if (rc == ERR_NOENT && (rc = os_mkdir_p(s->os, parent)) == 0) rc = file_write(s->os, temporary, bytes);
+    if (rc == 0) rc = exclusive ? rename_if_new(d, temporary, path) : os_rename(s->os, temporary, path);
+    if (failed(rc, why)) (void)!os_unlink(s->os, temporary);
+    /* An object that exists may be that of a writer who died before this sync. */
+    int synced = rc == 0 || rc == ERR_EXISTS ? failed(os_fsync_dir(s->os, parent), why) : 0;
+    return synced ? synced : rc == ERR_NOENT ? STORE_RETRY : rc; /* a delete may have removed the parent */
+}
+
+static int dir_remove(struct store *s, const char *key, struct strbuf *why)
+{
+    struct dir_store *d = dir_of(s);
+    char *path = path_of(d, key);
+    int rc = os_unlink(s->os, path);
+    if (rc && rc != ERR_NOENT) return failed(rc, why);
+    *strrchr(path, '/') = 0;
+    /* Callers delete in an order, which a power loss must keep. */
+    if (rc == 0 && failed(os_fsync_dir(s->os, path), why)) return ERR_IO;
+    while (strlen(path) > strlen(d->root) && os_rmdir(s->os, path) == 0) *strrchr(path, '/') = 0;
+    return 0;
+}
+
+/* ---- reading ---- */
+static int file_read(struct os *os, int fd, const struct store_get *g, struct strbuf *out)
+{
+    struct os_stat st;
+    int rc = os_fstat(os, fd, &st);
+    if (rc) return rc;
+    if (g->from < 0 && (uint64_t)st.size > g->bytes) return ERR_MESSAGE_TOO_LARGE;
+    if (g->from >= 0 && (g->from > st.size || g->bytes > (uint64_t)(st.size - g->from))) return ERR_EOF;
+    size_t n = g->from < 0 ? (size_t)st.size : g->bytes;
+    if (out->cap <= n) {
+        strbuf_fini(out);
+        *out = (struct strbuf){.s = xmalloc(n + 1), .cap = n + 1};
+    }
+    ssize_t got = os_pread(os, fd, out->s, n, max_i64(g->from, 0));
+    out->n = got > 0 ? (size_t)got : 0;
+    out->s[out->n] = 0;
+    return got < 0 ? (int)got : 0;
+}
+
+static int dir_get(struct store *s, const struct store_get *g, struct strbuf *out, struct strbuf *why)
+{
+    int fd = os_open(s->os, path_of(dir_of(s), g->key), OS_READ);
+    if (fd < 0) return failed(fd, why);
+    int rc = failed(file_read(s->os, fd, g, out), why);
+    os_close(s->os, fd);
+    return rc;
+}
+
+struct walk {
+    struct dir_store *dir;
+    const char *prefix;
+    int depth;
+    struct store_listing *out; /* NULL: temporary files are removed instead */
+};
+
+static int walk_below(const struct walk *w);
+static int walk_entry(void *arg, const char *name, bool is_dir)
+{
+    const struct walk *w = arg;
+    struct os *os = w->dir->store.os;
+    struct os_stat st;
+    bool temporary = strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0;
+    if (*name == '.' && !temporary) return 0;
+    const char *key = arena_printf(&w->dir->paths, "%s%s%s", w->prefix, name, is_dir ? "/" : "");
+    if (is_dir)
+        return w->depth < DEPTH_MAX ? walk_below(&(struct walk){w->dir, key, w->depth + 1, w->out}) : 0;
+    if (temporary && !w->out) (void)!os_unlink(os, path_of(w->dir, key));
+    if (temporary || !w->out) return 0;
+    int rc = os_stat(os, path_of(w->dir, key), &st);
+    if (rc == 0) store_listing_add(w->out, slice_cstr(key), st.size);
+    return rc == ERR_NOENT ? 0 : rc;
+}
+
+static int walk_below(const struct walk *w)
+{
+    struct walk copy = *w;
+    char *path = path_of(w->dir, w->prefix);
+    path[strlen(path) - 1] = 0; /* the slash */
+    int rc = os_list_dir(w->dir->store.os, path, walk_entry, &copy);
+    return rc == ERR_NOENT ? 0 : rc;
+}
+
+static int dir_list(struct store *s, const char *prefix, struct strbuf *cursor, struct store_listing *out,
+                    struct strbuf *why)
+{
+    (void)cursor;
+    return failed(walk_below(&(struct walk){dir_of(s), prefix, 0, out}), why);
+}
+
+static void dir_sweep(struct store *s, const char *prefix)
+{
+    (void)walk_below(&(struct walk){dir_of(s), prefix, 0, NULL});
+}
+
+static void dir_close(struct store *s)
+{
+    struct dir_store *d = CONTAINER_OF(s, struct dir_store, store);
+    arena_fini(&d->paths);
+    free(d->root);
+    free(d);
+}
+
+struct store *store_dir_open(struct os *os, const char *path)
+{
+    static const struct store_backend backend = {dir_put,   dir_get,     dir_remove, dir_list,
+                                                 dir_sweep, os_sleep_ms, dir_close};
+    struct dir_store *d = xcalloc(1, sizeof *d);
+    size_t n = strlen(path);
+    while (n > 1 && path[n - 1] == '/') n--;
+    d->root = xstrndup(path, n);
+    d->store = (struct store){.backend = &backend, .os = os};
+    return &d->store;
+}

@@ -1,0 +1,348 @@
+/* A store in a bucket of S3 or a compatible server.
+ *
+ * An object is one PUT. Its Content-MD5 is among the signed headers, so the server verifies the body without
+ * a second digest. Chunked bodies and checksum trailers are avoided, because many compatible servers reject
+ * them. The signing is ours, since some versions of libcurl get queries wrong. */
+#include "aws/aws_profile.h"
+#include "aws/aws_sign.h"
+#include "base/base64.h"
+#include "base/percent.h"
+#include "base/text.h"
+#include "http/http.h"
+#include "os/blocking.h"
+#include "store/backend.h"
+#include "store/s3_xml.h"
+
+#include <stdlib.h>
+#include <strings.h>
+#include <time.h>
+
+#define CONNECT_MS 10000
+#define REQUEST_MS 60000
+#define BYTES_PER_MS_MIN 100 /* a transfer that is slower than this times out */
+#define XML_BYTES_MAX ((size_t)8 << 20)
+#define MESSAGE_BYTES_MAX 300
+#define RENEW_EARLY_MS 120000
+#define HEADERS_MAX 12
+
+struct s3_store {
+    struct store store;
+    struct store_conf conf;
+    struct arena arena;
+    const char *scheme, *host,
+        *base;        /* base is the path up to the bucket's keys, without a slash at its end */
+    const char *root; /* the URL's prefix: empty, or ending with a slash */
+    const char *region;
+    struct aws_key key;
+    struct openssl openssl;
+    struct http_client *client;
+};
+
+struct s3_request {
+    struct s3_store *s3;
+    struct arena arena;
+    const char *method, *key, *query;    /* key NULL: the bucket. The query is sorted and encoded */
+    const char *headers[HEADERS_MAX][2]; /* all are signed; names are in lower case */
+    int headers_n;
+    struct http_request http;
+};
+
+/* ---- signing ---- */
+static void header_add(struct s3_request *r, const char *name, const char *value)
+{
+    if (!value) return;
+    ASSERT(r->headers_n < HEADERS_MAX);
+    r->headers[r->headers_n][0] = name;
+    r->headers[r->headers_n++][1] = value;
+}
+
+static int header_order(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static const char *path_encode(struct s3_request *r)
+{
+    struct strbuf path = {0};
+    strbuf_printf(&path, "%s%s", r->s3->base, r->key || !*r->s3->base ? "/" : "");
+    for (struct slice rest = slice_cstr(r->key ? arena_printf(&r->arena, "%s%s", r->s3->root, r->key) : "");
+         rest.n;) {
+        percent_add(&path, text_take_until(&rest, '/'));
+        if (rest.n) strbuf_add_char(&path, '/');
+    }
+    const char *kept = arena_strndup(&r->arena, path.s, path.n);
+    strbuf_fini(&path);
+    return kept;
+}
+
+static void request_sign(struct s3_request *r)
+{
+    struct s3_store *s = r->s3;
+    struct strbuf canonical = {0}, names = {0};
+    struct aws_scope scope;
+    struct tm tm;
+    char date[32], signature[65];
+    time_t now = (time_t)(os_now_wall_ms() / 1000);
+    strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+    header_add(r, "host", s->host);
+    header_add(r, "x-amz-content-sha256", "UNSIGNED-PAYLOAD");
+    header_add(r, "x-amz-date", date);
+    header_add(r, "x-amz-security-token", s->key.token);
+    qsort(r->headers, (size_t)r->headers_n, sizeof r->headers[0], header_order);
+    const char *path = path_encode(r), *query = r->query ? r->query : "";
+    strbuf_printf(&canonical, "%s\n%s\n%s\n", r->method, path, query);
+    for (int i = 0; i < r->headers_n; i++) {
+        strbuf_printf(&canonical, "%s:%s\n", r->headers[i][0], r->headers[i][1]);
+        strbuf_printf(&names, "%s%s", i ? ";" : "", r->headers[i][0]);
+        http_header_add(&r->http, r->headers[i][0], slice_cstr(r->headers[i][1]));
+    }
+    strbuf_printf(&canonical, "\n%s\nUNSIGNED-PAYLOAD", strbuf_cstr(&names));
+    const char *credential = arena_printf(&r->arena, "%.8s/%s/s3/aws4_request", date, s->region);
+    scope = (struct aws_scope){.all = slice_cstr(credential),
+                               .date = slice_of(date, 8),
+                               .region = slice_cstr(s->region),
+                               .service = slice_cstr("s3"),
+                               .end = slice_cstr("aws4_request")};
+    aws_seal(&s->openssl, &scope, slice_cstr(date), strbuf_slice(&canonical), s->key.secret, signature);
+    const char *login =
+        arena_printf(&r->arena, "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s",
+                     s->key.id, credential, strbuf_cstr(&names), signature);
+    http_header_add(&r->http, "Authorization", slice_cstr(login));
+    r->http.url =
+        arena_printf(&r->arena, "%s://%s%s%s%s", s->scheme, s->host, path, *query ? "?" : "", query);
+    strbuf_fini(&canonical);
+    strbuf_fini(&names);
+}
+
+/* ---- requests ---- */
+static int key_renew(struct s3_store *s, struct strbuf *why)
+{
+    if (s->key.id && (!s->key.expires_ms || s->key.expires_ms - RENEW_EARLY_MS > os_now_wall_ms())) return 0;
+    aws_credentials_fini(&s->key);
+    s->key = (struct aws_key){0};
+    if (!s->conf.key_id) return aws_credentials_find(s->store.os, &(struct aws_wish){0}, &s->key, why);
+    s->key = (struct aws_key){.id = xstrdup(s->conf.key_id),
+                              .secret = xstrdup(s->conf.secret ? s->conf.secret : "")};
+    return 0;
+}
+
+static int response_error(struct s3_request *r, struct strbuf *why)
+{
+    static const char *const passing[] = {"RequestTimeout", "BadDigest", "IncompleteBody",
+                                          "ConditionalRequestConflict", "OperationAborted"};
+    struct strbuf code = {0}, message = {0};
+    int status = r->http.status;
+    (void)s3_xml_text(strbuf_slice(&r->http.response), "Code", &code);
+    (void)s3_xml_text(strbuf_slice(&r->http.response), "Message", &message);
+    strbuf_printf(why, "%s returned status %d%s", r->s3->host, status, code.n ? ", " : "");
+    text_add_printable(why, slice_of(strbuf_cstr(&code), min_size(code.n, MESSAGE_BYTES_MAX)));
+    strbuf_add_cstr(why, message.n ? ": " : "");
+    text_add_printable(why, slice_of(strbuf_cstr(&message), min_size(message.n, MESSAGE_BYTES_MAX)));
+    if (status == 301) strbuf_printf(why, " (is the bucket in the region %s?)", r->s3->region);
+    int rc = status == 412 ? ERR_EXISTS : status == 416 ? ERR_EOF : ERR_INVALID_CONFIG;
+    if (status == 404 && r->key && strcmp(strbuf_cstr(&code), "NoSuchBucket") != 0) rc = ERR_NOENT;
+    if ((status >= 500 && status != 501) || status == 429 || status == 408) rc = STORE_RETRY;
+    for (size_t i = 0; i < NELEMS(passing); i++)
+        if (strcmp(strbuf_cstr(&code), passing[i]) == 0) rc = STORE_RETRY;
+    strbuf_fini(&code);
+    strbuf_fini(&message);
+    return rc;
+}
+
+/* bytes is the most that the transfer carries. */
+static int request_run(struct s3_request *r, size_t bytes, struct strbuf *why)
+{
+    struct s3_store *s = r->s3;
+    struct http_request *q = &r->http;
+    int rc = key_renew(s, why);
+    if (rc == 0 && !s->client) rc = http_client_new(NULL, &s->client, why);
+    if (rc) return rc == ERR_NOENT ? ERR_INVALID_CONFIG : rc;
+    request_sign(r);
+    q->method = r->method;
+    q->path_as_is = true;
+    q->connect_ms = CONNECT_MS;
+    q->timeout_ms = REQUEST_MS + (int64_t)(min_size(bytes, (size_t)64 << 20) / BYTES_PER_MS_MIN);
+    q->response_bytes_max = max_size(bytes, XML_BYTES_MAX);
+    q->tls.ca_file = getenv("AWS_CA_BUNDLE");
+    http_send(s->client, q);
+    http_wait(s->client, -1);
+    if (q->result == HTTP_ANSWERED) return q->status / 100 == 2 ? 0 : response_error(r, why);
+    strbuf_printf(why, "%s: %s", s->host, q->why);
+    if (q->result == HTTP_TOO_LARGE) return ERR_MESSAGE_TOO_LARGE;
+    return q->result == HTTP_UNTRUSTED || q->result == HTTP_INVALID ? ERR_INVALID_CONFIG : STORE_RETRY;
+}
+
+static struct s3_request request_of(struct store *s, const char *method, const char *key)
+{
+    return (struct s3_request){.s3 = CONTAINER_OF(s, struct s3_store, store), .method = method, .key = key};
+}
+
+static int request_end(struct s3_request *r, int rc)
+{
+    http_request_fini(&r->http);
+    arena_fini(&r->arena);
+    return rc;
+}
+
+static int s3_put(struct store *s, const char *key, struct slice bytes, bool exclusive, struct strbuf *why)
+{
+    struct s3_request r = request_of(s, "PUT", key);
+    const struct openssl *o = &r.s3->openssl;
+    struct strbuf md5 = {0};
+    uint8_t digest[16];
+    r.http.body = bytes.n ? bytes : slice_cstr("");
+    if (o->EVP_Digest(r.http.body.p, bytes.n, digest, NULL, o->EVP_md5(), NULL) != 1) {
+        strbuf_add_cstr(why, "OpenSSL does not offer MD5, which S3 uses as a checksum");
+        return request_end(&r, ERR_INVALID_CONFIG);
+    }
+    base64_add(&md5, digest, sizeof digest);
+    header_add(&r, "content-md5", md5.s);
+    header_add(&r, "content-type", "application/octet-stream");
+    header_add(&r, "if-none-match", exclusive ? "*" : NULL);
+    header_add(&r, "x-amz-server-side-encryption", r.s3->conf.encryption);
+    header_add(&r, "x-amz-server-side-encryption-aws-kms-key-id", r.s3->conf.kms_key);
+    header_add(&r, "x-amz-storage-class", r.s3->conf.storage_class);
+    int rc = request_run(&r, bytes.n, why);
+    strbuf_fini(&md5);
+    return request_end(&r, rc);
+}
+
+static int s3_get(struct store *s, const struct store_get *g, struct strbuf *out, struct strbuf *why)
+{
+    struct s3_request r = request_of(s, "GET", g->key);
+    if (g->from >= 0) {
+        r.http.range_from = g->from;
+        r.http.range_bytes = (int64_t)g->bytes;
+    }
+    r.http.response = *out; /* its memory is used again */
+    int rc = request_run(&r, g->bytes, why);
+    *out = r.http.response;
+    r.http.response = (struct strbuf){0};
+    if (rc == 0 && g->from < 0 && out->n > g->bytes) rc = ERR_MESSAGE_TOO_LARGE;
+    if (rc == 0 && g->from >= 0 && r.http.status != 206 && (g->from > 0 || out->n > g->bytes)) {
+        strbuf_printf(why, "%s ignores ranges", r.s3->host);
+        rc = ERR_INVALID_CONFIG;
+    }
+    return request_end(&r, rc);
+}
+
+static int s3_remove(struct store *s, const char *key, struct strbuf *why)
+{
+    struct s3_request r = request_of(s, "DELETE", key);
+    int rc = request_run(&r, 0, why);
+    return request_end(&r, rc == ERR_NOENT ? 0 : rc);
+}
+
+static int s3_list(struct store *s, const char *prefix, struct strbuf *cursor, struct store_listing *out,
+                   struct strbuf *why)
+{
+    struct s3_request r = request_of(s, "GET", NULL);
+    struct strbuf query = {0};
+    strbuf_add_cstr(&query, cursor->n ? "continuation-token=" : "");
+    percent_add(&query, strbuf_slice(cursor));
+    strbuf_printf(&query, "%slist-type=2&prefix=", cursor->n ? "&" : "");
+    percent_add(&query, slice_cstr(arena_printf(&r.arena, "%s%s", r.s3->root, prefix)));
+    r.query = query.s;
+    int rc = request_run(&r, 0, why);
+    if (rc == 0 && s3_xml_page(strbuf_slice(&r.http.response), r.s3->root, out, cursor)) {
+        strbuf_printf(why, "%s did not return a list of objects", r.s3->host);
+        rc = STORE_RETRY;
+    }
+    strbuf_fini(&query);
+    return request_end(&r, rc);
+}
+
+/* ---- opening ---- */
+static void s3_close(struct store *store)
+{
+    struct s3_store *s = CONTAINER_OF(store, struct s3_store, store);
+    http_client_free(s->client);
+    aws_credentials_fini(&s->key);
+    arena_fini(&s->arena);
+    free(s);
+}
+
+/* Looks where the AWS CLI looks, in its order. */
+static const char *setting_find(struct s3_store *s, const char *given, const char *variable,
+                                const char *fallback, const char *in_profile)
+{
+    const char *found[] = {given, getenv(variable), getenv(fallback)};
+    struct aws_profiles files;
+    for (size_t i = 0; i < NELEMS(found); i++)
+        if (found[i] && *found[i]) return found[i];
+    aws_profiles_read(s->store.os, &files);
+    char *value = aws_profile_get(&files, aws_profile_default(), in_profile);
+    const char *kept = value ? arena_printf(&s->arena, "%s", value) : NULL;
+    aws_profiles_fini(&files);
+    free(value);
+    return kept;
+}
+
+static int address_of_endpoint(struct s3_store *s, const char *endpoint, const char *bucket,
+                               struct strbuf *why)
+{
+    s->scheme = strncasecmp(endpoint, "https://", 8) == 0  ? "https"
+                : strncasecmp(endpoint, "http://", 7) == 0 ? "http"
+                                                           : NULL;
+    const char *host = s->scheme ? endpoint + strlen(s->scheme) + 3 : "", *path = strchrnul(host, '/');
+    size_t path_n = strlen(path);
+    if (path == host || strpbrk(host, "@?# ")) {
+        strbuf_add_cstr(why, "the S3 endpoint must have the form https://HOST[:PORT]");
+        return ERR_INVALID_CONFIG;
+    }
+    while (path_n && path[path_n - 1] == '/') path_n--;
+    s->host = arena_strndup(&s->arena, host, (size_t)(path - host));
+    s->base = arena_printf(&s->arena, "%.*s/%s", (int)path_n, path, bucket);
+    if (!s->region) s->region = "us-east-1";
+    return 0;
+}
+
+static int address_at_amazon(struct s3_store *s, const char *bucket, struct strbuf *why)
+{
+    char *found = s->region ? NULL : aws_region_find(s->store.os, "", NULL);
+    if (found) s->region = arena_printf(&s->arena, "%s", found);
+    free(found);
+    if (!s->region) {
+        strbuf_printf(why, "%s: the region is not known; set AWS_REGION", s->store.url);
+        return ERR_INVALID_CONFIG;
+    }
+    bool in_path = strchr(bucket, '.') != NULL; /* Amazon's certificate covers no name with more dots */
+    s->scheme = "https";
+    s->host = arena_printf(&s->arena, "%s%ss3.%s.amazonaws.com%s", in_path ? "" : bucket, in_path ? "" : ".",
+                           s->region, strncmp(s->region, "cn-", 3) == 0 ? ".cn" : "");
+    s->base = in_path ? arena_printf(&s->arena, "/%s", bucket) : "";
+    return 0;
+}
+
+static int address_find(struct s3_store *s, struct strbuf *why)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    const char *name = s->conf.url + strlen("s3://"), *prefix = strchrnul(name, '/');
+    const char *bucket = arena_strndup(&s->arena, name, (size_t)(prefix - name));
+    prefix += strspn(prefix, "/");
+    s->root =
+        arena_printf(&s->arena, "%s%s", prefix, *prefix && prefix[strlen(prefix) - 1] != '/' ? "/" : "");
+    s->region = setting_find(s, s->conf.region, "AWS_REGION", "AWS_DEFAULT_REGION", "region");
+    if (!*bucket || bucket[strspn(bucket, plain)] || (s->region && s->region[strspn(s->region, plain)])) {
+        strbuf_printf(why, "%s: the name of the bucket or of the region is not valid", s->conf.url);
+        return ERR_INVALID_CONFIG;
+    }
+    const char *endpoint =
+        setting_find(s, s->conf.endpoint, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "endpoint_url");
+    return endpoint ? address_of_endpoint(s, endpoint, bucket, why) : address_at_amazon(s, bucket, why);
+}
+
+int store_s3_open(struct os *os, const struct store_conf *conf, struct store **out, struct strbuf *why)
+{
+    static const struct store_backend backend = {s3_put, s3_get,      s3_remove, s3_list,
+                                                 NULL,   os_sleep_ms, s3_close};
+    struct s3_store *s = xcalloc(1, sizeof *s);
+    s->store = (struct store){.backend = &backend, .os = os, .url = conf->url};
+    s->conf = *conf;
+    int rc = address_find(s, why);
+    if (rc == 0) rc = openssl_load(&s->openssl, why);
+    if (rc == 0) rc = http_load(why);
+    if (rc) s3_close(&s->store);
+    else *out = &s->store;
+    return rc;
+}

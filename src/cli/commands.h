@@ -52,6 +52,10 @@
     X("reassign-partitions", reassign_partitions_main, "move partitions to other brokers and directories")   \
     X("log-dirs", log_dirs_main, "show the contents of the brokers' log directories")                        \
     X("client-metrics", client_metrics_main, "choose the metrics that clients push")                         \
+    HEADING("Copies of a cluster")                                                                           \
+    X("backup", backup_main, "copy a cluster to a directory or to S3")                                       \
+    X("restore", restore_main, "restore a backup, with the same offsets")                                    \
+    X("archive", archive_main, "write a topic to a directory or to S3 as JSON lines")                        \
     HEADING("Access control")                                                                                \
     X("acls", acls_main, "list and change access control lists")                                             \
     X("acl", acl_main, "explain why access is allowed or denied")                                            \

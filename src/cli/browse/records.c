@@ -1,8 +1,9 @@
 /* moldau records: what the console does with records, on the command line. */
 #include "base/text.h"
+#include "browse/records_backup.h"
 #include "cli/commands.h"
 #include "cli/tools.h"
-#include "options/usage.h"
+#include "connections/store_tool.h"
 #include "records/send_back.h"
 #include "records/upload.h"
 #include "registry/remote.h"
@@ -21,7 +22,7 @@ struct tool {
     struct send_back back;
     struct upload upload;
     struct strbuf line;
-    int64_t found, found_max;
+    int64_t looked_at, found, found_max;
     bool incomplete;
 };
 
@@ -36,8 +37,12 @@ static void modes_check(const struct cli_option *o)
     static const char *const needs[][2] = {{"values", "upload"},          {"keep-partitions", "upload"},
                                            {"keep-timestamps", "upload"}, {"record", "send-back"},
                                            {"to", "send-back"},           {"execute", "send-back"},
-                                           {"upload-format", "upload"}};
-    usage_required(o, "bootstrap-server");
+                                           {"upload-format", "upload"},   {"point", "from"},
+                                           {"endpoint-url", "from"}};
+    if (!cli_given(o, "from")) usage_required(o, "bootstrap-server");
+    USAGE_AT_MOST_ONE(o, "from", "bootstrap-server");
+    USAGE_AT_MOST_ONE(o, "from", "upload");
+    USAGE_AT_MOST_ONE(o, "from", "send-back");
     usage_required(o, "topic");
     for (size_t i = 0; i < NELEMS(needs); i++)
         if (cli_given(o, needs[i][0]) && !cli_given(o, needs[i][1]))
@@ -128,27 +133,60 @@ static int letters_send(struct tool *t, struct strbuf *why)
     return rc;
 }
 
-static void print_visit(void *arg, struct scan_lane *lane, const struct record *r)
+/* Returns whether more records are wanted. */
+static bool record_print(void *arg, const char *topic, int32_t partition, const struct record *r)
 {
     struct tool *t = arg;
-    record_view_set(&t->view, lane->topic->name, lane->partition, r, NULL);
-    if (t->found == t->found_max) scan_leave(&t->scan, lane, r->offset);
-    else if (filter_passes(t->filter, &t->view)) {
+    record_view_set(&t->view, topic, partition, r, NULL);
+    t->looked_at++;
+    if (filter_passes(t->filter, &t->view)) {
         strbuf_reset(&t->line);
         record_view_print(&t->view, SIZE_MAX, &t->line);
         puts(t->line.s);
         t->found++;
     }
+    return t->found < t->found_max && !ferror(stdout);
+}
+
+static void print_visit(void *arg, struct scan_lane *lane, const struct record *r)
+{
+    struct tool *t = arg;
+    if (t->found == t->found_max) scan_leave(&t->scan, lane, r->offset);
+    else record_print(t, lane->topic->name, lane->partition, r);
+}
+
+static int output_flush(struct strbuf *why)
+{
+    if (fflush(stdout) == 0 && !ferror(stdout)) return 0;
+    strbuf_add_cstr(why, "the output cannot be written");
+    return ERR_IO;
+}
+
+static void undecided_print(const struct tool *t)
+{
+    if (filter_undecided(t->filter))
+        fprintf(stderr, "Records that could not be fully searched: %lld\n",
+                (long long)filter_undecided(t->filter));
+}
+
+static int backup_search(struct tool *t, struct strbuf *why)
+{
+    const struct store_conf conf = store_tool_conf(t->o, "from", false);
+    int rc = records_backup_read(&conf, usage_number(t->o, "point", 0, 1, INT64_MAX), &t->scan, record_print,
+                                 t, why);
+    if (rc == 0) rc = output_flush(why);
+    if (rc == 0)
+        fprintf(stderr, "Looked at %lld records and found %lld.\n", (long long)t->looked_at,
+                (long long)t->found);
+    undecided_print(t);
+    return rc;
 }
 
 static int records_print(struct tool *t, struct strbuf *why)
 {
     int64_t total = scan_remaining(&t->scan);
     while (t->found < t->found_max && !ferror(stdout) && scan_round(&t->scan, print_visit, t)) continue;
-    if (fflush(stdout) || ferror(stdout)) {
-        strbuf_add_cstr(why, "the output cannot be written");
-        return ERR_IO;
-    }
+    if (output_flush(why)) return ERR_IO;
     fprintf(stderr, "Looked at %lld of %lld records and found %lld.\n",
             (long long)(total - scan_remaining(&t->scan)), (long long)total, (long long)t->found);
     return 0;
@@ -169,9 +207,7 @@ static int scan_run(struct tool *t, struct strbuf *why)
     if (s->withheld)
         fprintf(stderr, "Records behind an open transaction (see --uncommitted): %lld\n",
                 (long long)s->withheld);
-    if (filter_undecided(t->filter))
-        fprintf(stderr, "Records that could not be fully searched: %lld\n",
-                (long long)filter_undecided(t->filter));
+    undecided_print(t);
     scan_close(s);
     return rc;
 }
@@ -179,7 +215,7 @@ static int scan_run(struct tool *t, struct strbuf *why)
 int records_main(int argc, char **argv)
 {
     struct cli_option o[] = {
-        USAGE_VALUE("bootstrap-server", "REQUIRED: the cluster: host:port,host:port"),
+        USAGE_VALUE("bootstrap-server", "REQUIRED, unless --from is given: the cluster: host:port,host:port"),
         USAGE_VALUE("command-config", "a file of client properties"),
         USAGE_VALUE("registry", "the URL of a schema registry"),
         USAGE_VALUE("topic", "REQUIRED: a topic; may be given several times"),
@@ -203,6 +239,9 @@ int records_main(int argc, char **argv)
         USAGE_FLAG("execute", "with --send-back: write them"),
         USAGE_ADDED,
         USAGE_VALUE("upload-format", "with --upload: one of " UPLOAD_FORMAT_NAMES),
+        USAGE_VALUE("from", "search this backup instead of a cluster: a directory, or s3://BUCKET/PREFIX"),
+        USAGE_VALUE("point", "with --from: this point instead of the newest"),
+        STORE_READ_OPTIONS,
         {0},
     };
     struct tool t = {.o = o};
@@ -213,11 +252,16 @@ int records_main(int argc, char **argv)
                 o, NULL, NULL);
     modes_check(o);
     options_read(&t);
-    int rc = admin_open(&t.admin, o, cli_value(o, "bootstrap-server"), NULL);
+    const char *config = cli_value(o, "command-config");
+    int rc = !cli_given(o, "from") ? admin_open(&t.admin, o, cli_value(o, "bootstrap-server"), NULL)
+             : config              ? properties_file(&t.admin.props, config, why) /* for the registry */
+                                   : 0;
     if (rc == 0 && cli_given(o, "registry"))
         rc = remote_new(NULL, cli_value(o, "registry"), properties_setting, &t.admin.props, &t.view.registry,
                         why);
-    if (rc == 0) rc = cli_given(o, "upload") ? upload(&t, cli_value(o, "upload"), why) : scan_run(&t, why);
+    if (rc == 0 && cli_given(o, "from")) rc = backup_search(&t, why);
+    else if (rc == 0)
+        rc = cli_given(o, "upload") ? upload(&t, cli_value(o, "upload"), why) : scan_run(&t, why);
     if (rc) fprintf(stderr, "moldau records: %s\n", strbuf_cstr(why));
     remote_free(t.view.registry);
     record_view_fini(&t.view);

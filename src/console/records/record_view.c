@@ -99,6 +99,7 @@ static bool part_decode_remotely(struct record_view *v, struct record_view_part 
     const struct schema_view view = {v->mask ? mask_hides_cb : NULL, v->mask, "\"" MASK_TEXT "\""};
     int rc =
         remote_decode(v->registry, &view, p->bytes, id_header, type, &p->schema_id, &p->decoded, &p->problem);
+    p->registry_failed = rc == ERR_IO;
     if (rc && rc != ERR_IO && v->mask) { /* the reason may quote the record */
         strbuf_reset(&p->problem);
         strbuf_add_cstr(&p->problem, rc == ERR_NOENT ? "the registry does not have its schema"
@@ -147,6 +148,7 @@ static void part_decode(struct record_view *v, struct record_view_part *p, struc
     p->size = bytes.n;
     p->format = VIEW_TEXT;
     p->schema_id = -1;
+    p->registry_failed = false;
     strbuf_reset(&p->problem);
     bool by_schema = wanted <= VIEW_PROTOBUF && (wanted != VIEW_AUTO || p != &v->parts[VIEW_HEADER]);
     if (!bytes.p || (by_schema && part_decode_by_schema(v, p, id_header))) return;

@@ -35,6 +35,7 @@ struct record_view_part {
     size_t size;
     int32_t schema_id;     /* -1: none */
     struct strbuf problem; /* why it was not decoded */
+    bool registry_failed;  /* so another attempt may decode it */
     bool ready;
     struct strbuf decoded, masked;
 };

@@ -36,7 +36,8 @@ static void emit_messages(int rounds, uint64_t seed)
     prng_init(&prng, seed);
     for (const struct kp_message *const *at = kp_messages; *at; at++) {
         const struct kp_message *m = *at;
-        if (m->key >= KP_API_OWN_FIRST) continue; /* Kafka has no class for it */
+        if (m->key >= KP_API_OWN_FIRST || strncmp(m->name, "Backup", 6) == 0)
+            continue; /* Kafka has no class for it */
         for (int16_t version = m->version_min; version <= m->version_max; version++)
             for (int i = 0; i <= rounds; i++) {
                 struct arena a;

@@ -1,0 +1,328 @@
+/* moldau backup: copies a cluster into a store, once or continuously, and lists, verifies and expires the
+ * copy. */
+#include "copies/copy.h"
+#include "backup/upkeep.h"
+#include "copies/uploads.h"
+#include "base/text.h"
+#include "cli/commands.h"
+#include "conf/conf.h"
+#include "connections/store_tool.h"
+#include "os/blocking.h"
+#include "output/report.h"
+#include "output/table.h"
+#include "web/web.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define INTERVAL_MS 60000
+#define EXPIRE_EVERY_MS_MAX 3600000
+#define RETRY_MS_MAX 10000
+
+/* Read by the thread of the HTTP listener. */
+struct backup_metrics {
+    _Atomic int64_t point_ms, runs, failures, bytes, lost, partitions;
+    atomic_bool failing;
+};
+
+struct backup_tool {
+    const struct cli_option *o;
+    struct admin admin;
+    struct store *store;
+    struct uploads uploads;
+    struct copy copy;
+    struct backup_metrics metrics;
+    int64_t expired_ms; /* when the last expiry ran; 0: never */
+    bool unpublished;   /* the group could not be written, and that has been said */
+};
+
+/* ---- describing ---- */
+static void omissions_print(const struct kp_backup_point *p)
+{
+    struct strbuf line = {0};
+    for (int32_t i = 0; i < p->omissions_n; i++) {
+        strbuf_add_cstr(&line, i ? "; " : "");
+        text_add_printable(&line, p->omissions[i]);
+    }
+    if (line.n) printf("Not included: %s.\n", line.s);
+    strbuf_fini(&line);
+}
+
+static void contents_print(const struct kp_backup_point *p, int64_t step)
+{
+    int64_t partitions = 0;
+    for (int32_t i = 0; i < p->topics_n; i++) partitions += p->topics[i].partitions_n;
+    printf("Point %lld of %s has %s, %s, %s, %s and %s.", (long long)step, text_of_time(p->time_ms).text,
+           text_of_count(p->topics_n, "topic").text, text_of_count(partitions, "partition").text,
+           text_of_count(p->groups_n, "group").text, text_of_count(p->acls_n, "ACL").text,
+           text_of_count(p->quotas_n, "quota").text);
+}
+
+static void list_print(const struct backup_catalog *c, const struct kp_backup_point *newest)
+{
+    struct table t = TABLE("POINT", "TIME");
+    for (size_t i = 0; i < c->points_n; i++) {
+        table_cell(&t, "%lld", (long long)c->points[i].step);
+        table_cell(&t, "%s", text_of_time(c->points[i].time_ms).text);
+    }
+    table_print(&t);
+    putchar('\n');
+    contents_print(newest, c->points[c->points_n - 1].step);
+    putchar('\n');
+    omissions_print(newest);
+}
+
+static void list_report(const struct backup_catalog *c, const struct kp_backup_point *newest)
+{
+    json_t *points = json_array(), *topics = json_array(), *omissions = json_array();
+    for (size_t i = 0; i < c->points_n; i++)
+        report_add(points, "{s:I, s:I}", "point", (json_int_t)c->points[i].step, "time_ms",
+                   (json_int_t)c->points[i].time_ms);
+    for (int32_t i = 0; i < newest->topics_n; i++)
+        json_array_append_new(topics, report_text(newest->topics[i].name));
+    for (int32_t i = 0; i < newest->omissions_n; i++)
+        json_array_append_new(omissions, report_text(newest->omissions[i]));
+    report_print("{s:o, s:o, s:o, s:o}", "cluster_id", report_text(newest->cluster_id), "points", points,
+                 "topics", topics, "omissions", omissions);
+}
+
+static int points_list(struct backup_tool *t, bool json)
+{
+    struct backup_catalog c = {0};
+    struct kp_backup_point newest;
+    struct arena a = {0};
+    int rc = backup_catalog_require(t->store, &c, &t->admin.why);
+    if (rc == 0)
+        rc = backup_point_read(t->store, backup_key_of_point(c.points[c.points_n - 1]), &a, &newest,
+                               &t->admin.why);
+    if (rc == 0) (json ? list_report : list_print)(&c, &newest);
+    arena_fini(&a);
+    backup_catalog_fini(&c);
+    return rc;
+}
+
+static void finding_print(void *arg, const char *finding)
+{
+    (void)arg;
+    say_as("backup", "%s", finding);
+}
+
+static int points_verify(struct backup_tool *t)
+{
+    struct backup_tally read = {0};
+    int rc = backup_verify(t->store, finding_print, NULL, &read, &t->admin.why);
+    if (rc == 0)
+        printf("The backup is sound: %s, and %s in %s.\n", text_of_count(read.points, "point").text,
+               text_of_bytes(read.bytes).text, text_of_count(read.packs, "pack").text);
+    return rc;
+}
+
+/* ---- metrics and probes ---- */
+static void metric_add(struct strbuf *out, const char *name, const char *type, const char *help,
+                       int64_t value)
+{
+    strbuf_printf(out, "# HELP moldau_backup_%s %s\n# TYPE moldau_backup_%s %s\nmoldau_backup_%s %lld\n",
+                  name, help, name, type, name, (long long)value);
+}
+
+static void metrics_answer(void *arg, struct web_request *q)
+{
+    const struct backup_metrics *m = arg;
+    q->content_type = "text/plain; version=0.0.4; charset=utf-8";
+    metric_add(&q->text, "runs_total", "counter", "Runs that ended with a point.", m->runs);
+    metric_add(&q->text, "failures_total", "counter", "Runs that failed.", m->failures);
+    metric_add(&q->text, "copied_bytes_total", "counter", "Bytes of record batches in those points.",
+               m->bytes);
+    metric_add(&q->text, "lost_offsets_total", "counter",
+               "Offsets that the source deleted before they were copied.", m->lost);
+    if (m->point_ms) {
+        metric_add(&q->text, "point_timestamp_seconds", "gauge", "The time of the newest point.",
+                   m->point_ms / 1000);
+        metric_add(&q->text, "partitions", "gauge", "Partitions in the newest point.", m->partitions);
+    }
+    web_reply(q);
+}
+
+static void live_answer(void *arg, struct web_request *q)
+{
+    (void)arg;
+    web_probe_reply(q, NULL);
+}
+
+static void ready_answer(void *arg, struct web_request *q)
+{
+    const struct backup_metrics *m = arg;
+    web_probe_reply(q, m->failing    ? "the last run failed; see the log"
+                       : m->point_ms ? NULL
+                                     : "the first run has not finished");
+}
+
+static int listener_start(struct backup_tool *t)
+{
+    const struct web_route routes[] = {{"GET", "/metrics", 0, metrics_answer, &t->metrics},
+                                       {"GET", WEB_LIVE, 0, live_answer, NULL},
+                                       {"GET", WEB_READY, 0, ready_answer, &t->metrics}};
+    static struct web *web; /* it serves until the process ends */
+    struct slice host;
+    int32_t port;
+    uint16_t bound;
+    if (conf_host_port_parse(slice_cstr(cli_value(t->o, "listen")), &host, &port))
+        usage_error("--listen takes HOST:PORT or :PORT");
+    char *name = xstrndup(host.p, host.n);
+    const struct web_config config = {.setting = "--listen",
+                                      .host = name,
+                                      .port = (uint16_t)port,
+                                      .routes = routes,
+                                      .routes_n = NELEMS(routes),
+                                      .metrics = "/metrics"};
+    int rc = web_start(&config, &bound, &web, &t->admin.why);
+    if (rc == 0) printf("Metrics are at http://%s:%u/metrics\n", *name ? name : "*", bound);
+    free(name);
+    return rc;
+}
+
+/* ---- copying ---- */
+static int expire(struct backup_tool *t)
+{
+    struct backup_tally deleted = {0};
+    int64_t keep_ms = t->copy.keep_ms, now = os_now_wall_ms();
+    /* It reads every old index, so not after each run. */
+    if (keep_ms < 0 || (t->expired_ms && now - t->expired_ms < min_i64(keep_ms / 10, EXPIRE_EVERY_MS_MAX)))
+        return 0;
+    int rc = backup_expire(t->store, now - keep_ms, &deleted, &t->admin.why);
+    if (rc == 0) t->expired_ms = now;
+    if (rc == 0 && (deleted.points || deleted.packs))
+        printf("Expired %s and %s.\n", text_of_count(deleted.points, "point").text,
+               text_of_bytes(deleted.bytes).text);
+    return rc;
+}
+
+static void publish(struct backup_tool *t)
+{
+    char group[64];
+    if (cli_given(t->o, "no-group")) return;
+    snprintf(group, sizeof group, "moldau-backup-%08x", load_be32(t->copy.point.backup_id.b));
+    bool failed = copy_publish(&t->copy, group) != 0;
+    if (failed && !t->unpublished)
+        say_as("backup",
+               "the backup is complete, but the cluster's tools will not see it (see --no-group): %s",
+               strbuf_cstr(&t->admin.why));
+    t->unpublished = failed;
+    strbuf_reset(&t->admin.why);
+}
+
+static int run_once(struct backup_tool *t)
+{
+    struct backup_metrics *m = &t->metrics;
+    const struct copy *c = &t->copy;
+    int rc = copy_run(&t->copy);
+    if (rc == 0) {
+        publish(t);
+        contents_print(&c->point, c->step);
+        printf(" Copied %s.\n", text_of_bytes(c->bytes).text);
+        if (!m->runs) omissions_print(&c->point);
+        m->runs++;
+        m->bytes += c->bytes;
+        m->lost += c->lost;
+        m->partitions = c->partitions;
+        m->point_ms = c->point.time_ms;
+        rc = expire(t);
+    }
+    m->failures += rc != 0;
+    m->failing = rc != 0;
+    fflush(stdout);
+    return rc;
+}
+
+/* Returns only if waiting cannot help. */
+static int follow(struct backup_tool *t, int64_t interval_ms)
+{
+    exit_on_signals();
+    for (;;) {
+        int64_t began_ms = os_now_mono_ms();
+        int rc = run_once(t);
+        if (rc == ERR_EXISTS || rc == ERR_INCONSISTENT_CLUSTER_ID ||
+            (rc == ERR_INVALID_CONFIG && !t->metrics.runs))
+            return rc;
+        if (rc) say_as("backup", "%s; trying again", strbuf_cstr(&t->admin.why));
+        os_trim_heap();
+        os_sleep_ms(rc ? min_i64(max_i64(interval_ms, 1000), RETRY_MS_MAX)
+                       : max_i64(began_ms + interval_ms - os_now_mono_ms(), 0));
+    }
+}
+
+static int back_up(struct backup_tool *t, const struct store_conf *conf)
+{
+    const struct cli_option *o = t->o;
+    int64_t interval_ms = option_duration_ms(o, "interval", INTERVAL_MS);
+    t->copy = (struct copy){.admin = &t->admin,
+                            .selection = selection_of(o),
+                            .keep_ms = option_duration_ms(o, "keep", -1),
+                            .writer = {.store = t->store, .uploader = &t->uploads.uploader}};
+    os_files_private();
+    os_share_heap();
+    int rc = admin_open(&t->admin, o, usage_required(o, "bootstrap-server"), NULL);
+    if (rc == 0) rc = uploads_open(&t->uploads, conf, &t->admin.why);
+    if (rc == 0 && cli_given(o, "listen")) rc = listener_start(t);
+    if (rc == 0) rc = cli_given(o, "follow") ? follow(t, interval_ms) : run_once(t);
+    if (t->uploads.uploader.finish) copy_fini(&t->copy);
+    uploads_close(&t->uploads);
+    selection_fini(&t->copy.selection);
+    return rc;
+}
+
+static void options_check(const struct cli_option *o)
+{
+    static const char *const for_copying[] = {
+        "bootstrap-server", "command-config", "topic", "exclude",      "keep",
+        "follow",           "no-group",       "sse",   "storage-class"};
+    const char *inspects = USAGE_AT_MOST_ONE(o, "list", "verify");
+    for (size_t i = 0; inspects && i < NELEMS(for_copying); i++)
+        if (cli_given(o, for_copying[i]))
+            usage_error("--%s reads only the store, and takes no --%s", inspects, for_copying[i]);
+    if (!inspects) usage_required(o, "bootstrap-server");
+    if (!cli_given(o, "follow") && (cli_given(o, "interval") || cli_given(o, "listen")))
+        usage_error("--interval and --listen need --follow");
+}
+
+int backup_main(int argc, char **argv)
+{
+    struct cli_option o[] = {
+        USAGE_VALUE("bootstrap-server", "the cluster to copy: host:port,host:port"),
+        USAGE_VALUE("command-config", "a file of client properties"),
+        USAGE_VALUE("to", "REQUIRED: the backup: a directory, or s3://BUCKET/PREFIX"),
+        USAGE_VALUE("topic", "only the topics that match this regular expression, and _schemas"),
+        USAGE_VALUE("exclude", "not the topics that match this regular expression"),
+        USAGE_VALUE("keep", "delete what is not needed to restore this much of the past, such as 30d"),
+        USAGE_FLAG("follow", "keep running, and add a point at each interval"),
+        USAGE_VALUE("interval", "with --follow: the time between points (default: 60s)"),
+        USAGE_VALUE("listen", "with --follow: serve metrics and probes at HOST:PORT"),
+        USAGE_FLAG("no-group", "do not commit the copied offsets for a consumer group"),
+        USAGE_FLAG("list", "show the points that can be restored"),
+        USAGE_FLAG("verify", "read the whole backup against its checksums"),
+        REPORT_OPTION,
+        STORE_WRITE_OPTIONS,
+        {0},
+    };
+    struct backup_tool t = {.o = o};
+    usage_parse(argc, argv,
+                "usage: moldau backup --bootstrap-server HOST:PORT --to DIR|s3://BUCKET/PREFIX [OPTION]...\n"
+                "       moldau backup --to DIR|s3://BUCKET/PREFIX --list|--verify\n"
+                "Copies any Kafka cluster's records, settings, group offsets, ACLs and quotas. A later run "
+                "copies only what is new.",
+                o, NULL, NULL);
+    const struct store_conf conf = store_tool_conf(o, "to", true);
+    options_check(o);
+    bool json = report_wanted(cli_value(o, "output"), cli_given(o, "list"));
+    int rc = store_open(NULL, &conf, &t.store, &t.admin.why);
+    if (rc == 0)
+        rc = cli_given(o, "list")     ? points_list(&t, json)
+             : cli_given(o, "verify") ? points_verify(&t)
+                                      : back_up(&t, &conf);
+    if (rc) say_as("backup", "%s", strbuf_cstr(&t.admin.why));
+    store_close(t.store);
+    admin_close(&t.admin);
+    cli_options_free(o);
+    return rc != 0;
+}

@@ -1,0 +1,134 @@
+/* Restores into a moldau cluster at the same offsets. The topics stay hidden until everything is in place. */
+#include "copies/restore.h"
+#include "base/grow.h"
+#include "client/importer.h"
+
+#include <stdlib.h>
+
+struct importing {
+    struct restore *restore;
+    struct importer importer;
+    struct importer_topic *topics; /* as the restore's */
+    struct importer_append *appends;
+    struct backup_part **parts; /* of each append; a part's arg is set while it has one */
+    int appends_n, appends_cap, parts_cap;
+};
+
+static struct importing importing_of(struct restore *r)
+{
+    const struct backup_plan *p = &r->plan;
+    char id[UUID_TEXT_BYTES];
+    uuid_format(p->point.backup_id, id);
+    return (struct importing){
+        .restore = r,
+        .importer = {.caller = &r->admin->c,
+                     .timeout_ms = 2 * (int64_t)r->admin->timeout_ms,
+                     .owner = arena_printf(&r->arena, "restore of backup %s at %s", id,
+                                           text_of_time(p->time_ms).text),
+                     .source_cluster_id =
+                         arena_strndup(&r->arena, p->point.cluster_id.p, p->point.cluster_id.n)},
+        .topics = arena_zalloc(&r->arena, (size_t)r->topics_n, sizeof(struct importer_topic))};
+}
+
+static struct importer_topic topic_of(struct restore *r, const struct restore_topic *t)
+{
+    struct importer_topic x = {.name = t->name,
+                               .source_id = t->from->stored->id,
+                               .hidden = true,
+                               .partitions_n = t->from->parts_n,
+                               .replication_factor = t->replicas,
+                               .configs_n = t->settings_n,
+                               .configs = arena_zalloc(&r->arena, (size_t)t->settings_n, sizeof *x.configs)};
+    for (int32_t i = 0; i < t->settings_n; i++)
+        x.configs[i] =
+            (struct kp_alter_imports_request_import_config){t->settings[i].name, t->settings[i].value};
+    return x;
+}
+
+/* For a topic that exists, beginning only asks whose it is. */
+static int import_check(struct restore *r)
+{
+    struct importing x = importing_of(r);
+    int n = 0;
+    for (int32_t i = 0; i < r->topics_n; i++)
+        if (r->topics[i].existing_partitions) x.topics[n++] = topic_of(r, &r->topics[i]);
+    int rc = importer_begin(&x.importer, x.topics, n, &r->admin->why);
+    if (rc == ERR_TOPIC_ALREADY_EXISTS)
+        strbuf_add_cstr(&r->admin->why, " Delete it, or use --rename or --exclude.");
+    for (int32_t i = 0, k = 0; rc == 0 && i < r->topics_n; i++)
+        if (r->topics[i].existing_partitions) r->topics[i].finished = x.topics[k++].finished;
+    return rc;
+}
+
+static struct restore_range *range_of(const struct backup_part *part)
+{
+    return &((struct restore_topic *)part->topic->arg)->ranges[part->index];
+}
+
+static int appends_send(void *arg, struct strbuf *why)
+{
+    struct importing *x = arg;
+    int rc = importer_append(&x->importer, x->appends, x->appends_n, why);
+    for (int i = 0; i < x->appends_n; i++) {
+        range_of(x->parts[i])->end = x->appends[i].end_offset;
+        x->parts[i]->arg = NULL;
+    }
+    x->appends_n = 0;
+    return rc;
+}
+
+static int append_add(void *arg, struct backup_part *part, struct slice batches, struct strbuf *why)
+{
+    struct importing *x = arg;
+    const struct restore_topic *t = part->topic->arg;
+    int rc = part->arg ? appends_send(x, why) : 0;
+    if (rc) return rc;
+    x->appends = grown(x->appends, x->appends_n, &x->appends_cap, sizeof *x->appends);
+    x->parts = grown(x->parts, x->appends_n, &x->parts_cap, sizeof(struct backup_part *));
+    /* The start may lie within the first batch, and must then not be set before that batch is there. */
+    x->appends[x->appends_n] = (struct importer_append){
+        .topic = &x->topics[t - x->restore->topics],
+        .index = part->index,
+        .start_offset = batches.n || part->start == part->end || part->next > part->start ? part->start : 0,
+        .from_offset = range_of(part)->end,
+        .batches = batches};
+    x->parts[x->appends_n++] = part;
+    part->arg = x;
+    return 0;
+}
+
+/* An append without batches sets the start of each partition, and tells how far it is. */
+static int ends_learn(struct importing *x)
+{
+    struct restore *r = x->restore;
+    int rc = 0;
+    for (struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
+        for (int32_t i = 0; rc == 0 && !t->finished && i < t->from->parts_n; i++)
+            rc = append_add(x, &t->from->parts[i], (struct slice){0}, &r->admin->why);
+    if (rc == 0) rc = appends_send(x, &r->admin->why);
+    for (struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
+        for (struct backup_part *part = t->from->parts; part < t->from->parts + t->from->parts_n; part++) {
+            range_of(part)->start = part->start;
+            part->next = t->finished ? part->end : max_i64(part->next, range_of(part)->end);
+        }
+    return rc;
+}
+
+static int import_run(struct restore *r)
+{
+    struct importing x = importing_of(r);
+    struct strbuf *why = &r->admin->why;
+    for (int32_t i = 0; i < r->topics_n; i++) x.topics[i] = topic_of(r, &r->topics[i]);
+    int rc = importer_begin(&x.importer, x.topics, r->topics_n, why);
+    if (rc == 0) rc = ends_learn(&x);
+    if (rc == 0)
+        rc = backup_plan_replay(&r->plan, &(struct backup_visitor){append_add, appends_send, &x}, why);
+    if (rc == 0) rc = ends_learn(&x); /* compaction may have left a partition without a batch */
+    if (rc == 0) rc = restore_groups(r);
+    if (rc == 0) rc = importer_finish(&x.importer, x.topics, r->topics_n, why);
+    free(x.appends);
+    free(x.parts);
+    return rc;
+}
+
+const struct restore_method restore_by_import = {import_check, import_run};

@@ -1,0 +1,310 @@
+/* Restores into any cluster, by producing the committed records again.
+ *
+ * A partition's n-th such record gets offset n. That translates a group's position exactly, and lets an
+ * interrupted restore go on at the partition's end, once its last record has been compared with the backup's.
+ */
+#include "copies/pull.h"
+#include "copies/restore.h"
+#include "base/grow.h"
+#include "client/producer.h"
+#include "kp/create_topics.h"
+
+#include <stdlib.h>
+
+#define BATCH_BYTES (512 << 10)
+#define QUEUED_BYTES_MAX ((size_t)8 << 20)
+#define UNPACKED_BYTES_MAX ((size_t)256 << 20)
+#define TOPICS_AT_ONCE 100
+
+/* A partition's arg. */
+struct produced {
+    int64_t count;     /* of the records that the replay has passed */
+    int64_t present;   /* the end of the cluster's partition before this run */
+    uint32_t last_crc; /* of the record before that end */
+    bool matches;      /* the backup has the same record there */
+    struct kp_backup_point_position *
+        *positions; /* sorted; those before `translated` have their new offsets */
+    int positions_n, positions_cap, translated;
+};
+struct topic_producer {
+    struct producer producer;
+    struct restore_topic *topic;
+    bool queued, disturbed;
+};
+struct producing {
+    struct restore *restore;
+    struct topic_producer *producers; /* as the restore's topics; NULL while checking */
+    struct arena bodies;              /* of the queued records */
+    struct kp_writer scratch;
+};
+
+static uint32_t record_crc(const struct record *r)
+{
+    return crc32c(crc32c(crc32c((uint32_t)r->key.n, r->key.p, r->key.n), r->value.p, r->value.n),
+                  r->headers.p, r->headers.n);
+}
+
+/* ---- producing ---- */
+static void batch_acknowledged(struct producer *p, int32_t partition, int64_t base_offset, int32_t count)
+{
+    struct topic_producer *t = CONTAINER_OF(p, struct topic_producer, producer);
+    struct restore_range *range = &t->topic->ranges[partition];
+    t->disturbed |= base_offset >= 0 && base_offset != range->end;
+    range->end += count;
+}
+
+static int topic_flush(struct admin *a, struct topic_producer *t)
+{
+    int64_t since_ms = 0;
+    int rc;
+    do rc = producer_flush_wait(&t->producer);
+    while (cluster_retries(a, rc, &since_ms));
+    t->queued = false;
+    strbuf_reset(&a->why);
+    if (rc)
+        strbuf_printf(&a->why, "%.*s-%d cannot be written: %s", SLICE_ARGS(t->topic->name),
+                      t->producer.failed_partition, t->producer.why);
+    if (rc || !t->disturbed) return rc;
+    strbuf_printf(&a->why, "another producer is writing to %.*s. Stop it, and delete the topic",
+                  SLICE_ARGS(t->topic->name));
+    return ERR_EXISTS;
+}
+
+static int all_flush(void *arg, struct strbuf *why)
+{
+    struct producing *x = arg;
+    int rc = 0;
+    (void)why; /* it is the admin's */
+    for (int32_t i = 0; rc == 0 && x->producers && i < x->restore->topics_n; i++)
+        if (x->producers[i].queued) rc = topic_flush(x->restore->admin, &x->producers[i]);
+    if (rc == 0) arena_fini(&x->bodies);
+    return rc;
+}
+
+static void record_queue(struct producing *x, struct backup_part *part, const struct record *r)
+{
+    struct topic_producer *t = &x->producers[(struct restore_topic *)part->topic->arg - x->restore->topics];
+    struct producer_record out = {part->index,
+                                  r->time_ms,
+                                  r->key,
+                                  r->value,
+                                  arena_zalloc(&x->bodies, (size_t)r->headers_n, sizeof *out.headers),
+                                  0};
+    for (struct slice rest = r->headers; out.headers_n < r->headers_n; out.headers_n++)
+        record_header_next(&rest, &out.headers[out.headers_n].name, &out.headers[out.headers_n].value);
+    producer_add(&t->producer, &out);
+    t->queued = true;
+}
+
+static void positions_translate(struct produced *p, int64_t up_to_offset)
+{
+    for (; p->translated < p->positions_n && p->positions[p->translated]->offset <= up_to_offset;
+         p->translated++)
+        p->positions[p->translated]->offset = p->count;
+}
+
+static void record_take(struct producing *x, struct backup_part *part, const struct record *r)
+{
+    struct produced *p = part->arg;
+    positions_translate(p, r->offset);
+    if (x->producers && p->count >= p->present) record_queue(x, part, r);
+    if (++p->count != p->present || x->producers) return;
+    p->matches = record_crc(r) == p->last_crc;
+    part->next = part->end; /* a check needs no more of this partition */
+}
+
+static int batches_take(void *arg, struct backup_part *part, struct slice batches, struct strbuf *why)
+{
+    struct producing *x = arg;
+    struct batch_head h;
+    for (; batch_head_parse(batches, &h) == 0;
+         batches = slice_of(batches.p + h.bytes, batches.n - (size_t)h.bytes)) {
+        struct record_iter records;
+        struct slice body;
+        if (!h.count || !backup_batch_is_committed(part, &h)) continue;
+        kp_writer_reset(&x->scratch);
+        int rc = batch_body(batches.p, &h, UNPACKED_BYTES_MAX, &x->scratch, &body);
+        if (rc == 0) {
+            record_iter_init(&records, &h, batch_codec(&h) ? arena_slice_dup(&x->bodies, body) : body);
+            for (struct record r; record_next(&records, &r);)
+                if (r.offset >= part->start) record_take(x, part, &r);
+            rc = records.err;
+        }
+        if (rc)
+            strbuf_printf(why, "the batch at offset %lld of %.*s-%d cannot be unpacked",
+                          (long long)h.base_offset, SLICE_ARGS(part->topic->stored->name), part->index);
+        if (rc == 0 && x->bodies.total_bytes > QUEUED_BYTES_MAX) rc = all_flush(x, why);
+        if (rc) return rc;
+    }
+    return 0;
+}
+
+static int replay(struct producing *x)
+{
+    struct restore *r = x->restore;
+    for (struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
+        for (struct backup_part *part = t->from->parts; part < t->from->parts + t->from->parts_n; part++) {
+            struct produced *p = part->arg;
+            p->count = 0;
+            part->next = x->producers || p->present ? part->start : part->end;
+        }
+    int rc =
+        backup_plan_replay(&r->plan, &(struct backup_visitor){batches_take, all_flush, x}, &r->admin->why);
+    kp_writer_fini(&x->scratch);
+    arena_fini(&x->bodies);
+    return rc;
+}
+
+/* ---- topics that exist ---- */
+static int last_record_note(void *arg, struct pull_part *part, struct reader_partition *fetched)
+{
+    struct produced *p = part->arg;
+    (void)arg;
+    if (fetched->error) fetched->offset = part->limit; /* it has been deleted, so it cannot match */
+    for (struct reader_batch b; reader_next_batch(fetched, &b);)
+        for (struct record r; reader_next_record(&b, &r);)
+            if (r.offset == p->present - 1) p->last_crc = record_crc(&r);
+    return 0;
+}
+
+static int ends_read(struct restore *r, struct pull *pull)
+{
+    int rc = pull_open(pull);
+    if (rc == 0) rc = pull_list(pull, pull->parts, pull->parts_n, READER_LATEST);
+    for (struct pull_part *part = pull->parts; rc == 0 && part < pull->parts + pull->parts_n; part++) {
+        ((struct produced *)part->arg)->present = part->limit = max_i64(part->listed, 0);
+        part->offset = max_i64(part->limit - 1, 0);
+        pull_enqueue(pull, part);
+    }
+    while (rc == 0 && !pull_is_done(pull)) rc = pull_round(pull, last_record_note, NULL);
+    return rc ? rc : replay(&(struct producing){.restore = r});
+}
+
+static int topic_refuse(struct restore *r, const struct restore_topic *t, const char *problem)
+{
+    strbuf_printf(&r->admin->why, "topic %.*s exists, and has %s. Delete it, or use --rename or --exclude.",
+                  SLICE_ARGS(t->name), problem);
+    return ERR_TOPIC_ALREADY_EXISTS;
+}
+
+static int produce_check(struct restore *r)
+{
+    struct pull pull = {.admin = r->admin};
+    size_t n = 0;
+    for (int32_t i = 0; i < r->topics_n; i++) n += (size_t)r->topics[i].existing_partitions;
+    pull.parts = arena_zalloc(&r->arena, n, sizeof *pull.parts);
+    for (struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++) {
+        struct produced *all = arena_zalloc(&r->arena, (size_t)t->from->parts_n, sizeof *all);
+        if (t->existing_partitions && t->existing_partitions != t->from->parts_n)
+            return topic_refuse(r, t, "another number of partitions");
+        for (int32_t i = 0; i < t->from->parts_n; i++) {
+            t->from->parts[i].arg = &all[i];
+            if (t->existing_partitions)
+                pull.parts[pull.parts_n++] =
+                    (struct pull_part){.topic = t->name, .topic_id = t->id, .index = i, .arg = &all[i]};
+        }
+    }
+    int rc = n ? ends_read(r, &pull) : 0;
+    for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
+        for (int32_t i = 0; rc == 0 && i < t->existing_partitions; i++) {
+            const struct produced *p = t->from->parts[i].arg;
+            if (p->present && !p->matches) rc = topic_refuse(r, t, "other records");
+        }
+    return rc;
+}
+
+/* ---- the run ---- */
+static int topics_create(struct restore *r, struct restore_topic *first, int32_t n)
+{
+    struct arena *a = &r->admin->c.arena;
+    struct kp_create_topics_response resp = {0};
+    struct kp_create_topics_request req = {.topics = arena_zalloc(a, (size_t)n, sizeof *req.topics),
+                                           .timeout_ms = r->admin->timeout_ms};
+    for (const struct restore_topic *t = first; t < first + n; t++) {
+        if (t->existing_partitions) continue;
+        struct kp_create_topics_request_creatable_topic *x = &req.topics[req.topics_n++];
+        *x = (struct kp_create_topics_request_creatable_topic){
+            .name = t->name,
+            .num_partitions = t->from->parts_n,
+            .replication_factor = t->replicas,
+            .configs = arena_zalloc(a, (size_t)t->settings_n, sizeof *x->configs),
+            .configs_n = t->settings_n};
+        for (int32_t i = 0; i < t->settings_n; i++)
+            x->configs[i] = (struct kp_create_topics_request_creatable_topic_config){t->settings[i].name,
+                                                                                     t->settings[i].value};
+    }
+    int rc =
+        req.topics_n ? cluster_call(r->admin, CALLER_ANY_NODE, KP_API_CREATE_TOPICS, -1, &req, &resp) : 0;
+    for (int32_t i = 0; rc == 0 && i < resp.topics_n; i++)
+        if (resp.topics[i].error_code)
+            rc = cluster_refused(r->admin, resp.topics[i].error_code, resp.topics[i].error_message,
+                                 "topic %.*s cannot be created", SLICE_ARGS(resp.topics[i].name));
+    cluster_forget(r->admin);
+    return rc;
+}
+
+static int position_order(const void *a, const void *b)
+{
+    int64_t x = (*(struct kp_backup_point_position *const *)a)->offset,
+            y = (*(struct kp_backup_point_position *const *)b)->offset;
+    return (x > y) - (x < y);
+}
+
+static void positions_collect(struct restore *r)
+{
+    const struct kp_backup_point *point = &r->plan.point;
+    for (int32_t i = 0; i < point->groups_n; i++)
+        for (int32_t k = 0; k < point->groups[i].positions_n; k++) {
+            struct backup_part *part = restore_part_of(r, &point->groups[i].positions[k]);
+            struct produced *p = part ? part->arg : NULL;
+            if (!p) continue;
+            p->positions = grown(p->positions, p->positions_n, &p->positions_cap,
+                                 sizeof(struct kp_backup_point_position *));
+            p->positions[p->positions_n++] = &point->groups[i].positions[k];
+        }
+}
+
+static void producer_open(struct restore *r, struct restore_topic *t, struct topic_producer *out)
+{
+    out->topic = t;
+    producer_init(&out->producer, r->admin->c.client,
+                  &(struct producer_conf){.topic = t->name,
+                                          .partitions_n = t->from->parts_n,
+                                          .node = PRODUCER_LEADER,
+                                          .delivery = PRODUCER_IDEMPOTENT,
+                                          .acks = -1,
+                                          .broker_timeout_ms = r->admin->timeout_ms,
+                                          .batch_bytes = BATCH_BYTES,
+                                          .acknowledged = batch_acknowledged});
+    for (int32_t i = 0; i < t->from->parts_n; i++) {
+        struct produced *p = t->from->parts[i].arg;
+        t->ranges[i].end = p->present;
+        if (p->positions_n)
+            qsort(p->positions, (size_t)p->positions_n, sizeof(struct kp_backup_point_position *),
+                  position_order);
+    }
+}
+
+static int produce_run(struct restore *r)
+{
+    struct producing x = {.restore = r,
+                          .producers = arena_zalloc(&r->arena, (size_t)r->topics_n, sizeof *x.producers)};
+    int rc = 0;
+    for (int32_t i = 0; rc == 0 && i < r->topics_n; i += TOPICS_AT_ONCE)
+        rc = topics_create(r, &r->topics[i], (int32_t)min_i64(TOPICS_AT_ONCE, r->topics_n - i));
+    if (rc) return rc;
+    positions_collect(r);
+    for (int32_t i = 0; i < r->topics_n; i++) producer_open(r, &r->topics[i], &x.producers[i]);
+    rc = replay(&x);
+    for (int32_t i = 0; i < r->topics_n; i++) {
+        producer_fini(&x.producers[i].producer);
+        for (int32_t k = 0; k < r->topics[i].from->parts_n; k++) {
+            struct produced *p = r->topics[i].from->parts[k].arg;
+            positions_translate(p, INT64_MAX);
+            free(p->positions);
+        }
+    }
+    return rc ? rc : restore_groups(r);
+}
+
+const struct restore_method restore_by_producing = {produce_check, produce_run};

@@ -1,0 +1,189 @@
+#include "copies/state.h"
+#include "kp/alter_client_quotas.h"
+#include "kp/alter_share_group_offsets.h"
+#include "kp/create_acls.h"
+#include "kp/incremental_alter_configs.h"
+#include "kp/offset_commit.h"
+
+#define AT_ONCE 1000            /* ACLs or quotas */
+#define OFFSET_COMMIT_BY_NAME 9 /* later versions take topic ids */
+
+/* The items from `at` on that one request carries. */
+struct writing {
+    struct admin *admin;
+    const struct kp_backup_point *point;
+    const struct kp_backup_point_group *group;
+    int32_t at;
+};
+
+static int write_patiently(const struct writing *w, int (*attempt)(const struct writing *w))
+{
+    int64_t since_ms = 0;
+    int rc;
+    do {
+        rc = attempt(w);
+        cluster_forget(w->admin);
+    } while (cluster_retries(w->admin, rc, &since_ms));
+    return rc;
+}
+
+static void *array_new(const struct writing *w, int32_t n, size_t size)
+{
+    return arena_zalloc(&w->admin->c.arena, (size_t)n, size);
+}
+
+static int acls_write(const struct writing *w)
+{
+    struct kp_create_acls_response resp;
+    struct kp_create_acls_request req = {.creations_n = (int32_t)min_i64(AT_ONCE, w->point->acls_n - w->at)};
+    req.creations = array_new(w, req.creations_n, sizeof *req.creations);
+    for (int32_t i = 0; i < req.creations_n; i++) {
+        const struct kp_backup_point_acl *x = &w->point->acls[w->at + i];
+        req.creations[i] = (struct kp_create_acls_request_acl_creation){
+            x->resource_type, x->resource_name, x->pattern_type, x->principal,
+            x->host,          x->operation,     x->permission};
+    }
+    int rc = cluster_call(w->admin, CALLER_ANY_NODE, KP_API_CREATE_ACLS, -1, &req, &resp);
+    for (int32_t i = 0; rc == 0 && i < resp.results_n; i++)
+        if (resp.results[i].error_code)
+            rc = cluster_refused(w->admin, resp.results[i].error_code, resp.results[i].error_message,
+                                 "the ACLs cannot be restored (see --skip)");
+    return rc;
+}
+
+int state_write_acls(struct admin *a, const struct kp_backup_point *point)
+{
+    int rc = 0;
+    for (int32_t at = 0; rc == 0 && at < point->acls_n; at += AT_ONCE)
+        rc = write_patiently(&(struct writing){.admin = a, .point = point, .at = at}, acls_write);
+    return rc;
+}
+
+static int quotas_write(const struct writing *w)
+{
+    struct kp_alter_client_quotas_response resp;
+    struct kp_alter_client_quotas_request req = {.entries_n =
+                                                     (int32_t)min_i64(AT_ONCE, w->point->quotas_n - w->at)};
+    req.entries = array_new(w, req.entries_n, sizeof *req.entries);
+    for (int32_t i = 0; i < req.entries_n; i++) {
+        const struct kp_backup_point_quota *q = &w->point->quotas[w->at + i];
+        struct kp_alter_client_quotas_request_entry_data *e = &req.entries[i];
+        e->entity = array_new(w, q->entity_n, sizeof *e->entity);
+        e->ops = array_new(w, q->values_n, sizeof *e->ops);
+        for (; e->entity_n < q->entity_n; e->entity_n++)
+            e->entity[e->entity_n] = (struct kp_alter_client_quotas_request_entity_data){
+                q->entity[e->entity_n].type, q->entity[e->entity_n].name};
+        for (; e->ops_n < q->values_n; e->ops_n++)
+            e->ops[e->ops_n] = (struct kp_alter_client_quotas_request_op_data){
+                q->values[e->ops_n].key, q->values[e->ops_n].value, false};
+    }
+    int rc = cluster_call(w->admin, CALLER_ANY_NODE, KP_API_ALTER_CLIENT_QUOTAS, -1, &req, &resp);
+    for (int32_t i = 0; rc == 0 && i < resp.entries_n; i++)
+        if (resp.entries[i].error_code)
+            rc = cluster_refused(w->admin, resp.entries[i].error_code, resp.entries[i].error_message,
+                                 "the quotas cannot be restored (see --skip)");
+    return rc;
+}
+
+int state_write_quotas(struct admin *a, const struct kp_backup_point *point)
+{
+    int rc = 0;
+    for (int32_t at = 0; rc == 0 && at < point->quotas_n; at += AT_ONCE)
+        rc = write_patiently(&(struct writing){.admin = a, .point = point, .at = at}, quotas_write);
+    return rc;
+}
+
+/* ---- groups ---- */
+static int group_refused(const struct writing *w, int16_t code, struct slice message)
+{
+    if (code == KERR_UNKNOWN_MEMBER_ID || code == KERR_ILLEGAL_GENERATION ||
+        code == KERR_REBALANCE_IN_PROGRESS || code == KERR_NON_EMPTY_GROUP)
+        return cluster_refused(w->admin, KERR_NON_EMPTY_GROUP, slice_cstr("it has running consumers"),
+                               "group %.*s cannot be changed", SLICE_ARGS(w->group->name));
+    return code ? cluster_refused(w->admin, code, message, "group %.*s cannot be changed",
+                                  SLICE_ARGS(w->group->name))
+                : 0;
+}
+
+static int settings_write(const struct writing *w)
+{
+    const struct kp_backup_point_group *g = w->group;
+    struct kp_incremental_alter_configs_response resp;
+    struct kp_incremental_alter_configs_request_alter_configs_resource r = {
+        STATE_RESOURCE_GROUP, g->name, array_new(w, g->settings_n, sizeof *r.configs), g->settings_n};
+    for (int32_t i = 0; i < g->settings_n; i++)
+        r.configs[i] = (struct kp_incremental_alter_configs_request_alterable_config){g->settings[i].name, 0,
+                                                                                      g->settings[i].value};
+    int rc = cluster_call(w->admin, CALLER_ANY_NODE, KP_API_INCREMENTAL_ALTER_CONFIGS, -1,
+                          &(struct kp_incremental_alter_configs_request){&r, 1, false}, &resp);
+    return rc || !resp.responses_n
+               ? rc
+               : group_refused(w, resp.responses->error_code, resp.responses->error_message);
+}
+
+static int offsets_commit(const struct writing *w, int32_t node)
+{
+    const struct kp_backup_point_group *g = w->group;
+    struct kp_offset_commit_response resp;
+    struct kp_offset_commit_request req;
+    struct kp_offset_commit_request_partition *parts = array_new(w, g->positions_n, sizeof *parts);
+    kp_offset_commit_request_init(&req);
+    req.group_id = g->name;
+    req.topics = array_new(w, g->positions_n, sizeof *req.topics);
+    for (int32_t i = 0; i < g->positions_n; i++) {
+        const struct kp_backup_point_position *p = &g->positions[i];
+        parts[i] = (struct kp_offset_commit_request_partition){p->partition, p->offset, -1, p->metadata};
+        if (!i || !slice_eq(p->topic, p[-1].topic))
+            req.topics[req.topics_n++] =
+                (struct kp_offset_commit_request_topic){.name = p->topic, .partitions = &parts[i]};
+        req.topics[req.topics_n - 1].partitions_n++;
+    }
+    int rc = cluster_call(w->admin, node, KP_API_OFFSET_COMMIT, OFFSET_COMMIT_BY_NAME, &req, &resp);
+    for (int32_t i = 0; rc == 0 && i < resp.topics_n; i++)
+        for (int32_t k = 0; rc == 0 && k < resp.topics[i].partitions_n; k++)
+            rc = group_refused(w, resp.topics[i].partitions[k].error_code, (struct slice){0});
+    return rc;
+}
+
+static int share_offsets_alter(const struct writing *w, int32_t node)
+{
+    const struct kp_backup_point_group *g = w->group;
+    struct kp_alter_share_group_offsets_response resp;
+    struct kp_alter_share_group_offsets_request req = {g->name,
+                                                       array_new(w, g->positions_n, sizeof *req.topics), 0};
+    struct kp_alter_share_group_offsets_request_partition *parts =
+        array_new(w, g->positions_n, sizeof *parts);
+    for (int32_t i = 0; i < g->positions_n; i++) {
+        const struct kp_backup_point_position *p = &g->positions[i];
+        parts[i] = (struct kp_alter_share_group_offsets_request_partition){p->partition, p->offset};
+        if (!i || !slice_eq(p->topic, p[-1].topic))
+            req.topics[req.topics_n++] =
+                (struct kp_alter_share_group_offsets_request_topic){p->topic, &parts[i], 0};
+        req.topics[req.topics_n - 1].partitions_n++;
+    }
+    int rc = cluster_call(w->admin, node, KP_API_ALTER_SHARE_GROUP_OFFSETS, -1, &req, &resp);
+    if (rc == 0) rc = group_refused(w, resp.error_code, resp.error_message);
+    for (int32_t i = 0; rc == 0 && i < resp.responses_n; i++)
+        for (int32_t k = 0; rc == 0 && k < resp.responses[i].partitions_n; k++)
+            rc = group_refused(w, resp.responses[i].partitions[k].error_code,
+                               resp.responses[i].partitions[k].error_message);
+    return rc;
+}
+
+static int positions_write(const struct writing *w)
+{
+    int32_t node;
+    strbuf_reset(&w->admin->why);
+    int rc = caller_group_coordinator(&w->admin->c, w->group->name, &node, &w->admin->why);
+    if (rc == ERR_GROUP_AUTHORIZATION_FAILED)
+        return group_refused(w, KERR_GROUP_AUTHORIZATION_FAILED, (struct slice){0});
+    return rc ? rc : w->group->share ? share_offsets_alter(w, node) : offsets_commit(w, node);
+}
+
+int state_write_group(struct admin *a, const struct kp_backup_point_group *group)
+{
+    const struct writing w = {.admin = a, .group = group};
+    /* The positions come first, so that the settings of a running group stay as they are. */
+    int rc = group->positions_n ? write_patiently(&w, positions_write) : 0;
+    return rc || !group->settings_n ? rc : write_patiently(&w, settings_write);
+}

@@ -1,0 +1,229 @@
+/* Makes every transaction whole or absent after the partitions have been cut.
+ *
+ * A piece is one partition's part of a transaction: its batches and its marker. The log does not say which
+ * pieces belong together, but a producer finishes writing one transaction's markers before it starts the
+ * next. So its committed pieces, ordered by epoch and by the time of their markers, are its transactions one
+ * after another.
+ *
+ * If a commit marker lies beyond its partition's cut, that piece is the producer's first excluded one. The
+ * pieces before it are then excluded too, back to a boundary between two transactions. Two neighbours are
+ * known to belong to different transactions if
+ * 1. their epochs differ, which is always so with version 2 of the transaction protocol (KIP-890),
+ * 2. they are in the same partition, or
+ * 3. the later one has a record that was created after the earlier one's marker.
+ * Without such a boundary nearby, the longest pause between two markers counts as one.
+ *
+ * A piece without a marker never shares a transaction with an included one, because a backup copies beyond
+ * its cut until the markers that were being written at the cut are complete. */
+#include "backup/plan_int.h"
+#include "base/grow.h"
+
+#include <stdlib.h>
+
+#define PIECES_KEPT 8192      /* of a producer, before its first excluded one */
+#define SEARCHED_MS 2000      /* a boundary is not looked for further back */
+#define PAUSE_ENOUGH_MS 30000 /* no marker is expected to be this late */
+
+struct piece {
+    struct backup_part *part;
+    int64_t producer_id;
+    int16_t epoch;
+    bool committed;
+    int64_t first, marker; /* offsets; marker is INT64_MAX while there is none */
+    int64_t records_ms, marker_ms;
+};
+/* A producer that the cuts may have split a transaction of. */
+struct cut_producer {
+    struct piece excluded;
+    struct piece *before;
+    int before_n, before_cap;
+    bool trimmed;
+};
+struct settling {
+    struct backup_plan *plan;
+    struct map open, producers;
+    void (*piece_ended)(struct settling *s, const struct piece *x);
+};
+
+static int compare(int64_t a, int64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+static int piece_order(const void *a, const void *b)
+{
+    const struct piece *x = a, *y = b;
+    return x->epoch != y->epoch ? compare(x->epoch, y->epoch) : compare(x->marker_ms, y->marker_ms);
+}
+
+static void piece_drop(struct settling *s, const struct piece *x)
+{
+    struct backup_part *part = x->part;
+    bool rewritten = x->committed && x->marker < part->end;
+    if (!part->topic->wanted || x->first >= part->end || (!rewritten && !s->plan->tells_committed)) return;
+    part->dropped = grown(part->dropped, part->dropped_n, &part->dropped_cap, sizeof *part->dropped);
+    part->dropped[part->dropped_n++] = (struct backup_dropped){x->producer_id, x->first, x->marker};
+    s->plan->aborted += rewritten;
+}
+
+/* ---- from events to pieces ---- */
+static bool piece_eq(const void *value, const void *key)
+{
+    const struct piece *x = value, *y = key;
+    return x->part == y->part && x->producer_id == y->producer_id;
+}
+
+static void event_apply(struct settling *s, struct backup_part *part, const struct kp_backup_index_event *e)
+{
+    const struct piece key = {.part = part,
+                              .producer_id = e->producer_id,
+                              .epoch = e->producer_epoch,
+                              .first = e->offset,
+                              .marker = INT64_MAX};
+    uint64_t hash = hash_u64(hash_u64((uint64_t)part->stream) ^ (uint64_t)e->producer_id);
+    struct piece *x = e->kind == BACKUP_RECORDS ? map_get(&s->open, hash, &key, piece_eq)
+                                                : map_del(&s->open, hash, &key, piece_eq);
+    if (e->kind == BACKUP_RECORDS) {
+        if (!x) {
+            x = memcpy(xmalloc(sizeof key), &key, sizeof key);
+            map_put(&s->open, hash, x);
+        }
+        x->records_ms = max_i64(x->records_ms, e->time_ms);
+    } else if (x) {
+        x->committed = e->kind == BACKUP_COMMIT;
+        x->marker = e->offset;
+        x->marker_ms = e->time_ms;
+        s->piece_ended(s, x);
+        free(x);
+    }
+}
+
+static int pack_apply(void *arg, const struct backup_pack *pack, struct strbuf *why)
+{
+    struct settling *s = arg;
+    (void)why;
+    for (const struct kp_backup_index_chunk *c = pack->chunks; c < pack->chunks + pack->chunks_n; c++) {
+        struct backup_part *part = backup_part_of(s->plan, c->stream);
+        for (int32_t i = 0; part && i < c->events_n; i++) event_apply(s, part, &c->events[i]);
+    }
+    return 0;
+}
+
+static int pieces_visit(struct settling *s, void (*piece_ended)(struct settling *s, const struct piece *x),
+                        struct strbuf *why)
+{
+    struct backup_plan *p = s->plan;
+    s->piece_ended = piece_ended;
+    int rc = backup_packs_visit(p->store, &p->catalog, 0, p->last_step, pack_apply, s, why);
+    MAP_FOREACH(it, struct piece, x, &s->open)
+    {
+        piece_ended(s, x);
+        free(x);
+    }
+    map_fini(&s->open);
+    map_init(&s->open);
+    return rc;
+}
+
+/* ---- producers ---- */
+static bool producer_eq(const void *value, const void *key)
+{
+    return ((const struct cut_producer *)value)->excluded.producer_id == *(const int64_t *)key;
+}
+
+static struct cut_producer *producer_of(const struct settling *s, int64_t id)
+{
+    return map_get(&s->producers, hash_u64((uint64_t)id), &id, producer_eq);
+}
+
+static void excluded_note(struct settling *s, const struct piece *x)
+{
+    if (!x->committed || x->marker < x->part->end) return;
+    struct cut_producer *c = producer_of(s, x->producer_id);
+    if (c && piece_order(x, &c->excluded) >= 0) return;
+    if (!c) map_put(&s->producers, hash_u64((uint64_t)x->producer_id), c = xcalloc(1, sizeof *c));
+    c->excluded = *x;
+}
+
+static void producer_sort(struct cut_producer *c)
+{
+    if (c->before_n) qsort(c->before, (size_t)c->before_n, sizeof *c->before, piece_order);
+    if (c->before_n <= PIECES_KEPT) return;
+    memmove(c->before, c->before + c->before_n - PIECES_KEPT, PIECES_KEPT * sizeof *c->before);
+    c->before_n = PIECES_KEPT;
+    c->trimmed = true;
+}
+
+static void piece_classify(struct settling *s, const struct piece *x)
+{
+    struct cut_producer *c = producer_of(s, x->producer_id);
+    if (!x->committed || (c && piece_order(x, &c->excluded) >= 0)) piece_drop(s, x);
+    else if (c) {
+        if (c->before_n == 2 * PIECES_KEPT) producer_sort(c);
+        c->before = grown(c->before, c->before_n, &c->before_cap, sizeof *c->before);
+        c->before[c->before_n++] = *x;
+    }
+}
+
+static bool is_boundary(const struct piece *x, const struct piece *next)
+{
+    if (x->epoch != next->epoch) return true;
+    /* A record that is newer than its own marker shows only that the producer's clock is ahead. */
+    bool created_later = next->records_ms > x->marker_ms && next->records_ms <= next->marker_ms;
+    return next->marker_ms > x->marker_ms && (x->part == next->part || created_later);
+}
+
+/* Returns how many of the pieces before the first excluded one stay committed. */
+static int boundary_find(struct settling *s, const struct cut_producer *c)
+{
+    int widest = c->before_n, i = c->before_n;
+    int64_t widest_ms = 0;
+    for (; i > 0 && widest_ms < PAUSE_ENOUGH_MS; i--) {
+        const struct piece *x = &c->before[i - 1], *next = i == c->before_n ? &c->excluded : x + 1;
+        if (is_boundary(x, next)) return i;
+        if (next->marker_ms - x->marker_ms > widest_ms) {
+            widest_ms = next->marker_ms - x->marker_ms;
+            widest = i;
+        }
+        if (c->before[c->before_n - 1].marker_ms - x->marker_ms > SEARCHED_MS) break;
+    }
+    if (i == 0 && widest_ms < PAUSE_ENOUGH_MS && !c->trimmed) return 0;
+    s->plan->estimated++;
+    return widest;
+}
+
+/* ---- the result ---- */
+static int dropped_order(const void *a, const void *b)
+{
+    const struct backup_dropped *x = a, *y = b;
+    if (x->producer_id != y->producer_id) return compare(x->producer_id, y->producer_id);
+    return x->last < y->first ? -1 : x->first > y->last;
+}
+
+bool backup_batch_is_dropped(const struct backup_part *part, const struct batch_head *h)
+{
+    const struct backup_dropped key = {h->producer_id, h->base_offset, h->base_offset};
+    return h->attributes & BATCH_TRANSACTIONAL && part->dropped_n &&
+           bsearch(&key, part->dropped, (size_t)part->dropped_n, sizeof key, dropped_order);
+}
+
+int backup_settle(struct backup_plan *p, struct strbuf *why)
+{
+    struct settling s = {.plan = p};
+    int rc = pieces_visit(&s, excluded_note, why);
+    if (rc == 0 && (s.producers.n || p->tells_committed)) rc = pieces_visit(&s, piece_classify, why);
+    MAP_FOREACH(it, struct cut_producer, c, &s.producers)
+    {
+        producer_sort(c);
+        for (int i = boundary_find(&s, c); i < c->before_n; i++) piece_drop(&s, &c->before[i]);
+        free(c->before);
+        free(c);
+    }
+    map_fini(&s.producers);
+    MAP_FOREACH(it, struct backup_part, part, &p->streams)
+    {
+        if (part->dropped_n)
+            qsort(part->dropped, (size_t)part->dropped_n, sizeof *part->dropped, dropped_order);
+    }
+    return rc;
+}

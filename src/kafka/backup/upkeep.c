@@ -1,0 +1,192 @@
+/* A stream's start offset never falls, and a stream that has ended does not come back. So the oldest point
+ * alone decides which chunks of the steps up to its own are live. All chunks of later steps count as live. */
+#include "backup/upkeep.h"
+#include "base/hash.h"
+
+#include <stdlib.h>
+
+struct oldest {
+    struct arena arena;
+    struct kp_backup_point point;
+    struct map streams;
+    int64_t step;
+};
+
+static int oldest_read(struct store *s, struct backup_entry e, struct oldest *o, struct strbuf *why)
+{
+    int rc = backup_point_read(s, backup_key_of_point(e), &o->arena, &o->point, why);
+    if (rc == 0) backup_streams_map(&o->point, &o->streams);
+    if (rc == 0) o->step = e.step;
+    return rc;
+}
+
+static void oldest_fini(struct oldest *o)
+{
+    map_fini(&o->streams);
+    arena_fini(&o->arena);
+}
+
+static bool pack_is_live(const struct oldest *o, int64_t step, const struct kp_backup_index_chunk *chunks,
+                         int32_t n)
+{
+    for (int32_t i = 0; i < n; i++) {
+        const struct kp_backup_point_partition *p = backup_stream_find(&o->streams, chunks[i].stream);
+        if (step > o->step || (p && chunks[i].to_offset > p->start_offset)) return true;
+    }
+    return false;
+}
+
+/* ---- expiring ---- */
+static int key_order(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static int step_expire(struct store *s, const struct oldest *o, int64_t step, struct backup_tally *deleted,
+                       struct strbuf *why)
+{
+    struct arena a = {0};
+    struct kp_backup_index index = {0};
+    struct store_listing stored = {0};
+    size_t live_n = 0;
+    int rc = backup_index_read(s, step, &a, &index, why);
+    struct backup_key *live = arena_zalloc(&a, rc ? 0 : (size_t)index.packs_n, sizeof *live);
+    for (int32_t i = 0; rc == 0 && i < index.packs_n; i++)
+        if (pack_is_live(o, step, index.packs[i].chunks, index.packs[i].chunks_n))
+            live[live_n++] = backup_key_of_pack(step, index.run, i);
+    qsort(live, live_n, sizeof *live, key_order);
+    if (rc == 0) rc = store_list(s, backup_key_of_packs(step).text, &stored, why);
+    for (size_t i = 0; rc == 0 && i < stored.n; i++) {
+        if (bsearch(stored.v[i].key, live, live_n, sizeof *live, key_order)) continue;
+        rc = store_delete(s, stored.v[i].key, why);
+        deleted->packs++;
+        deleted->bytes += stored.v[i].bytes;
+    }
+    /* The index of the oldest point may be the newest, which keeps a second writer from reusing its step. */
+    if (rc == 0 && !live_n && step < o->step) rc = store_delete(s, backup_key_of_index(step).text, why);
+    store_listing_fini(&stored);
+    arena_fini(&a);
+    return rc;
+}
+
+int backup_expire(struct store *s, int64_t since_ms, struct backup_tally *deleted, struct strbuf *why)
+{
+    struct backup_catalog c = {0};
+    struct oldest o = {0};
+    size_t kept = 0;
+    int rc = backup_catalog_require(s, &c, why);
+    while (kept + 1 < c.points_n && c.points[kept + 1].time_ms <= since_ms) kept++;
+    if (rc == 0) rc = oldest_read(s, c.points[kept], &o, why);
+    for (size_t i = 0; rc == 0 && i < kept; i++) {
+        rc = store_delete(s, backup_key_of_point(c.points[i]).text, why);
+        deleted->points++;
+    }
+    for (int i = 0; rc == 0 && i < c.indexes.n && c.indexes.v[i] <= o.step; i++)
+        rc = step_expire(s, &o, c.indexes.v[i], deleted, why);
+    oldest_fini(&o);
+    backup_catalog_fini(&c);
+    return rc;
+}
+
+/* ---- verifying ---- */
+/* The newest offsets of a stream that sound chunks cover without a hole. */
+struct covered {
+    int64_t stream, from, to;
+};
+struct verifying {
+    struct store *store;
+    struct oldest oldest;
+    struct map covered;
+    struct strbuf bytes, finding;
+    void (*report)(void *arg, const char *finding);
+    void *arg;
+    struct backup_tally *read;
+    int64_t findings;
+};
+
+/* Damage is a finding. Any other error, such as an unreachable store, says nothing about the backup. */
+static int finding_note(struct verifying *v, int rc)
+{
+    if (rc != ERR_FORMAT && rc != ERR_NOENT && rc != ERR_EOF && rc != ERR_MESSAGE_TOO_LARGE) return rc;
+    v->report(v->arg, strbuf_cstr(&v->finding));
+    v->findings++;
+    strbuf_reset(&v->finding);
+    return 0;
+}
+
+static bool covered_eq(const void *value, const void *key)
+{
+    return ((const struct covered *)value)->stream == *(const int64_t *)key;
+}
+
+static struct covered *covered_of(struct verifying *v, int64_t stream)
+{
+    struct covered *x = map_get(&v->covered, hash_u64((uint64_t)stream), &stream, covered_eq);
+    if (x) return x;
+    x = xcalloc(1, sizeof *x);
+    x->stream = stream;
+    map_put(&v->covered, hash_u64((uint64_t)stream), x);
+    return x;
+}
+
+static int pack_verify(void *arg, const struct backup_pack *pack, struct strbuf *why)
+{
+    struct verifying *v = arg;
+    if (!pack_is_live(&v->oldest, pack->step, pack->chunks, pack->chunks_n)) return 0;
+    int rc = backup_chunks_read(v->store, pack, 0, pack->chunks_n - 1, &v->bytes, why);
+    if (rc) return finding_note(v, rc);
+    v->read->packs++;
+    v->read->bytes += (int64_t)v->bytes.n;
+    for (const struct kp_backup_index_chunk *c = pack->chunks; c < pack->chunks + pack->chunks_n; c++) {
+        struct covered *x = covered_of(v, c->stream);
+        if (c->from_offset > x->to) x->from = c->from_offset;
+        x->to = c->to_offset;
+    }
+    return 0;
+}
+
+static int point_verify(struct verifying *v, struct backup_entry e)
+{
+    struct arena a = {0};
+    struct kp_backup_point point;
+    int rc = backup_point_read(v->store, backup_key_of_point(e), &a, &point, &v->finding);
+    for (int32_t i = 0; rc == 0 && i < point.topics_n; i++)
+        for (int32_t k = 0; rc == 0 && k < point.topics[i].partitions_n; k++) {
+            const struct kp_backup_point_partition *p = &point.topics[i].partitions[k];
+            const struct covered *x = covered_of(v, p->stream);
+            if (p->start_offset == p->end_offset || (x->from <= p->start_offset && x->to >= p->end_offset))
+                continue;
+            strbuf_printf(&v->finding, "point %lld lacks records of %.*s-%d", (long long)e.step,
+                          (int)point.topics[i].name.n, (const char *)point.topics[i].name.p, k);
+            rc = ERR_FORMAT;
+        }
+    v->read->points++;
+    arena_fini(&a);
+    return finding_note(v, rc);
+}
+
+int backup_verify(struct store *s, void (*report)(void *arg, const char *finding), void *arg,
+                  struct backup_tally *read, struct strbuf *why)
+{
+    struct verifying v = {.store = s, .report = report, .arg = arg, .read = read};
+    struct backup_catalog c = {0};
+    int rc = backup_catalog_require(s, &c, &v.finding), at = 0;
+    /* If the oldest point is damaged, point_verify reports it, and all chunks count as live. */
+    if (rc == 0 && oldest_read(s, c.points[0], &v.oldest, &v.finding)) strbuf_reset(&v.finding);
+    for (size_t i = 0; rc == 0 && i < c.points_n; i++) {
+        for (; rc == 0 && at < c.indexes.n && c.indexes.v[at] <= c.points[i].step; at++) {
+            const struct backup_catalog one = {.indexes = {.v = &c.indexes.v[at], .n = 1}};
+            rc = finding_note(&v, backup_packs_visit(s, &one, 0, INT64_MAX, pack_verify, &v, &v.finding));
+        }
+        if (rc == 0) rc = point_verify(&v, c.points[i]);
+    }
+    if (rc) strbuf_add_slice(why, strbuf_slice(&v.finding));
+    else if (v.findings) strbuf_printf(why, "%s is damaged", store_url(s));
+    MAP_FOREACH(it, struct covered, x, &v.covered) free(x);
+    map_fini(&v.covered);
+    strbuf_fini(&v.bytes);
+    strbuf_fini(&v.finding);
+    oldest_fini(&v.oldest);
+    backup_catalog_fini(&c);
+    return rc ? rc : v.findings ? ERR_FORMAT : 0;
+}

@@ -11,7 +11,7 @@ moldau_packages() {
     amd64) echo g++-x86-64-linux-gnu ;;
     emulator) echo qemu-user-static ;;
     kubernetes) echo etcd-server ;;
-    reference) echo openjdk-17-jdk-headless maven ;;
+    reference) echo openjdk-17-jdk-headless maven time ;;
     esac
 }
 moldau_have() {

@@ -1,10 +1,12 @@
 """The commands backup and restore under test, and what a cluster holds afterwards."""
 import os
 import re
+import shlex
 import tempfile
 import time
 
-from broker import MOLDAU, MOLDAU_ASAN, sh, until
+import manual
+from broker import MOLDAU, MOLDAU_ASAN, Broker, equal, sh, until
 from messages import Asker
 from wire import batch
 
@@ -69,3 +71,24 @@ def positions(cluster, group):
     """{(topic, partition): offset}"""
     rows = [x.split() for x in tool("consumer-groups", cluster, "--describe", "--group", group).splitlines()]
     return {(x[1], int(x[2])): int(x[3]) for x in rows if x[:1] == [group]}
+
+
+def recover_as_the_manual_says(source, login, env=None):
+    """Runs every example of docs/BACKUP.md. source is reached without a login, and the examples use `login`."""
+    def paste(part):
+        text = manual.block("BACKUP.md", part).replace("--bootstrap-server localhost:9092", shlex.join(login)).replace("localhost:9192", new.bootstrap)
+        return sh("sh", "-ec", 'cd "$0"; PATH="$1:$PATH"\n' + text, d, os.path.dirname(PROGRAM), env=env)
+
+    noon = 1777636800000
+    with Broker() as new, folder() as d:
+        create(source, "orders", 1, "retention.ms=-1")
+        for i, total in enumerate([10, 20, -1, 30]):
+            write(source, "orders", '{"total": %d}' % total, time_ms=noon - 1500 + 1000 * i)
+        tool("consumer-groups", source, "--group", "billing", "--topic", "orders", "--reset-offsets", "--to-offset", "1", "--execute")
+        has(paste("--list"), "Point 1 of", "The backup is sound")
+        has(paste("backups/shop-2"), "add --execute", "Restored ")
+        equal(committed(new, "orders", "%o %T %s"), committed(source, "orders", "%o %T %s"))
+        equal(sh("kcat", "-b", new.bootstrap, "-G", "billing", "-c", "1", "-q", "-f", "%o", "orders"), "1")
+        has(paste("orders-before"), '"offset":2')
+        equal(committed(new, "orders-before"), committed(source, "orders")[:2])
+        has(paste("moldau archive"), "Archived 4 records")

@@ -26,8 +26,9 @@ class Kafka:
         self.log = open(self.folder + "/log", "w")
         self.start()
 
-    def start(self):
-        self.process = subprocess.Popen([PEER, "single", str(self.port), self.folder + "/k"] + ["%s=%s" % s for s in self.settings.items()],
+    def start(self, formatted=False):
+        anew = ["single", str(self.port), self.folder + "/k"] + ["%s=%s" % s for s in self.settings.items()]
+        self.process = subprocess.Popen([PEER, *(["start", self.folder + "/k/server.properties"] if formatted else anew)],
                                         stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log, start_new_session=True)
         until("Apache Kafka", lambda: self.process.poll() is not None or
               sh("kcat", "-b", self.bootstrap, "-L", "-m", "2", check=False).returncode == 0, 120)

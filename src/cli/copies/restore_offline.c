@@ -158,6 +158,7 @@ int restore_broker_start(struct restore_broker *b, const char *config, struct st
     char *server = os_find_beside("moldau", why),
          *folder = arena_printf(&a, "%s/moldau-restore-XXXXXX", temp && *temp ? temp : "/tmp");
     int rc = !server ? ERR_NOENT : mkdtemp(folder) ? 0 : ERR_IO;
+    if (server) strbuf_reset(why);
     if (rc == ERR_IO) strbuf_printf(why, "cannot create %s: %s", folder, os_why());
     if (rc == 0) {
         char *copy = arena_printf(&a, "%s/server.properties", folder);

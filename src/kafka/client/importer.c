@@ -183,6 +183,12 @@ static int find_leaders(struct importer *im, struct pending *v, int n, bool refr
     int rc =
         req.topics_n ? caller_call(im->caller, CALLER_ANY_NODE, KP_API_METADATA, -1, &req, &resp, why) : 0;
     if (rc) return rc;
+    for (int32_t i = 0; req.topics_n && i < resp.topics_n; i++) {
+        const struct kp_metadata_response_topic *t = &resp.topics[i];
+        if (t->error_code != KERR_TOPIC_AUTHORIZATION_FAILED) continue;
+        strbuf_printf(why, "%.*s: ", (int)t->name.n, (const char *)t->name.p);
+        return response_error(t->error_code, slice_cstr("An import needs DESCRIBE on the topic."), why);
+    }
     if (req.topics_n) client_learn(c, &resp);
     for (int i = 0; i < n; i++) v[i].leader = route_leader(c, v[i].append->topic->name, v[i].append->index);
     qsort(v, (size_t)n, sizeof *v, by_leader);

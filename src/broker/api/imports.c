@@ -161,7 +161,9 @@ void api_import_records(struct req *r)
             .import = {.start_offset = in->start_offset,
                        .from_offset = in->from_offset,
                        .batches = in->records.s},
-            .append = {.timeout_ms = (int32_t)max_i64(x->in.timeout_ms, 1), .done = piece_done},
+            .append = {.timeout_ms = (int32_t)max_i64(x->in.timeout_ms, 1),
+                       .unsynced = x->in.unsynced,
+                       .done = piece_done},
         };
         x->waiting++;
         shard_send(b->shard, broker_part_shard(b, t->id, in->index), &piece->msg);

@@ -253,7 +253,7 @@ static void append_ends(struct part *p, struct part_append *a, int err)
 static bool wants_sync(const struct part *p, const struct part_append *a)
 {
     return p->home->sync == PART_SYNC_ALWAYS || part_flush_due(p, a->last_offset + 1) ||
-           (a->acks_all && p->home->sync == PART_SYNC_ACKS_ALL && part_alone(p));
+           (a->acks_all && !a->unsynced && p->home->sync == PART_SYNC_ACKS_ALL && part_alone(p));
 }
 
 /* Seen before: the first answer again, once that batch is as safe as asked. */

@@ -182,6 +182,7 @@ struct part_append {
     struct slice records;    /* writable memory; header fields are patched in place */
     int32_t timeout_ms;      /* for acks_all: how long the replicas may take; 0: as long as they like */
     bool acks_all, internal; /* internal: from the broker itself; control batches and no client checks */
+    bool unsynced;           /* with acks_all: wait for the replicas, but not for the disk */
     int8_t
         transaction_version; /* of a marker: from 2 on each transaction has an epoch of its own (KIP-890) */
     /* out */

@@ -120,10 +120,13 @@ static int import_run(struct restore *r)
     struct strbuf *why = &r->admin->why;
     for (int32_t i = 0; i < r->topics_n; i++) x.topics[i] = topic_of(r, &r->topics[i]);
     int rc = importer_begin(&x.importer, x.topics, r->topics_n, why);
+    x.importer.unsynced = true;
     if (rc == 0) rc = ends_learn(&x);
     if (rc == 0)
         rc = backup_plan_replay(&r->plan, &(struct backup_visitor){append_add, appends_send, &x}, why);
-    if (rc == 0) rc = ends_learn(&x); /* compaction may have left a partition without a batch */
+    x.importer.unsynced = false;
+    /* This syncs the logs. Compaction may also have left a partition without a batch. */
+    if (rc == 0) rc = ends_learn(&x);
     if (rc == 0) rc = restore_groups(r);
     if (rc == 0) rc = importer_finish(&x.importer, x.topics, r->topics_n, why);
     free(x.appends);

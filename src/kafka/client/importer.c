@@ -204,6 +204,7 @@ static int send_to_leader(struct importer *im, struct pending *v, int n, struct 
         req->partitions_n++;
     req->owner = slice_cstr(im->owner);
     req->timeout_ms = ATTEMPT_MS;
+    req->unsynced = im->unsynced;
     req->partitions = arena_zalloc(arena, (size_t)req->partitions_n, sizeof *req->partitions);
     struct client_call *call =
         v->leader < 0 ? NULL : caller_prepare(im->caller, v->leader, KP_API_IMPORT_RECORDS, req, resp);

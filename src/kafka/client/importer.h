@@ -23,6 +23,9 @@ struct importer {
     const char *owner;
     const char *source_cluster_id; /* NULL if it is unknown */
     int64_t timeout_ms;            /* of one call; 0 means 60 s */
+    /* Appends do not wait for the disk, so a power loss may give a later one ERR_OFFSET_OUT_OF_RANGE. Clear
+     * it for a last append to each partition before importer_finish. */
+    bool unsynced;
 };
 
 struct importer_topic {

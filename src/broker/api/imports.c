@@ -160,6 +160,7 @@ void api_import_records(struct req *r)
             .out = out,
             .import = {.start_offset = in->start_offset,
                        .from_offset = in->from_offset,
+                       .unsynced = x->in.unsynced,
                        .batches = in->records.s},
             .append = {.timeout_ms = (int32_t)max_i64(x->in.timeout_ms, 1),
                        .unsynced = x->in.unsynced,

@@ -10,6 +10,7 @@
  */
 #define GAP_MAX ((int64_t)INT32_MAX - 1)
 #define GAP_FILLERS_MAX 1024
+#define WRITE_BEHIND_BYTES (256 << 10) /* for a larger import, the disk starts at once */
 #define OFFSET_MAX (INT64_MAX / 2)
 
 /* ---- importing ---- */
@@ -164,6 +165,7 @@ int part_import(struct part *p, struct part_import *x)
     part_advance(p);
     part_fire_watches(p);
     (void)part_copied(p); /* starts the sync that flush.messages or moldau.ack.sync=always asks for */
+    if (x->unsynced && x->batches.n >= WRITE_BEHIND_BYTES) part_start_sync(p);
     return rc;
 }
 

@@ -18,6 +18,7 @@ struct part_import {
     /* The caller has already supplied everything below this offset. That tells a gap from a lost request. */
     int64_t from_offset;
     /* Whole batches, in writable memory. Those below the log's end are skipped. */
+    bool unsynced; /* a later import will wait for the sync of this one */
     struct slice batches;
     /* out */
     char why[160];        /* after an error; may be empty */

@@ -25,6 +25,7 @@ struct restore_topic {
 
 struct restore {
     struct admin *admin;
+    int32_t brokers;
     struct backup_plan plan;
     struct restore_topic *topics; /* sorted by name */
     int32_t topics_n;

@@ -21,7 +21,6 @@ struct restore_tool {
     struct restore_broker broker;
     const struct restore_method *method;
     bool with_acls, with_quotas;
-    int32_t brokers;
 };
 
 /* ---- options ---- */
@@ -91,8 +90,8 @@ static void settings_choose(struct restore_tool *t, struct restore_topic *x)
 {
     const struct kp_backup_point_topic *stored = x->from->stored;
     const struct cli_option *set = option_named(t->o, "set");
-    x->replicas = (int16_t)usage_number(t->o, "replication-factor",
-                                        min_i64(stored->replication_factor, t->brokers), 1, INT16_MAX);
+    x->replicas = (int16_t)usage_number(
+        t->o, "replication-factor", min_i64(stored->replication_factor, t->restore.brokers), 1, INT16_MAX);
     x->settings =
         arena_zalloc(&t->restore.arena, (size_t)stored->settings_n + (size_t)set->n, sizeof *x->settings);
     for (int32_t i = 0; i < stored->settings_n; i++)
@@ -186,7 +185,7 @@ static int cluster_open(struct restore_tool *t)
     if (rc == 0) rc = method_choose(t);
     if (rc == 0) rc = cluster_metadata(&t->admin, true, &m);
     if (rc) return rc;
-    t->brokers = (int32_t)max_i64(m.brokers_n, 1);
+    r->brokers = (int32_t)max_i64(m.brokers_n, 1);
     for (int32_t i = 0; i < m.topics_n; i++) {
         struct restore_topic *x = bsearch(&(struct restore_topic){.name = m.topics[i].name}, r->topics,
                                           (size_t)r->topics_n, sizeof *x, topic_order);
@@ -333,7 +332,8 @@ int restore_main(int argc, char **argv)
         STORE_READ_OPTIONS,
         {0},
     };
-    struct restore_tool t = {.o = o, .restore.admin = &t.admin, .method = &restore_by_import, .brokers = 1};
+    struct restore_tool t = {
+        .o = o, .restore = {.admin = &t.admin, .brokers = 1}, .method = &restore_by_import};
     struct store *store = NULL;
     usage_parse(argc, argv,
                 "usage: moldau restore --from DIR|s3://BUCKET/PREFIX --bootstrap-server HOST:PORT|--config "

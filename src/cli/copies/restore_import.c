@@ -5,6 +5,9 @@
 
 #include <stdlib.h>
 
+/* Larger requests get freshly mapped buffers on both sides, which doubles the CPU time. */
+#define BYTES_PER_BROKER_MAX ((size_t)2 << 20)
+
 struct importing {
     struct restore *restore;
     struct importer importer;
@@ -12,6 +15,7 @@ struct importing {
     struct importer_append *appends;
     struct backup_part **parts; /* of each append; a part's arg is set while it has one */
     int appends_n, appends_cap, parts_cap;
+    size_t bytes; /* of the appends */
 };
 
 static struct importing importing_of(struct restore *r)
@@ -74,6 +78,7 @@ static int appends_send(void *arg, struct strbuf *why)
         x->parts[i]->arg = NULL;
     }
     x->appends_n = 0;
+    x->bytes = 0;
     return rc;
 }
 
@@ -81,8 +86,10 @@ static int append_add(void *arg, struct backup_part *part, struct slice batches,
 {
     struct importing *x = arg;
     const struct restore_topic *t = part->topic->arg;
-    int rc = part->arg ? appends_send(x, why) : 0;
+    bool full = x->bytes + batches.n > BYTES_PER_BROKER_MAX * (size_t)x->restore->brokers;
+    int rc = part->arg || full ? appends_send(x, why) : 0;
     if (rc) return rc;
+    x->bytes += batches.n;
     x->appends = grown(x->appends, x->appends_n, &x->appends_cap, sizeof *x->appends);
     x->parts = grown(x->parts, x->appends_n, &x->parts_cap, sizeof(struct backup_part *));
     /* The start may lie within the first batch, and must then not be set before that batch is there. */

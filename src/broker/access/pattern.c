@@ -1,4 +1,4 @@
-#include "api/pattern.h"
+#include "access/pattern.h"
 #include "base/logline.h"
 #include "os/library.h"
 

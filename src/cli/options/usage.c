@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 void usage_error(const char *fmt, ...)
 {
@@ -95,6 +96,27 @@ int64_t usage_number(const struct cli_option *options, const char *name, int64_t
         usage_error("--%s takes a whole number from %lld to %lld, not '%s'", name, (long long)min,
                     (long long)max, text);
     return n;
+}
+
+int64_t usage_rate(const struct cli_option *options, const char *name, int64_t otherwise, bool zero)
+{
+    static const struct {
+        const char *name;
+        double factor;
+    } units[] = {{"", 1},    {"B", 1},    {"k", 1e3},    {"kB", 1e3},      {"M", 1e6},      {"MB", 1e6},
+                 {"G", 1e9}, {"GB", 1e9}, {"KiB", 1024}, {"MiB", 1 << 20}, {"GiB", 1 << 30}};
+    const char *text = cli_value(options, name);
+    char *unit;
+    if (!text) return otherwise;
+    double v = strtod(text, &unit);
+    unit += strspn(unit, " ");
+    size_t n = strlen(unit);
+    if (n >= 2 && strcmp(unit + n - 2, "/s") == 0) n -= 2;
+    for (size_t i = 0; i < NELEMS(units); i++)
+        if (strlen(units[i].name) == n && strncasecmp(unit, units[i].name, n) == 0 &&
+            (v * units[i].factor >= 1 || (v == 0 && zero && unit != text)) && v * units[i].factor < 1e15)
+            return (int64_t)(v * units[i].factor);
+    usage_error("--%s takes bytes a second, such as 50000000 or 50MB, not '%s'", name, text);
 }
 
 const char *usage_choice(const struct cli_option *options, bool required, const char *const *names)

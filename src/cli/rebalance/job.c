@@ -26,31 +26,11 @@ static void signal_note(int number)
     interrupted = 1;
 }
 
-static int64_t throttle_parse(const char *text)
-{
-    static const struct {
-        const char *name;
-        double factor;
-    } units[] = {{"", 1},    {"B", 1},    {"k", 1e3},    {"kB", 1e3},      {"M", 1e6},      {"MB", 1e6},
-                 {"G", 1e9}, {"GB", 1e9}, {"KiB", 1024}, {"MiB", 1 << 20}, {"GiB", 1 << 30}};
-    char *unit;
-    double v = strtod(text, &unit);
-    unit += strspn(unit, " ");
-    size_t n = strlen(unit);
-    if (n >= 2 && strcmp(unit + n - 2, "/s") == 0) n -= 2;
-    for (size_t i = 0; i < NELEMS(units); i++)
-        if (strlen(units[i].name) == n && strncasecmp(unit, units[i].name, n) == 0 &&
-            v * units[i].factor >= 1 && v * units[i].factor < 1e15)
-            return (int64_t)(v * units[i].factor);
-    usage_error("--throttle takes bytes a second, such as 50000000 or 50MB, not '%s'", text);
-}
-
 void job_init(struct job *j, struct admin *a, const char *name, const struct cli_option *options)
 {
-    const char *throttle = cli_value(options, "throttle");
     *j = (struct job){.admin = a,
                       .name = name,
-                      .throttle = throttle ? throttle_parse(throttle) : 0,
+                      .throttle = usage_rate(options, "throttle", 0, false),
                       .patience_ms = PATIENCE_S * 1000ll,
                       .json = report_wanted(cli_value(options, "output"), true)};
     if (j->json)

@@ -42,6 +42,7 @@ struct fetch_sessions;
 struct followers;
 struct healer;
 struct insync;
+struct mirror_gauges;
 struct nodes;
 struct partition_hooks;
 struct quotas;
@@ -78,6 +79,8 @@ struct broker {
     struct nodes *nodes;         /* NULL: no other broker was needed yet */
     struct followers *followers; /* NULL: nothing was followed yet */
     struct mirrors *mirrors;     /* NULL: the cluster has had no mirror */
+    /* Adds this shard's part to the metrics of mirrors; NULL while `mirrors` is. */
+    void (*mirror_gauges)(struct broker *b, struct mirror_gauges *g);
     struct insync *insync;       /* NULL: no other node can follow */
     struct throttle {
         int64_t until_ns;       /* the rate is used up */

@@ -45,6 +45,7 @@
     X("cluster", cluster_main, "show a cluster's nodes, wait for one, or unregister it")                     \
     X("balance", balance_main, "even out replicas, bytes and leaders")                                       \
     X("drain", drain_main, "move all replicas off a broker or a log directory")                              \
+    X("mirror", mirror_main, "copy another Kafka cluster with the same offsets, and take over")              \
     X("features", features_main, "show and change a cluster's feature levels")                               \
     X("broker-api-versions", broker_api_versions_main, "show the API versions that the brokers support")     \
     X("metadata-quorum", metadata_quorum_main, "show the controller quorum and change its voters")           \

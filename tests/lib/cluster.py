@@ -67,7 +67,7 @@ class Cluster:
     """brokers of their own and controllers of their own; without the latter every node is both. java: ids of nodes that are
     Apache Kafka's. net: a netns.Net that each node has a host of its own in. release: whose features it begins with."""
 
-    def __init__(self, brokers=3, controllers=0, binary=MOLDAU, racks=(), java=(), net=None, release=None, **settings):
+    def __init__(self, brokers=3, controllers=0, binary=MOLDAU, racks=(), java=(), net=None, release=None, cluster_id=CLUSTER_ID, **settings):
         self.dir, self.binary = tempfile.mkdtemp(prefix="moldau-cluster-"), binary
         replicas = min(brokers, 3)
         settings = {"offsets_topic_replication_factor": replicas, "transaction_state_log_replication_factor": replicas,
@@ -84,7 +84,7 @@ class Cluster:
             sh(PEER, "install", timeout=900)
         for n in self.nodes:
             n.java = n.id in java
-            n.configure(voters, release=release)
+            n.configure(voters, cluster_id, release)
         for n in self.nodes:
             n.start()
         for n in self.nodes:

@@ -106,7 +106,10 @@
     X(REMOVE_RAFT_VOTER, api_remove_raft_voter, 0, 0)                                                        \
     X(UPDATE_RAFT_VOTER, api_update_raft_voter, 0, 0)                                                        \
     X(ALTER_IMPORTS, api_alter_imports, 0, 0)                                                                \
-    X(IMPORT_RECORDS, api_import_records, 0, 0)
+    X(IMPORT_RECORDS, api_import_records, 0, 0)                                                              \
+    X(ALTER_MIRROR, api_alter_mirror, 0, 0)                                                                  \
+    X(DESCRIBE_MIRRORS, api_describe_mirrors, 0, 0)                                                          \
+    X(MIRROR_STATUS, api_mirror_status, 0, 0)
 
 #define X(KEY, fn, min, max) void fn(struct req *r);
 API_HANDLERS(X)
@@ -115,6 +118,7 @@ API_HANDLERS(X)
 void api_fetch_metadata(struct req *r);
 /* Answers a request with one of moldau's own keys that the controller does not know. */
 void api_own_refused(struct req *r);
+void api_alter_mirror_refuse(struct req *r, int err, struct slice why);
 /* Produce v0-2: UNSUPPORTED_VERSION in the old encoding. */
 void produce_refuse_old(struct req *r);
 

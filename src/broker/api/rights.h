@@ -140,7 +140,13 @@
     X(UPDATE_RAFT_VOTER, CLUSTER_ACTION, CLUSTER)                                                            \
     X(ALTER_IMPORTS, ALTER, CLUSTER)                                                                         \
     X(ALTER_IMPORTS, CLUSTER_ACTION, CLUSTER) /* brokers, for their mirrors */                               \
-    X(IMPORT_RECORDS, ALTER, CLUSTER)
+    X(IMPORT_RECORDS, ALTER, CLUSTER)                                                                        \
+    X(ALTER_MIRROR, ALTER, CLUSTER)                                                                          \
+    X(ALTER_MIRROR, CLUSTER_ACTION, CLUSTER) /* brokers, for the ACLs that they copy */                      \
+    X(DESCRIBE_MIRRORS, DESCRIBE, CLUSTER)                                                                   \
+    X(DESCRIBE_MIRRORS, ALTER, CLUSTER) /* to have it compared with its source first */                      \
+    X(MIRROR_STATUS, DESCRIBE, CLUSTER)                                                                      \
+    X(MIRROR_STATUS, CLUSTER_ACTION, CLUSTER) /* to commit offsets */
 
 /* Whether who sent r may do this. A refusal is told to the log of access. */
 bool api_authorize(struct req *r, enum acl_operation operation, enum acl_resource type, struct slice name);

@@ -311,15 +311,19 @@ static void call_cancel(struct coord_call *x, struct coord *at)
     (void)!group_step(at, &ev);
 }
 
-void group_call_send_to(struct req *r, struct group_call *c, int32_t partition)
+void group_call_send_as(struct broker *b, int16_t version, struct group_call *c, int32_t partition)
 {
     c->c.kind = &groups_kind;
     c->c.step = call_step;
     c->c.cancel = call_cancel;
     c->waiter.arena = &c->c.arena;
-    c->waiter.version = r->version;
+    c->waiter.version = version;
     c->ev.waiter = &c->waiter;
-    coord_call_send(req_broker(r), &c->c, partition);
+    coord_call_send(b, &c->c, partition);
+}
+void group_call_send_to(struct req *r, struct group_call *c, int32_t partition)
+{
+    group_call_send_as(req_broker(r), r->version, c, partition);
 }
 void group_call_send(struct req *r, struct group_call *c, struct slice group)
 {

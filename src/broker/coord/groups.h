@@ -37,6 +37,8 @@ static inline void group_call_request(struct group_call *c, const struct grp_api
 /* Sends the call to the shard of group; c.done runs at home exactly once. A cancelled join or sync does not
  * wait for others; the member is still there. */
 void group_call_send(struct req *r, struct group_call *c, struct slice group);
+/* The same without a client's request, in this version of the API. */
+void group_call_send_as(struct broker *b, int16_t version, struct group_call *c, int32_t partition);
 void group_call_send_to(struct req *r, struct group_call *c, int32_t partition);
 
 #endif

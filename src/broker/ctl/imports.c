@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "ctl/feature.h"
+#include "ctl/mirrors.h"
 #include "kp/partition_record.h"
 
 #include <stdio.h>
@@ -344,6 +345,14 @@ static int begin_again(struct deciding *d, const struct image_topic *t, change *
     return ctl_grow_topic(d->im, d->now, &more, d->rs, &d->why);
 }
 
+/* A mirror's late request must not leave a read-only topic behind. */
+static bool owner_has_ended(const struct deciding *d)
+{
+    struct slice name = mirror_of(&(struct import){.state = IMPORT_READABLE, .owner = d->q->owner});
+    struct mirror m;
+    return name.p && !(mirror_find(d->im, name, &m) && mirror_runs(&m));
+}
+
 static int begin(struct deciding *d, change *c, struct kp_alter_imports_response_import_result *o)
 {
     static const char *const internal[] = {"__consumer_offsets", "__transaction_state",
@@ -353,6 +362,8 @@ static int begin(struct deciding *d, change *c, struct kp_alter_imports_response
         if (slice_eq_cstr(c->name, internal[i]))
             return refuse(d, ERR_INVALID_TOPIC_EXCEPTION, "The topics of coordinators cannot be imported.");
     if (c->num_partitions < 1) return refuse(d, ERR_INVALID_PARTITIONS, "A topic needs a partition.");
+    if (owner_has_ended(d))
+        return refuse(d, ERR_POLICY_VIOLATION, "There is no such mirror, or it has ended.");
     int rc = claim(d, c->name);
     if (rc == 0) rc = imports_check_brokers(d->im, ctl_own_broker(d->now), &d->why);
     if (rc) return rc;

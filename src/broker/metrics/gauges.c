@@ -137,6 +137,7 @@ static void write(struct broker *b, struct gauges *g)
     gauges_head(t, "process_resident_memory_bytes", "gauge", "Resident memory size in bytes.");
     strbuf_printf(t, "process_resident_memory_bytes %lld.0\n", (long long)os_resident_bytes());
     telemetry_write(b, t);
+    mirror_gauges_take(&g->mirrors, t);
 }
 
 static void write_on_pool(struct os_job *j)
@@ -209,6 +210,7 @@ static void visit(struct os_msg *m, void *owner)
     g->bytes_in += b->parts.bytes_in;
     g->bytes_out += b->bytes_out;
     jmx_metrics_visit(g->jmx, b);
+    if (b->mirror_gauges) b->mirror_gauges(b, &g->mirrors);
     int next = s->id + 1 < s->n ? s->id + 1 : 0;
     if (next == 0) m->run = finish;
     shard_send(s, next, m);

@@ -4,6 +4,7 @@
 
 #include "limits/quotas.h"
 #include "grp/grp.h"
+#include "metrics/mirror_gauges.h"
 #include "net/net.h"
 
 /* From the metadata. */
@@ -27,6 +28,7 @@ struct gauges {
     int64_t connections, offline_dirs;
     double dirty; /* the largest part of a compacted log that is not clean, in percent */
     struct net_times *times[KP_API_KEY_MAX + 1];
+    struct mirror_gauges mirrors;
     struct strbuf fenced, groups[GRP_NOTES_N], quotas[QUOTA_GAUGES_N];
 };
 /* Posts itself to shard 0, from any thread. */

@@ -33,5 +33,10 @@ struct part_import {
 int part_import(struct part *p, struct part_import *x) MUST_USE;
 /* Completes a, as part_append does, when the whole log is as safe as acks=all demands. */
 void part_await(struct part *p, struct part_append *a);
+/* Returns whether that is so now. If not, it soon will be. */
+bool part_import_safe(struct part *p);
+/* Truncates the log to what it shares with a source whose `epoch` ends at `end` (KIP-595). Returns ERR_FORMAT
+ * if that would remove nothing, or an error of part_truncate. */
+int part_import_truncate(struct part *p, int32_t epoch, int64_t end) MUST_USE;
 
 #endif

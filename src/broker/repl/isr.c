@@ -61,6 +61,12 @@ bool isr_fetched(struct isr *s, int32_t id, int64_t broker_epoch, int64_t offset
     return true;
 }
 
+void isr_truncated(struct isr *s, int64_t leader_end)
+{
+    s->epoch_start = min_i64(s->epoch_start, leader_end);
+    for (int i = 0; i < s->n; i++) s->v[i].end_offset = -1;
+}
+
 bool isr_has(const struct isr *s, int32_t id)
 {
     for (int i = 0; s && i < s->n; i++)

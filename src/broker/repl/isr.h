@@ -36,6 +36,8 @@ struct isr *isr_new(struct isr *was, int32_t self, const int32_t *replicas, int3
 /* A follower asks for what comes at `offset`. False: it is none of the partition. */
 bool isr_fetched(struct isr *s, int32_t id, int64_t broker_epoch, int64_t offset, int64_t leader_end,
                  int64_t now_ns);
+/* The leader has truncated its own log to leader_end. What the followers have reported no longer counts. */
+void isr_truncated(struct isr *s, int64_t leader_end);
 /* Whether the controller has it among those in sync. */
 bool isr_has(const struct isr *s, int32_t id);
 /* The follower was still following this leader at that time. */

@@ -1,6 +1,7 @@
 /* The life of a broker between its threads' start and end. */
 #include "server/life.h"
 #include "heal/healer.h"
+#include "mirror/mirror.h"
 #include "kp/broker_heartbeat.h"
 #include "host/checkpoint_write.h"
 #include "controller/controller.h"
@@ -413,6 +414,7 @@ void server_end_shard(struct server *sv, int i)
         sv->introduction = NULL;
         if (b->ctl) controller_leave(b->ctl);
     }
+    mirrors_stop(b);
     nodes_free(b);
 }
 

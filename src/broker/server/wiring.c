@@ -5,6 +5,7 @@
 #include "host/partitions.h"
 #include "metrics/activity.h"
 #include "metrics/tally.h"
+#include "mirror/mirror.h"
 #include "metrics/traffic.h"
 #include "replica/followers.h"
 #include "replica/insync.h"
@@ -19,7 +20,7 @@
 #include "host/unopened.h"
 #include "base/hash.h"
 #include "ctl/feature.h"
-#include "ctl/imports.h"
+#include "ctl/mirrors.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,6 +58,7 @@ static void config_changed(void *arg, int8_t type, struct slice resource)
     struct image_topic *t = type == 2                  ? image_topic(&b->image, resource)
                             : type == CTL_RESOURCE_OWN ? import_topic(&b->image, resource)
                                                        : NULL;
+    if (b->serving && type == CTL_RESOURCE_OWN && !t && mirror_is_resource(resource)) mirrors_start(b);
     if (!t || !b->serving) return;
     struct conf_topic cfg;
     broker_topic_conf(b, t, &cfg);
@@ -212,6 +214,7 @@ static void partition_role_changed(struct broker *b, struct part *p, bool led)
     if (conf_i64(&b->conf, CONF_MOLDAU_REASSIGNMENT_RATE)) throttle_configure(b, p);
     followers_changed(b, p);
     insync_check(b, p);
+    if (p->cfg.importing) mirrors_changed(b);
     if (b->parts.writable_changed) b->parts.writable_changed(p);
 }
 
@@ -227,12 +230,18 @@ static void topic_removed(struct broker *b, struct image_topic *t)
     if (b->serving) groups_topic_removed(b, t);
 }
 
+static void image_changed(struct broker *b)
+{
+    insync_check_all(b);
+    mirrors_changed(b);
+}
+
 static const struct partition_hooks partition_hooks = {.opened = throttle_configure,
                                                        .resigning = partition_resigning,
                                                        .role_changed = partition_role_changed,
                                                        .closing = partition_closing,
                                                        .topic_removed = topic_removed,
-                                                       .image_changed = insync_check_all};
+                                                       .image_changed = image_changed};
 
 void broker_init(struct broker *b, struct shard *s, const struct node *node, const struct conf *conf,
                  int files_max, void (*dispatch)(struct req *r))
@@ -298,6 +307,7 @@ int broker_open_partitions(struct broker *b, const struct checkpoints *cp)
     configure_background(b);
     cleaner_start(&b->cleaner);
     moves_resume(b);
+    mirrors_start(b);
     if (b->shard->id == 0) tokens_start(b);
     b->retain_ns =
         os_mono_ns(b->shard->os) +
@@ -341,6 +351,7 @@ int brokers_sync(struct broker **all, int n)
 void broker_fini(struct broker *b)
 {
     net_fini(&b->net);
+    mirrors_free(b);
     followers_free(b);
     insync_free(b);
     share_asks_free(b);

@@ -206,6 +206,7 @@ int doctor_main(int argc, char **argv)
     doctor_judge(&x, &f);
     doctor_settings(&x, &f);
     doctor_groups(&a, &x, &f);
+    doctor_mirrors(&a, &x, &f);
     for (int32_t i = 0; i < x.meta->topics_n; i++) partitions += x.meta->topics[i].partitions_n;
     if (json)
         report_print("{s:o, s:i, s:i, s:o, s:o, s:o}", "cluster_id", report_text(x.cluster->cluster_id),

@@ -47,5 +47,6 @@ void doctor_settings(const struct exam *x, struct findings *out);
  * answer. */
 struct admin;
 void doctor_groups(struct admin *a, const struct exam *x, struct findings *out);
+void doctor_mirrors(struct admin *a, const struct exam *x, struct findings *out);
 
 #endif

@@ -9,6 +9,7 @@
 #define TIMEOUT_MS 60000
 #define ATTEMPT_MS 30000 /* for the replicas to copy one request */
 #define BACKOFF_MS 50
+#define SETTLE_MS 5000
 #define PER_REQUEST_MAX 10000 /* topics or partitions */
 
 static struct shard *shard_of(const struct importer *im)
@@ -137,11 +138,6 @@ int importer_begin(struct importer *im, struct importer_topic *topics, int n, st
     return alter_all(im, IMPORT_BEGIN, topics, n, why);
 }
 
-int importer_finish(struct importer *im, struct importer_topic *topics, int n, struct strbuf *why)
-{
-    return alter_all(im, IMPORT_FINISH, topics, n, why);
-}
-
 /* ---- batches ---- */
 /* A leader takes only batches whose epochs are below its own. */
 static int raise_epochs(struct importer *im, const struct importer_append *a, struct strbuf *why)
@@ -159,6 +155,7 @@ struct pending {
     int32_t leader;
     struct client_call *call; /* of the request that has it, at `place` */
     int32_t place;
+    bool probes; /* it succeeds when the leader says that the import has finished */
 };
 
 static int by_leader(const void *a, const void *b)
@@ -230,6 +227,7 @@ static int result_of(const struct pending *x, struct strbuf *why)
     if (x->place >= resp->partitions_n) return malformed(why);
     const struct kp_import_records_response_partition_result *o = &resp->partitions[x->place];
     a->end_offset = o->end_offset;
+    if (x->probes) return o->error_code == KERR_POLICY_VIOLATION ? 0 : ERR_REPLICA_NOT_AVAILABLE;
     return o->error_code ? response_error(o->error_code, o->error_message, why) : 0;
 }
 
@@ -271,5 +269,36 @@ int importer_append(struct importer *im, struct importer_append *appends, int n,
         if (rc && retries(im, rc, deadline_ns, why)) rc = 0;
     }
     free(v);
+    return rc;
+}
+
+/* A leader that has not heard of the end yet would refuse producers with an error that they do not retry. */
+static void await_leaders(struct importer *im, struct importer_topic *topics, int topics_n)
+{
+    int64_t deadline_ns = os_exact_ns(shard_of(im)->os) + (int64_t)SETTLE_MS * 1000000;
+    struct strbuf why = {0};
+    size_t total = 0;
+    int n = 0;
+    for (int i = 0; i < topics_n; i++) total += (size_t)topics[i].partitions_n;
+    struct importer_append *probes = xcalloc(total, sizeof *probes);
+    struct pending *v = xcalloc(total, sizeof *v);
+    for (int i = 0; i < topics_n; i++)
+        for (int32_t k = 0; k < topics[i].partitions_n; k++, n++) {
+            probes[n] = (struct importer_append){.topic = &topics[i], .index = k};
+            v[n] = (struct pending){.append = &probes[n], .probes = true};
+        }
+    for (bool again = false; n; again = true) {
+        int rc = append_once(im, v, &n, again, &why);
+        if (rc && !retries(im, rc, deadline_ns, &why)) break;
+    }
+    free(v);
+    free(probes);
+    strbuf_fini(&why);
+}
+
+int importer_finish(struct importer *im, struct importer_topic *topics, int n, struct strbuf *why)
+{
+    int rc = alter_all(im, IMPORT_FINISH, topics, n, why);
+    if (rc == 0) await_leaders(im, topics, n);
     return rc;
 }

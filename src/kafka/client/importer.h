@@ -72,7 +72,7 @@ int importer_append(struct importer *im, struct importer_append *appends, int n,
 /* Makes the topics visible and writable, all at once up to about 50,000 partitions. Each leader aborts the
  * transactions that are still open, with one marker each. No producer of this cluster is fenced or
  * deduplicated by an imported one. The leader epochs rise far above the imported ones, so offsets that were
- * committed with the source's epochs stay usable. */
+ * committed with the source's epochs stay usable. Waits up to 5 s for all leaders to accept producers. */
 int importer_finish(struct importer *im, struct importer_topic *topics, int n, struct strbuf *why) MUST_USE;
 
 #endif

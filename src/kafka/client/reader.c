@@ -20,7 +20,9 @@ static void results_clear(struct reader *r)
     r->error = 0;
     r->throttled = false;
     for (struct reader_partition *p = r->partitions; p < r->partitions + r->partitions_n; p++)
-        *p = (struct reader_partition){p->topic, p->topic_id, p->index, p->offset, p->arg, .reader = r};
+        *p = (struct reader_partition){p->topic,   p->topic_id,     p->index,      p->offset,
+                                       p->arg,     p->leader_epoch, p->last_epoch, .diverging_epoch = -1,
+                                       .reader = r};
 }
 
 /* Finds a partition by its topic's name or else ID, and records its error code; NULL if it was not requested.
@@ -59,6 +61,8 @@ static void fetch_receive(struct reader *r, const struct kp_fetch_response *m)
             p->log_start_offset = d->log_start_offset;
             p->last_stable_offset = d->last_stable_offset;
             p->high_watermark = d->high_watermark;
+            p->diverging_epoch = d->diverging_epoch.epoch;
+            p->diverging_offset = d->diverging_epoch.end_offset;
             if (!p->error) p->rest = d->records.s;
             p->aborts = d->aborted_transactions;
             p->aborts_n = d->aborted_transactions_n;
@@ -134,6 +138,8 @@ void reader_fetch(struct reader *r, reader_done_cb *done)
         kp_fetch_request_partition_init(&parts[i]);
         parts[i].partition = p->index;
         parts[i].fetch_offset = p->offset;
+        parts[i].current_leader_epoch = p->leader_epoch;
+        parts[i].last_fetched_epoch = p->last_epoch;
         parts[i].partition_max_bytes =
             r->conf.partition_bytes_max ? r->conf.partition_bytes_max : PARTITION_BYTES_MAX;
         if (!i || !slice_eq(p->topic, p[-1].topic))
@@ -155,7 +161,7 @@ void reader_seek(struct reader *r, int64_t time_ms, reader_done_cb *done)
     r->call.version_max = -1;
     for (int i = 0; i < r->partitions_n; i++) {
         const struct reader_partition *p = &r->partitions[i];
-        parts[i] = (struct kp_list_offsets_request_partition){p->index, -1, time_ms};
+        parts[i] = (struct kp_list_offsets_request_partition){p->index, p->leader_epoch, time_ms};
         if (!i || !slice_eq(p->topic, p[-1].topic))
             q->topics[q->topics_n++] = (struct kp_list_offsets_request_topic){p->topic, &parts[i], 0};
         q->topics[q->topics_n - 1].partitions_n++;
@@ -174,8 +180,8 @@ struct reader_partition *reader_add(struct reader *r, struct slice topic, int32_
 {
     ASSERT(!reader_busy(r));
     r->partitions = grown(r->partitions, r->partitions_n, &r->partitions_cap, sizeof *r->partitions);
-    r->partitions[r->partitions_n] =
-        (struct reader_partition){.topic = topic, .index = index, .offset = offset};
+    r->partitions[r->partitions_n] = (struct reader_partition){
+        .topic = topic, .index = index, .offset = offset, .leader_epoch = -1, .last_epoch = -1};
     return &r->partitions[r->partitions_n++];
 }
 

@@ -38,11 +38,16 @@ struct reader_partition {
     int32_t index;
     int64_t offset; /* the next offset to read; the caller may set it */
     void *arg;      /* for the caller's use */
+    /* Optional, and -1 at first: the leader epoch that the broker must be in, and that of the record before
+     * `offset`, with which a fetch detects a truncation (KIP-595). */
+    int32_t leader_epoch, last_epoch;
     /* ---- the result of the last request ---- */
     bool received; /* false if the request failed, or the response omits the partition as a throttled one may
                     */
     int16_t error; /* Kafka's code; after KERR_OFFSET_OUT_OF_RANGE, the caller must choose a new offset */
     int64_t log_start_offset, last_stable_offset, high_watermark; /* only after a fetch */
+    int32_t diverging_epoch; /* -1, or the broker's log differs after this epoch, which ends at: */
+    int64_t diverging_offset;
     bool malformed; /* reader_next_batch stopped at bytes that are not a batch of message format 2 */
     /* ---- private ---- */
     struct reader *reader;

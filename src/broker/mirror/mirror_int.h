@@ -1,0 +1,111 @@
+/* What the sources of this room share. */
+#ifndef MOLDAU_MIRROR_INT_H
+#define MOLDAU_MIRROR_INT_H
+
+#include "client/client.h"
+#include "ctl/mirrors.h"
+#include "kp/metadata.h"
+#include "mirror/mirror.h"
+
+#define MIRROR_CALL_MS 10000 /* for a request to the source */
+
+struct mirrors {
+    struct broker *b;
+    struct list links;
+    struct timer reconcile;
+    bool stopped;
+};
+
+/* What the coordinator found in a mirror's last round. */
+struct summary {
+    int64_t ended_ms; /* monotonic; 0: no round has ended */
+    bool reached;     /* the source answered */
+    bool told;        /* the problems are in the log */
+    struct strbuf problems, notes;
+    struct strbuf behind; /* why it could not be promoted; only after a round with sync */
+    int64_t source_ends;  /* a checksum of the source's end offsets, likewise */
+};
+
+/* One version of a mirror's address and login, on one shard. */
+struct link {
+    struct list in_mirrors;
+    struct broker *b;
+    char *name;
+    int64_t version;
+    bool dead; /* replaced or deleted; it is freed when its job and its round have ended */
+    bool paused;
+    int64_t throttle;
+
+    /* ---- link.c ---- */
+    struct login_job *loading;
+    struct timer load_again;
+    struct client_security *security;
+    int files_n;
+    struct client *asks,
+        *fetches;          /* NULL until the login is loaded; fetches hold their connections for long */
+    struct strbuf trouble; /* why the source cannot be used now; empty if it can */
+
+    /* ---- copy.c ---- */
+    struct map copies;
+    struct list unrouted; /* struct copy, whose leader at the source is not known */
+    struct list pulls;
+    struct map commits; /* struct seen_commit */
+    struct client_call lookup;
+    struct kp_metadata_request lookup_req;
+    struct kp_metadata_response lookup_resp;
+    struct arena lookup_arena;
+    struct timer lookup_timer;
+    int64_t lookup_due_ms;
+    int64_t paid_ns; /* the throttle allows the next fetch then */
+    int32_t lagging; /* partitions in the cluster that share the throttle */
+    int64_t copied_bytes;
+
+    /* ---- round.c, on shard 0 ---- */
+    struct round *round;
+    struct timer round_timer;
+    struct list syncs; /* struct mirror_description, which wait for the next round */
+    struct summary summary;
+    struct map committed; /* struct committed_group */
+};
+
+/* ---- link.c ---- */
+/* Returns the living link of this name, or NULL. */
+struct link *link_find(const struct broker *b, struct slice name);
+/* Logs the text if it differs from the last one. NULL means that all is well. */
+void link_note_trouble(struct link *l, const char *text);
+
+/* ---- login.c ---- */
+/* Writes the files of a login to paths that begin with prefix, and loads it. Blocks. *files_n counts the
+ * files also after an error. */
+int login_load(struct os *os, const struct kp_alter_mirror_request *login, const char *prefix, int *files_n,
+               struct client_security **out, struct strbuf *why) MUST_USE;
+void login_remove_files(struct os *os, const char *prefix, int files_n);
+
+/* ---- copy.c ---- */
+void copies_init(struct link *l);
+/* Makes the copies of all links those of the partitions that this shard leads. */
+void copies_reconcile(struct mirrors *ms);
+/* Starts what can be started, after the link has got its clients or has been resumed. */
+void copies_wake(struct link *l);
+void copies_fini(struct link *l);
+/* Returns false if p is not copied by l. The problem is borrowed. */
+bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_response_progress *out);
+struct seen_commit {
+    int64_t producer_id, time_ms;
+    int16_t producer_epoch;
+};
+
+/* ---- round.c ---- */
+/* Starts a round if none runs, and this broker is the coordinator. */
+void round_start(struct link *l);
+/* Cancels the requests to the source, so that the round ends soon. */
+void round_cancel(struct link *l);
+/* Frees the round, whose remaining work will never call back. */
+void round_free(struct link *l);
+
+/* ---- status.c ---- */
+/* Answers those of a list that wait for a round, from l's summary; with l NULL, that they should ask again.
+ */
+void descriptions_answer(struct broker *b, struct list *waiting, const struct link *l);
+
+#endif

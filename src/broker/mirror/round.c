@@ -1,0 +1,709 @@
+/* The coordinator's rounds for one mirror, on shard 0. A round is the list `steps`. Each step sends requests,
+ * and the next one runs when all of them have ended.
+ *
+ * Invariants
+ * 1. The groups' offsets are read before the copies' progress, and that before they are committed here. So
+ *    none lies beyond what the copy has.
+ * 2. A request for sync is answered by a round that started after it.
+ * 3. The image may change between steps, so a round keeps no pointers into it. */
+#include "mirror/mirror_int.h"
+#include "base/hash.h"
+#include "coord/groups.h"
+#include "kp/describe_user_scram_credentials.h"
+#include "kp/list_groups.h"
+#include "kp/list_offsets.h"
+#include "membership/ask.h"
+#include "membership/create.h"
+#include "mirror/plan.h"
+#include "replica/nodes.h"
+
+#include <stdlib.h>
+
+#define TEXT(s) (int)(s).n, (const char *)(s).p
+#define CONFIGS_PER_REQUEST 200
+#define AGAIN_MS 50              /* after a round that changed topics, whose epochs rise in the next */
+#define RECOMMIT_MS (10 * 60000) /* offsets that are never committed again would expire */
+#define STATUS_MS 5000
+#define OFFSET_FETCH_ONE_GROUP 7
+#define RESOURCE_TOPIC 2
+
+/* A request to the source. */
+struct ask {
+    struct client_call call;
+    struct round *round;
+    struct ask *next;
+    int rc;
+    const struct kp_list_groups_response_listed_group *group; /* of an OffsetFetch */
+};
+
+/* An AlterImports or an AlterMirror, to the controller here or elsewhere. */
+struct change {
+    struct round *round;
+    struct ctl_op op;
+    struct controller_ask ask;
+    bool asked;
+    struct arena arena; /* of the response, when the controller is here */
+    int rc;
+    struct kp_alter_imports_request imports;
+    struct kp_alter_imports_response imported;
+    struct kp_alter_mirror_request acls;
+    struct kp_alter_mirror_response acls_done;
+};
+
+/* A MirrorStatus for one broker. */
+struct status {
+    struct round *round;
+    int32_t node;
+    struct kp_mirror_status_request req;
+    struct kp_mirror_status_response resp;
+    int rc;
+    struct mirror_query query; /* if it is this broker */
+    struct arena arena;        /* of resp */
+    uint64_t *sums;            /* of req.groups */
+};
+
+struct round {
+    struct link *link;
+    struct arena arena;
+    struct plan plan;
+    size_t step;
+    int waiting;
+    bool ended; /* the remaining steps are skipped */
+    bool sync, reached, changed;
+    struct list syncs;
+    struct ask *asks;
+    const struct kp_metadata_response *source;
+    struct change topics, acls, stops;
+    struct auto_create groups_topic;
+    struct slice groups_topic_name;
+    struct status *reports, *commits;
+    int statuses_n;
+};
+
+/* What was last committed for a group. */
+struct committed_group {
+    uint64_t name_hash, sum;
+    int64_t at_ms;
+};
+
+static void round_release(struct round *r);
+
+static void *room(struct round *r, size_t n, size_t size)
+{
+    return arena_zalloc(&r->arena, n, size);
+}
+
+/* ---- requests to the source ---- */
+static void ask_done(struct client_call *call, int rc)
+{
+    struct ask *a = CONTAINER_OF(call, struct ask, call);
+    a->rc = rc;
+    round_release(a->round);
+}
+
+/* node: -1 for any. */
+static struct ask *ask_new(struct round *r, int32_t node, int16_t key, const void *req)
+{
+    struct ask *a = room(r, 1, sizeof *a);
+    client_call_init(&a->call);
+    a->call.to = node < 0 ? CLIENT_ANY : CLIENT_NODE;
+    a->call.node = node;
+    a->call.key = key;
+    a->call.req = req;
+    a->call.resp = room(r, 1, kp_api_find(key)->response->shape->size);
+    a->call.done = ask_done;
+    if (key == KP_API_OFFSET_FETCH) a->call.version_max = OFFSET_FETCH_ONE_GROUP;
+    a->round = r;
+    a->next = r->asks;
+    r->asks = a;
+    r->waiting++;
+    client_send(r->link->asks, &a->call);
+    return a;
+}
+
+#define ASKS_FOREACH(a, r, api)                                                                              \
+    for (struct ask *a = (r)->asks; a; a = a->next)                                                          \
+        if (a->call.key == (api))
+
+/* Returns whether the request has succeeded, and otherwise notes the problem. */
+static bool ask_succeeded(struct ask *a, int16_t error, const char *what)
+{
+    if (a->rc || error)
+        plan_say(&a->round->plan.problems, "The source does not give %s: %s", what,
+                 a->rc ? strbuf_cstr(&a->call.why) : kafka_error_text(error));
+    return !a->rc && !error;
+}
+
+/* ---- changes of this cluster's metadata ---- */
+static void change_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
+{
+    struct change *c = CONTAINER_OF(op, struct change, op);
+    if (c->acls.acls_n) ctl_alter_mirror(&zero->image, now, &c->acls, &c->arena, rs, &c->acls_done);
+    else ctl_alter_imports(&zero->image, now, &c->imports, &c->arena, rs, &c->imported);
+}
+
+static void change_decided(struct ctl_op *op, struct shard *home)
+{
+    struct change *c = CONTAINER_OF(op, struct change, op);
+    (void)home;
+    c->rc = op->err;
+    round_release(c->round);
+}
+
+static int16_t change_code(const struct client_call *call)
+{
+    const struct change *c = CONTAINER_OF(call, struct change, ask.call);
+    int16_t code = c->acls.acls_n ? c->acls_done.error_code : c->imported.error_code;
+    return code == KERR_NOT_CONTROLLER ? code : 0;
+}
+
+static void change_answered(struct controller_ask *ask, struct shard *home)
+{
+    struct change *c = CONTAINER_OF(ask, struct change, ask);
+    (void)home;
+    c->rc = ask->rc;
+    round_release(c->round);
+}
+
+static void change_send(struct round *r, struct change *c)
+{
+    struct broker *b = r->link->b;
+    bool acls = c->acls.acls_n > 0;
+    if (!acls && !c->imports.topics_n) return;
+    c->round = r;
+    r->waiting++;
+    if (conf_alone(&b->conf)) {
+        c->op = (struct ctl_op){.build = change_build, .done = change_decided};
+        ctl_submit(b, &c->op);
+        return;
+    }
+    c->asked = true;
+    controller_ask_init(&c->ask);
+    c->ask.call.key = acls ? KP_API_ALTER_MIRROR : KP_API_ALTER_IMPORTS;
+    c->ask.call.req = acls ? (const void *)&c->acls : &c->imports;
+    c->ask.call.resp = acls ? (void *)&c->acls_done : &c->imported;
+    c->ask.call.code = change_code;
+    c->ask.call.timeout_ms = MIRROR_CALL_MS;
+    c->ask.done = change_answered;
+    controller_ask(b, &c->ask);
+}
+
+static void change_judge(struct round *r, const struct change *c)
+{
+    struct strbuf *problems = &r->plan.problems;
+    int16_t error = c->acls.acls_n ? c->acls_done.error_code : c->imported.error_code;
+    struct slice message = c->acls.acls_n ? c->acls_done.error_message : c->imported.error_message;
+    if (c->rc || error) {
+        plan_say(
+            problems, "This cluster's controller refuses a change: %.*s",
+            TEXT(!c->rc && message.p ? message : slice_cstr(err_text(c->rc ? c->rc : err_of_kafka(error)))));
+        return;
+    }
+    for (int32_t i = 0; i < min_i64(c->imported.topics_n, c->imports.topics_n); i++) {
+        const struct kp_alter_imports_response_import_result *o = &c->imported.topics[i];
+        r->changed |= !o->error_code;
+        if (o->error_code)
+            plan_say(problems, "Topic %.*s cannot be copied: %.*s", TEXT(c->imports.topics[i].name),
+                     TEXT(o->error_message.p ? o->error_message : KP_EMPTY));
+    }
+}
+
+static void change_fini(struct change *c)
+{
+    if (c->asked) controller_ask_fini(&c->ask);
+    arena_fini(&c->arena);
+}
+
+/* ---- requests to this cluster's brokers ---- */
+struct status_call {
+    struct node_call node;
+    struct status *status;
+};
+
+static void status_answered(struct node_call *n, int rc)
+{
+    struct status *s = CONTAINER_OF(n, struct status_call, node)->status;
+    s->rc = rc ? rc : err_of_kafka(s->resp.error_code);
+    s->arena = n->call.arena;
+    arena_init(&n->call.arena);
+    node_call_free(n);
+    round_release(s->round);
+}
+
+static void status_answered_here(struct mirror_query *q)
+{
+    struct status *s = CONTAINER_OF(q, struct status, query);
+    s->resp = q->out;
+    round_release(s->round);
+}
+
+static void status_send(struct round *r, struct status *s)
+{
+    struct broker *b = r->link->b;
+    s->round = r;
+    s->req.name = slice_cstr(r->link->name);
+    r->waiting++;
+    if (s->node == b->node->id) {
+        s->query = (struct mirror_query){.in = &s->req, .arena = &s->arena, .done = status_answered_here};
+        mirror_query(b, &s->query);
+        return;
+    }
+    struct status_call *x = xcalloc(1, sizeof *x);
+    x->status = s;
+    x->node.call = (struct client_call){
+        .key = KP_API_MIRROR_STATUS, .req = &s->req, .resp = &s->resp, .timeout_ms = STATUS_MS};
+    x->node.done = status_answered;
+    node_call(b, s->node, &x->node);
+}
+
+/* ---- the steps ---- */
+static void ask_topics(struct round *r)
+{
+    struct kp_metadata_request *q = room(r, 1, sizeof *q);
+    q->topics_n = -1;
+    if (r->link->asks) (void)ask_new(r, -1, KP_API_METADATA, q);
+    else plan_say(&r->plan.problems, "The login cannot be used: %s", strbuf_cstr(&r->link->trouble));
+    r->ended = !r->link->asks;
+}
+
+static void select_topics(struct round *r)
+{
+    struct plan *p = &r->plan;
+    struct pattern *wanted = NULL;
+    r->source = r->asks->call.resp;
+    r->ended = true;
+    if (!ask_succeeded(r->asks, r->asks->rc ? 0 : r->source->error_code, "its topics")) return;
+    if (p->mirror.topics.p && pattern_new(p->mirror.topics, &wanted)) {
+        plan_say(&p->problems, "This broker cannot use the regular expression of the topics.");
+        return;
+    }
+    r->reached = plan_select(p, r->source, wanted);
+    r->ended = !r->reached;
+    if (wanted) pattern_free(wanted);
+    const struct kp_metadata_response nodes = {
+        .brokers = r->source->brokers, .brokers_n = r->source->brokers_n, .controller_id = -1};
+    client_learn(r->link->asks, &nodes);
+}
+
+static void ask_details(struct round *r)
+{
+    static const struct kp_describe_acls_request acls = {.resource_type_filter = ACL_RESOURCE_ANY,
+                                                         .pattern_type_filter = ACL_PATTERN_ANY,
+                                                         .operation = ACL_OPERATION_ANY,
+                                                         .permission_type = ACL_PERMISSION_ANY};
+    static const struct kp_describe_user_scram_credentials_request users = {.users_n = -1};
+    static const struct kp_describe_mirrors_request origins = {.with_origins = true};
+    static const struct kp_list_groups_request groups;
+    const struct plan *p = &r->plan;
+    struct kp_describe_configs_request *q = NULL;
+    for (int i = 0; i < p->topics_n; i++) {
+        if (!p->topics[i].source) continue;
+        if (!q) q = room(r, 1, sizeof *q);
+        if (!q->resources) q->resources = room(r, CONFIGS_PER_REQUEST, sizeof *q->resources);
+        q->resources[q->resources_n++] =
+            (struct kp_describe_configs_request_resource){RESOURCE_TOPIC, p->topics[i].name, NULL, -1};
+        if (q->resources_n < CONFIGS_PER_REQUEST) continue;
+        (void)ask_new(r, -1, KP_API_DESCRIBE_CONFIGS, q);
+        q = NULL;
+    }
+    if (q) (void)ask_new(r, -1, KP_API_DESCRIBE_CONFIGS, q);
+    if (p->mirror.copy_acls) (void)ask_new(r, -1, KP_API_DESCRIBE_ACLS, &acls);
+    (void)ask_new(r, -1, KP_API_DESCRIBE_USER_SCRAM_CREDENTIALS, &users);
+    (void)ask_new(r, -1, KP_API_DESCRIBE_MIRRORS, &origins);
+    for (int32_t i = 0; i < r->source->brokers_n; i++)
+        if (r->source->brokers[i].node_id >= 0)
+            (void)ask_new(r, r->source->brokers[i].node_id, KP_API_LIST_GROUPS, &groups);
+}
+
+static void take_configs(struct round *r, struct ask *a)
+{
+    const struct kp_describe_configs_response *resp = a->call.resp;
+    if (!ask_succeeded(a, 0, "the topics' settings")) return;
+    for (int32_t i = 0; i < resp->results_n; i++) {
+        const struct kp_describe_configs_response_result *x = &resp->results[i];
+        struct plan_topic *t = plan_find(&r->plan, x->resource_name);
+        if (t && !x->error_code) t->configs = x;
+        else if (t)
+            plan_say(&r->plan.problems, "Topic %.*s: the source does not give its settings: %s",
+                     TEXT(t->name), kafka_error_text(x->error_code));
+    }
+}
+
+static void take_origins(struct round *r, struct ask *a)
+{
+    const struct kp_describe_mirrors_response *resp = a->call.resp;
+    r->plan.origins_known = a->rc == ERR_UNSUPPORTED_VERSION || (!a->rc && !resp->error_code);
+    for (int32_t i = 0; !a->rc && i < resp->origins_n; i++) {
+        struct plan_topic *t = plan_find(&r->plan, resp->origins[i].name);
+        if (t) t->origin = &resp->origins[i];
+    }
+    if (!r->plan.origins_known && r->plan.mirror.failback)
+        (void)ask_succeeded(a, a->rc ? 0 : resp->error_code, "the origins of its topics");
+}
+
+static void take_users(struct round *r, const struct ask *a)
+{
+    const struct kp_describe_user_scram_credentials_response *resp = a->call.resp;
+    struct strbuf key = {0};
+    for (int32_t i = 0; !a->rc && i < resp->results_n; i++) {
+        const struct kp_describe_user_scram_credentials_response_result *u = &resp->results[i];
+        bool missing = false;
+        for (int32_t k = 0; k < u->credential_infos_n; k++) {
+            strbuf_reset(&key);
+            strbuf_add_char(&key, (char)u->credential_infos[k].mechanism);
+            strbuf_add_slice(&key, u->user);
+            missing |= !image_fact(r->plan.im, IMAGE_SCRAM, strbuf_slice(&key));
+        }
+        if (missing)
+            plan_say(&r->plan.notes, "Create the SCRAM user %.*s here: the source does not reveal passwords.",
+                     TEXT(u->user));
+    }
+    if (!a->rc && resp->error_code)
+        plan_say(&r->plan.notes, "The source does not list its SCRAM users: %s",
+                 kafka_error_text(resp->error_code));
+    strbuf_fini(&key);
+}
+
+static void take_acls(struct round *r, struct ask *a)
+{
+    const struct kp_describe_acls_response *resp = a->call.resp;
+    const struct access *local = &r->link->b->access;
+    if (!a->rc && resp->error_code == KERR_SECURITY_DISABLED) return;
+    if (!ask_succeeded(a, a->rc ? 0 : resp->error_code, "its ACLs, which --no-acls leaves out")) return;
+    if (local->on) plan_acls(&r->plan, resp, &local->acls, &r->acls.acls);
+    else if (resp->resources_n)
+        plan_say(&r->plan.notes, "The source's ACLs are not copied, because this cluster has no authorizer.");
+}
+
+static void ask_offsets(struct round *r, struct ask *listing)
+{
+    const struct kp_list_groups_response *resp = listing->call.resp;
+    if (!ask_succeeded(listing, listing->rc ? 0 : resp->error_code, "its groups")) return;
+    for (int32_t i = 0; i < resp->groups_n; i++) {
+        const struct kp_list_groups_response_listed_group *g = &resp->groups[i];
+        if (slice_eq_cstr(g->protocol_type, "share")) {
+            plan_say(&r->plan.notes, "The position of share group %.*s is not copied.", TEXT(g->group_id));
+            continue;
+        }
+        struct kp_offset_fetch_request *q = room(r, 1, sizeof *q);
+        *q = (struct kp_offset_fetch_request){
+            .group_id = g->group_id, .topics_n = -1, .require_stable = r->sync};
+        ask_new(r, listing->call.node, KP_API_OFFSET_FETCH, q)->group = g;
+    }
+}
+
+static void groups_topic_created(struct auto_create *c, struct shard *home)
+{
+    (void)home;
+    round_release(CONTAINER_OF(c, struct round, groups_topic));
+}
+
+static void change_topics(struct round *r)
+{
+    struct ask *newest = r->asks;
+    ASKS_FOREACH(a, r, KP_API_DESCRIBE_CONFIGS) take_configs(r, a);
+    ASKS_FOREACH(a, r, KP_API_DESCRIBE_MIRRORS) take_origins(r, a);
+    ASKS_FOREACH(a, r, KP_API_DESCRIBE_USER_SCRAM_CREDENTIALS) take_users(r, a);
+    ASKS_FOREACH(a, r, KP_API_DESCRIBE_ACLS) take_acls(r, a);
+    ASKS_FOREACH(a, r, KP_API_LIST_GROUPS) ask_offsets(r, a);
+    plan_changes(&r->plan, &r->topics.imports);
+    change_send(r, &r->acls); /* before the topics, which they may protect */
+    change_send(r, &r->topics);
+    r->groups_topic_name = slice_cstr(GROUPS_TOPIC);
+    if (r->asks == newest || image_topic(r->plan.im, r->groups_topic_name)) return;
+    r->groups_topic =
+        (struct auto_create){.names = &r->groups_topic_name, .names_n = 1, .done = groups_topic_created};
+    r->waiting++;
+    auto_create_topics(r->link->b, &r->groups_topic);
+}
+
+static void ask_ends_at(struct round *r, int32_t node)
+{
+    const struct plan *p = &r->plan;
+    struct kp_list_offsets_request *q = room(r, 1, sizeof *q);
+    *q = (struct kp_list_offsets_request){
+        .replica_id = -1, .timeout_ms = STATUS_MS, .topics = room(r, (size_t)p->owned_n, sizeof *q->topics)};
+    for (int i = 0; i < p->owned_n; i++) {
+        const struct kp_metadata_response_topic *m = p->by_id[i]->follows ? p->by_id[i]->source : NULL;
+        struct kp_list_offsets_request_topic *t = &q->topics[q->topics_n];
+        for (int32_t k = 0; m && k < m->partitions_n; k++) {
+            if (m->partitions[k].leader_id != node) continue;
+            if (!t->partitions) t->partitions = room(r, (size_t)m->partitions_n, sizeof *t->partitions);
+            t->name = m->name;
+            t->partitions[t->partitions_n++] = (struct kp_list_offsets_request_partition){
+                m->partitions[k].partition_index, m->partitions[k].leader_epoch, -1};
+        }
+        q->topics_n += t->partitions_n > 0;
+    }
+    if (q->topics_n) (void)ask_new(r, node, KP_API_LIST_OFFSETS, q);
+}
+
+static void ask_ends(struct round *r)
+{
+    change_judge(r, &r->acls);
+    change_judge(r, &r->topics);
+    plan_match(&r->plan);
+    for (int32_t i = 0; r->sync && i < r->source->brokers_n; i++)
+        if (r->source->brokers[i].node_id >= 0) ask_ends_at(r, r->source->brokers[i].node_id);
+}
+
+static void take_ends(struct round *r, struct ask *a)
+{
+    const struct kp_list_offsets_response *resp = a->call.resp;
+    if (!ask_succeeded(a, 0, "its end offsets")) return;
+    for (int32_t i = 0; i < resp->topics_n; i++) {
+        struct plan_topic *t = plan_find(&r->plan, resp->topics[i].name);
+        for (int32_t k = 0; t && k < resp->topics[i].partitions_n; k++) {
+            const struct kp_list_offsets_response_partition *x = &resp->topics[i].partitions[k];
+            if (!x->error_code && x->partition_index >= 0 && x->partition_index < t->partitions_n)
+                t->partitions[x->partition_index].source_end = x->offset;
+        }
+    }
+}
+
+static void ask_progress(struct round *r)
+{
+    const struct image *im = r->plan.im;
+    ASKS_FOREACH(a, r, KP_API_LIST_OFFSETS) take_ends(r, a);
+    r->reports = room(r, (size_t)im->brokers_n, sizeof *r->reports);
+    r->commits = room(r, (size_t)im->brokers_n, sizeof *r->commits);
+    for (int i = 0; i < im->brokers_n; i++) {
+        if (im->brokers[i].fenced) continue;
+        struct status *s = &r->reports[r->statuses_n];
+        s->node = r->commits[r->statuses_n++].node = im->brokers[i].id;
+        s->req = (struct kp_mirror_status_request){.with_partitions = true, .flush = r->sync, .lagging = -1};
+        status_send(r, s);
+    }
+}
+
+static bool committed_eq(const void *value, const void *key)
+{
+    return ((const struct committed_group *)value)->name_hash == *(const uint64_t *)key;
+}
+
+static struct committed_group *committed_of(struct link *l, struct slice group, bool create)
+{
+    uint64_t hash = hash_bytes(l->b->hash_seed, group.p, group.n);
+    struct committed_group *c = map_get(&l->committed, hash, &hash, committed_eq);
+    if (c || !create) return c;
+    map_put(&l->committed, hash, c = xcalloc(1, sizeof *c));
+    c->name_hash = hash;
+    return c;
+}
+
+static bool offsets_are_readable(struct round *r, struct ask *a)
+{
+    const struct kp_offset_fetch_response *resp = a->call.resp;
+    int16_t error = a->rc ? 0 : resp->error_code;
+    if (error == KERR_GROUP_ID_NOT_FOUND) return false; /* it was deleted a moment ago */
+    for (int32_t i = 0; !a->rc && i < resp->topics_n; i++)
+        for (int32_t k = 0;
+             !error && plan_find(&r->plan, resp->topics[i].name) && k < resp->topics[i].partitions_n; k++)
+            error = resp->topics[i].partitions[k].error_code;
+    return ask_succeeded(a, error,
+                         arena_printf(&r->arena, "the offsets of group %.*s", TEXT(a->group->group_id)));
+}
+
+static void add_group(struct round *r, struct ask *a, size_t groups_n)
+{
+    struct broker *b = r->link->b;
+    struct kp_mirror_status_request_group g = {.group_id = a->group->group_id};
+    if (!offsets_are_readable(r, a)) return;
+    uint64_t sum = plan_offsets(&r->plan, a->call.resp, &g);
+    const struct committed_group *last = committed_of(r->link, g.group_id, false);
+    if (!g.offsets_n) return;
+    if (r->sync && slice_eq_cstr(a->group->group_state, "Stable"))
+        plan_say(&r->plan.notes, "Group %.*s still has members at the source.", TEXT(g.group_id));
+    if (!r->sync && last && last->sum == sum && os_mono_ms(b->shard->os) - last->at_ms < RECOMMIT_MS) return;
+    int32_t node = coord_node(b, GROUPS_TOPIC, g.group_id);
+    struct status *s = r->commits;
+    while (s < r->commits + r->statuses_n && s->node != node) s++;
+    if (s == r->commits + r->statuses_n) {
+        plan_say(&r->plan.problems, "Group %.*s has no coordinator here.", TEXT(g.group_id));
+        return;
+    }
+    if (!s->sums) {
+        s->req.groups = room(r, groups_n, sizeof g);
+        s->sums = room(r, groups_n, sizeof sum);
+    }
+    s->sums[s->req.groups_n] = sum;
+    s->req.groups[s->req.groups_n++] = g;
+}
+
+static void commit_groups(struct round *r)
+{
+    size_t groups_n = 0;
+    int32_t lagging = 0;
+    for (int i = 0; i < r->statuses_n; i++) {
+        const struct status *s = &r->reports[i];
+        if (s->rc)
+            plan_say(&r->plan.problems, "Broker %d does not report its progress: %s", s->node,
+                     err_text(s->rc));
+        else plan_progress(&r->plan, &s->resp);
+        for (int32_t k = 0; !s->rc && k < s->resp.partitions_n; k++) {
+            const struct kp_mirror_status_response_progress *x = &s->resp.partitions[k];
+            lagging += !x->problem.p && x->end_offset != x->source_end_offset;
+        }
+    }
+    ASKS_FOREACH(a, r, KP_API_OFFSET_FETCH) groups_n++;
+    ASKS_FOREACH(a, r, KP_API_OFFSET_FETCH) add_group(r, a, groups_n);
+    for (int i = 0; i < r->statuses_n; i++) {
+        r->commits[i].req.lagging = r->changed ? -1 : lagging;
+        if (!r->reports[i].rc) status_send(r, &r->commits[i]);
+    }
+    plan_stops(&r->plan, &r->stops.imports);
+    change_send(r, &r->stops);
+}
+
+static void take_commit(struct round *r, const struct status *s, int32_t i)
+{
+    struct slice group = s->req.groups[i].group_id;
+    int error =
+        s->rc || i >= s->resp.group_errors_n ? KERR_COORDINATOR_NOT_AVAILABLE : s->resp.group_errors[i];
+    if (error == KERR_UNKNOWN_MEMBER_ID || error == KERR_REBALANCE_IN_PROGRESS ||
+        error == KERR_STALE_MEMBER_EPOCH)
+        plan_say(&r->plan.notes, "Group %.*s has members here, so its offsets are not copied.", TEXT(group));
+    else if (error)
+        plan_say(&r->plan.problems, "The offsets of group %.*s cannot be committed here: %s", TEXT(group),
+                 kafka_error_text(error));
+    if (error) return;
+    struct committed_group *c = committed_of(r->link, group, true);
+    c->sum = s->sums[i];
+    c->at_ms = os_mono_ms(r->link->b->shard->os);
+}
+
+/* Groups that the source no longer has are not committed again. */
+static void committed_expire(struct link *l)
+{
+    struct map kept;
+    map_init(&kept);
+    MAP_FOREACH(it, struct committed_group, c, &l->committed)
+    if (os_mono_ms(l->b->shard->os) - c->at_ms < RECOMMIT_MS) map_put(&kept, c->name_hash, c);
+    else free(c);
+    map_fini(&l->committed);
+    l->committed = kept;
+}
+
+static void take_commits(struct round *r)
+{
+    committed_expire(r->link);
+    for (int i = 0; i < r->statuses_n; i++)
+        for (int32_t k = 0; k < r->commits[i].req.groups_n; k++) take_commit(r, &r->commits[i], k);
+    change_judge(r, &r->stops);
+}
+
+static void (*const steps[])(struct round *r) = {ask_topics, select_topics, ask_details,   change_topics,
+                                                 ask_ends,   ask_progress,  commit_groups, take_commits};
+
+/* ---- a round ---- */
+static void text_swap(struct strbuf *a, struct strbuf *b)
+{
+    const struct strbuf kept = *a;
+    *a = *b;
+    *b = kept;
+}
+
+static void summarize(struct round *r)
+{
+    struct summary *s = &r->link->summary;
+    struct plan *p = &r->plan;
+    /* A problem that lasts for two rounds is logged once. */
+    bool lasts = p->problems.n && slice_eq(strbuf_slice(&s->problems), strbuf_slice(&p->problems));
+    if (lasts && !s->told)
+        logline(LOG_WARN, "mirror", "%s: %.*s", r->link->name, (int)strcspn(p->problems.s, "\n"),
+                p->problems.s);
+    s->told = lasts;
+    s->ended_ms = max_i64(os_mono_ms(r->link->b->shard->os), 1);
+    s->reached = r->reached;
+    strbuf_reset(&s->behind);
+    if (r->sync) s->source_ends = plan_verdict(p, &s->behind);
+    text_swap(&s->problems, &p->problems);
+    text_swap(&s->notes, &p->notes);
+}
+
+static bool may_run(struct link *l, struct mirror *m)
+{
+    struct broker *b = l->b;
+    return !l->dead && mirror_find(&b->image, slice_cstr(l->name), m) && m->state == MIRROR_ACTIVE &&
+           m->version == l->version && mirrors_coordinator(&b->image) == b->node->id;
+}
+
+static void round_end(struct round *r)
+{
+    struct link *l = r->link;
+    struct mirror m;
+    bool whole = may_run(l, &m), changed = r->changed;
+    if (whole) summarize(r);
+    descriptions_answer(l->b, &r->syncs, whole ? l : NULL);
+    round_free(l);
+    if (l->dead) mirrors_changed(l->b);
+    else if (!list_empty(&l->syncs)) timer_set_ms(l->b->shard, &l->round_timer, 0);
+    else if (whole) timer_set_ms(l->b->shard, &l->round_timer, changed ? AGAIN_MS : m.refresh_ms);
+}
+
+static void round_release(struct round *r)
+{
+    while (--r->waiting == 0) {
+        if (r->ended || r->step == NELEMS(steps) || !may_run(r->link, &r->plan.mirror)) {
+            round_end(r);
+            return;
+        }
+        r->waiting = 1;
+        steps[r->step++](r);
+    }
+}
+
+void round_start(struct link *l)
+{
+    struct broker *b = l->b;
+    struct mirror m;
+    if (b->shard->id != 0 || l->round || l->loading) return;
+    timer_cancel(b->shard, &l->round_timer);
+    if (!may_run(l, &m)) {
+        l->summary.ended_ms = 0;
+        strbuf_reset(&l->summary.problems);
+        descriptions_answer(b, &l->syncs, NULL);
+        return;
+    }
+    struct round *r = l->round = xcalloc(1, sizeof *r);
+    *r = (struct round){.link = l, .waiting = 1, .sync = !list_empty(&l->syncs)};
+    arena_init(&r->arena);
+    r->plan = (struct plan){
+        .im = &b->image, .conf = &b->conf, .arena = &r->arena, .cluster_id = slice_cstr(b->node->cluster_id)};
+    list_init(&r->syncs);
+    list_splice(&r->syncs, &l->syncs); /* 2 */
+    round_release(r);
+}
+
+void round_cancel(struct link *l)
+{
+    struct round *r = l->round;
+    if (!r) return;
+    r->waiting++;
+    for (struct ask *a = r->asks; a; a = a->next) {
+        r->waiting -= a->call.client != NULL;
+        client_cancel(&a->call);
+    }
+    if (l->b->mirrors->stopped) list_init(&r->syncs);
+    round_release(r);
+}
+
+void round_free(struct link *l)
+{
+    struct round *r = l->round;
+    if (!r) return;
+    for (struct ask *a = r->asks; a; a = a->next) client_call_fini(&a->call);
+    for (int i = 0; i < r->statuses_n; i++) {
+        mirror_query_fini(&r->commits[i].query);
+        arena_fini(&r->reports[i].arena);
+        arena_fini(&r->commits[i].arena);
+    }
+    change_fini(&r->topics);
+    change_fini(&r->acls);
+    change_fini(&r->stops);
+    strbuf_fini(&r->plan.problems);
+    strbuf_fini(&r->plan.notes);
+    arena_fini(&r->arena);
+    free(r);
+    l->round = NULL;
+}

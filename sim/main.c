@@ -1,6 +1,7 @@
-/* sim SEED [SECONDS] [--cluster | --heal | --scenario=NAME] [--share] [-v]: one run, of one broker or of a
- * cluster. Prints "ok SEED HASH steps=N" or "FAIL SEED HASH why". */
+/* sim SEED [SECONDS] [--cluster | --heal | --mirror | --scenario=NAME] [--share] [-v]: one run, of one broker
+ * or of a cluster. Prints "ok SEED HASH steps=N" or "FAIL SEED HASH why". */
 #include "cluster.h"
+#include "mirror.h"
 #include "work.h"
 #include "work_share.h"
 #include "world.h"
@@ -14,10 +15,11 @@ int main(int argc, char **argv)
     struct work w = {.seconds = 600};
     int plain = 0;
     uint64_t seed = 0;
-    bool several = false;
+    bool several = false, mirrored = false;
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "-v") == 0) world.verbose = true;
         else if (strcmp(argv[i], "--cluster") == 0) several = true;
+        else if (strcmp(argv[i], "--mirror") == 0) mirrored = true;
         else if (strcmp(argv[i], "--share") == 0) sharing.on = true;
         else if (strcmp(argv[i], "--heal") == 0) several = cluster_healing = true;
         else if (strncmp(argv[i], "--scenario=", 11) == 0) {
@@ -29,7 +31,8 @@ int main(int argc, char **argv)
     if (!plain) return 2;
     logline_setup(world.verbose ? LOG_INFO : LOG_WARN, os_write_stderr, os_boot_wall_ms);
     world_init(seed);
-    if (several) cluster_run(w.seconds);
+    if (mirrored) mirror_run(w.seconds);
+    else if (several) cluster_run(w.seconds);
     else work_run(&w);
     if (world.failed)
         printf("FAIL %llu %016llx at %.3f s: %s\n", (unsigned long long)seed, (unsigned long long)world.trace,

@@ -86,3 +86,13 @@ SHARE_MUTANTS = [
     ("lease-ignored", "src/broker/queue/queue.c", "return !p->isr || os_mono_ms", "return p || os_mono_ms", 200, "--scenario=sleepers"),
     ("log-not-reopened", "src/broker/part/replicas.c", "err_passes(rc) ? end : -1;", "-1;", 400, "--cluster"),
 ]
+
+"""The same for runs of a mirror."""
+MIRROR_MUTANTS = [
+    ("source-truncation-unseen", "src/broker/mirror/copy.c", "resumes || c->source_epoch < 0 ? -1 : c->asked_epoch;", "-1;", 48),
+    ("imported-producers-remembered", "src/broker/part/producers.c", "    if (!p->own_epoch) return false;\n", "    if (p) return false;\n", 8),
+    ("imported-transactions-stay-open", "src/broker/part/import.c", "while (rc == 0 && (e = producers_first_imported(", "while (rc != 0 && (e = producers_first_imported(", 48),
+    ("promoted-while-behind", "src/broker/mirror/plan.c", "x->source_end < 0 || at->end_offset != x->source_end", "x->source_end < 0", 200),
+    ("promoted-within-a-transaction", "src/broker/mirror/plan.c", "at->stable_offset < at->high_watermark", "false", 48),
+    ("group-skips-a-record", "src/broker/mirror/plan.c", "min_i64(from->committed_offset, at->high_watermark)", "at->high_watermark + 1", 8),
+]

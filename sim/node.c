@@ -1,6 +1,7 @@
 #include "node.h"
 #include "server/storage.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 void node_settings(struct conf *c, const char *const (*settings)[2], size_t n)
@@ -24,8 +25,13 @@ void node_settings_end(struct conf *c)
 
 void node_format(struct machine *m, int32_t id, const char *dir)
 {
-    struct meta meta = {
-        .node_id = id, .cluster_id = "AAAAAAAAAAAAAAAAAAAAAg", .dir_id = prng_uuid(&world.prng)};
+    node_format_in(m, "AAAAAAAAAAAAAAAAAAAAAg", id, dir);
+}
+
+void node_format_in(struct machine *m, const char *cluster_id, int32_t id, const char *dir)
+{
+    struct meta meta = {.node_id = id, .dir_id = prng_uuid(&world.prng)};
+    snprintf(meta.cluster_id, sizeof meta.cluster_id, "%s", cluster_id);
     struct os *os = sim_os_new(m, 0);
     world.machine = m;
     int rc = os_mkdir_p(os, dir);

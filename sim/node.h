@@ -10,5 +10,6 @@ void node_settings(struct conf *c, const char *const (*settings)[2], size_t n);
 void node_settings_end(struct conf *c);
 /* Its folder, as `moldau storage format` leaves it with one cluster id. */
 void node_format(struct machine *m, int32_t id, const char *dir);
+void node_format_in(struct machine *m, const char *cluster_id, int32_t id, const char *dir);
 
 #endif

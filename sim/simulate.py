@@ -7,6 +7,7 @@
   ./simulate --seconds S               broker time under faults in each run (300); two weeks are 1209600
   ./simulate --cluster ...             the same with whole clusters: several brokers and controllers
   ./simulate --heal ...                clusters that heal themselves, and in the end lose a broker and get it back
+  ./simulate --mirror ...              two clusters, of which one mirrors the other and finally takes over
   ./simulate --share ...               a share group is the only load, on one broker or a cluster
   ./simulate --scenario=NAME ...       clusters in histories in which others lost records: last-standing, two-leaders, restless,
                                        rolling, double-crash, deposed-alone, sleepers
@@ -98,9 +99,10 @@ def planted(name, path, old, new):
 
 def mutants(names, seconds):
     sys.path.insert(0, ROOT + "/sim")
-    from mutants import CLUSTER_MUTANTS, MUTANTS, SHARE_MUTANTS
+    from mutants import CLUSTER_MUTANTS, MIRROR_MUTANTS, MUTANTS, SHARE_MUTANTS
     passed = failed = 0
-    for name, path, old, new, limit, *more in MUTANTS + [(*m, "--cluster") for m in CLUSTER_MUTANTS] + [(*m, "--share") for m in SHARE_MUTANTS]:
+    kinds = (CLUSTER_MUTANTS, "--cluster"), (SHARE_MUTANTS, "--share"), (MIRROR_MUTANTS, "--mirror")
+    for name, path, old, new, limit, *more in MUTANTS + [(*m, option) for planted_there, option in kinds for m in planted_there]:
         if names and name not in names:
             continue
         program = planted(name, path, old, new)
@@ -126,7 +128,7 @@ def mutants(names, seconds):
 
 def main(args):
     seconds = 300
-    more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share", "--heal"))]
+    more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share", "--heal", "--mirror"))]
     args = [a for a in args if a not in more]
     if "--seconds" in args:
         i = args.index("--seconds")

@@ -201,6 +201,7 @@ static const struct action actions[] = {
     {"log-dirs", ROLE_SEE, OF_CLUSTER, "log-dirs", "--describe", NULL},
     {"broker-settings", ROLE_SEE, OF_CLUSTER, "configs", "--describe --all", with_broker},
     {"moves", ROLE_SEE, OF_CLUSTER, "reassign-partitions", "--list", NULL},
+    {"mirrors", ROLE_SEE, OF_CLUSTER, "mirror", "--describe", NULL},
     {"acls", ROLE_SEE, OF_CLUSTER, "acls", "--list", NULL},
     {"users", ROLE_SEE, OF_CLUSTER, "configs", "--describe --entity-type users", NULL},
     {"clients", ROLE_SEE, OF_CLUSTER, "configs", "--describe --entity-type clients", NULL},

@@ -10,6 +10,8 @@ import { brokerSettings } from "./settings.js";
 import { localTable, table } from "./table.js";
 import { trafficCard } from "./traffic.js";
 
+const MIRRORED_TOPICS_MAX = 50;
+
 export function overviewPage(page) {
   const top = (title, section, sort, columns, empty) => {
     const show = localTable(title, [["Name", (row) => page.link(section, row.name), "name"], ...columns], empty);
@@ -71,6 +73,21 @@ export function brokersPage(page, broker) {
       ["From", (m) => m.removing_replicas.join(", ")],
     ], "No partition is moving."),
   ];
+}
+
+export function mirrorsPage(page) {
+  const topicsOf = ({ name, topics }) => topics.length > 0 && table(`topics of ${name}`, [
+    ["Topic", (t) => page.link("topics", t.name), "name"],
+    ["Partitions", (t) => count(t.partitions.length), "number.minor"],
+    ["Lag", (t) => count(t.lag), "number"],
+    ["Behind", (t) => duration(t.lag_ms), "number"],
+  ], topics.sort((a, b) => (b.lag ?? 1e18) - (a.lag ?? 1e18) || a.name.localeCompare(b.name)).slice(0, MIRRORED_TOPICS_MAX));
+  const mirror = (m) => card([m.name, badge(m.state, { active: m.problems.length ? "bad" : "good", paused: "warn" }[m.state])],
+    facts({ Source: m.source, Lag: count(m.lag), Behind: duration(m.lag_ms) }),
+    m.problems.map((text) => notice(text, "bad")), m.notes.map((text) => notice(text)), topicsOf(m),
+    m.topics.length > MIRRORED_TOPICS_MAX && quiet(`moldau mirror --describe lists ${count(m.topics.length - MIRRORED_TOPICS_MAX)} more, with less lag.`));
+  return [heading("Mirrors"), page.live(() => page.describe("mirrors"),
+    (r) => (r.mirrors.length ? r.mirrors.map(mirror) : quiet("There are no mirrors. moldau mirror --create copies another cluster into this one.")), 5)];
 }
 
 function hangingCard(page) {

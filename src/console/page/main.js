@@ -1,7 +1,7 @@
 // The frame: signing in, the menu, and which page an address shows. Addresses are #/CLUSTER/SECTION/NAME/TAB?CHOICES.
 import { accessPage } from "./access.js";
 import { Page, post } from "./api.js";
-import { auditPage, brokersPage, overviewPage, transactionsPage } from "./cluster.js";
+import { auditPage, brokersPage, mirrorsPage, overviewPage, transactionsPage } from "./cluster.js";
 import { connectPage } from "./connect.js";
 import { openDialog } from "./dialog.js";
 import { badge, button, card, field, fill, h, heading, input, notice, quiet, select, svg, toast, valuesOf } from "./dom.js";
@@ -24,6 +24,7 @@ const SECTIONS = [
   ["connect", "Connect", connectPage, (page) => page.cluster.connect && page.may("see"), "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4"],
   ["traffic", "Traffic", trafficPage, wholeCluster, "M5 20v-7M12 20V4M19 20V9"],
   ["brokers", "Brokers", brokersPage, wholeCluster, "M4 4h16v6H4zM4 14h16v6H4zM8 7h0M8 17h0"],
+  ["mirrors", "Mirrors", mirrorsPage, wholeCluster, "M12 3v18M8 7l-5 5 5 5zM16 7l5 5-5 5z"],
   ["transactions", "Transactions", transactionsPage, wholeCluster, "M4 8h16l-4-4M20 16H4l4 4"],
   ["access", "Access", accessPage, wholeCluster, "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3"],
   ["clusters", "Clusters", clustersPage, (page) => page.cluster.msk && page.may("see"), "M12 3l9 5-9 5-9-5zM3 13l9 5 9-5"],

@@ -136,7 +136,7 @@ static void lookup_after(struct link *l, int64_t ms)
 
 static void copy_detach(struct copy *c)
 {
-    if (c->slot >= 0) c->pull->reader.partitions[c->slot].arg = NULL;
+    if (c->pull && c->slot >= 0) c->pull->reader.partitions[c->slot].arg = NULL;
     c->slot = -1;
     c->pull = NULL;
     list_remove(&c->link);

@@ -1,6 +1,5 @@
-/* What a kind of store implements: store_dir.c, store_s3.c, and the faulty store of the simulator. Each
- * function makes one attempt, and returns STORE_RETRY for a failure that may pass. store.c checks keys and
- * retries. */
+/* What a kind of store implements: store_dir.c, store_s3.c and store_memory.c. Each function makes one
+ * attempt, and returns STORE_RETRY for a failure that may pass. store.c checks keys and retries. */
 #ifndef MOLDAU_STORE_BACKEND_H
 #define MOLDAU_STORE_BACKEND_H
 

@@ -191,8 +191,8 @@ int backup_point_decode(struct slice bytes, struct arena *a, struct kp_backup_po
 
 static bool chunk_is_valid(const struct kp_backup_index_chunk *c)
 {
-    bool valid =
-        in_range(c->from_offset) && in_range(c->to_offset) && c->from_offset < c->to_offset && c->bytes > 0;
+    bool valid = in_range(c->from_offset) && in_range(c->to_offset) && c->from_offset < c->to_offset &&
+                 c->bytes > 0 && c->max_time_ms >= -1;
     for (int32_t i = 0; valid && i < c->events_n; i++)
         valid = c->events[i].kind >= BACKUP_ABORT && c->events[i].kind <= BACKUP_RECORDS &&
                 in_range(c->events[i].offset) && in_range(c->events[i].time_ms);

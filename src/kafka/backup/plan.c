@@ -40,6 +40,10 @@ static void part_set(struct backup_part *part, const struct kp_backup_point_part
     part->start = part->next = first->start_offset;
     part->certain_end = before ? before->end_offset : first->start_offset;
     part->end = continues ? max_i64(after->end_offset, before->end_offset) : first->end_offset;
+    part->copied_end = continues ? after->copied_offset : first->copied_offset;
+    part->indexed_end = part->start;
+    part->is_new = !before;
+    part->ends_early = before && !continues;
     part->oldest_ms = -1;
 }
 
@@ -147,13 +151,12 @@ static int part_cut(struct pass *x, struct backup_part *part, const struct backu
     return rc;
 }
 
-static int part_lacks(const struct backup_plan *p, const struct backup_part *part, int64_t to,
+static int part_lacks(const struct backup_plan *p, const struct backup_part *part, int64_t from, int64_t to,
                       struct strbuf *why)
 {
     struct slice name = part->topic->stored->name;
     strbuf_printf(why, "%s is damaged: no index has offsets %lld to %lld of %.*s-%d", store_url(p->store),
-                  (long long)part->next, (long long)min_i64(to, part->end) - 1, (int)name.n,
-                  (const char *)name.p, part->index);
+                  (long long)from, (long long)to - 1, (int)name.n, (const char *)name.p, part->index);
     return ERR_FORMAT;
 }
 
@@ -170,10 +173,13 @@ static int pack_survey(void *arg, const struct backup_pack *pack, struct strbuf 
     for (int32_t i = 0; rc == 0 && i < pack->chunks_n; i++) {
         const struct kp_backup_index_chunk *c = &pack->chunks[i];
         struct backup_part *part = backup_part_of(p, c->stream);
-        p->transactional |= part && c->events_n;
+        if (!part) continue;
+        p->transactional |= c->events_n > 0;
+        p->held_back |= c->events_n && p->by_time && part->ends_early && part->topic->wanted;
+        if (c->from_offset <= part->indexed_end) part->indexed_end = max_i64(part->indexed_end, c->to_offset);
         if (!chunk_is_next(part, c)) continue;
         if (c->from_offset > part->next && part->topic->wanted)
-            return part_lacks(p, part, c->from_offset, why);
+            return part_lacks(p, part, part->next, min_i64(c->from_offset, part->end), why);
         if (p->by_time && c->to_offset > part->certain_end && c->max_time_ms > p->time_ms)
             rc = part_cut(x, part, pack, i, why);
         if (part->next >= part->end) continue;
@@ -187,8 +193,11 @@ static int pack_survey(void *arg, const struct backup_pack *pack, struct strbuf 
 static int parts_check_covered(const struct backup_plan *p, struct strbuf *why)
 {
     for (const struct backup_topic *t = p->topics; t < p->topics + p->topics_n; t++)
-        for (const struct backup_part *part = t->parts; t->wanted && part < t->parts + t->parts_n; part++)
-            if (part->next < part->end) return part_lacks(p, part, part->end, why);
+        for (const struct backup_part *part = t->parts; t->wanted && part < t->parts + t->parts_n; part++) {
+            if (part->next < part->end) return part_lacks(p, part, part->next, part->end, why);
+            if (part->indexed_end < part->copied_end)
+                return part_lacks(p, part, part->indexed_end, part->copied_end, why);
+        }
     return 0;
 }
 
@@ -218,6 +227,19 @@ static void marker_make_abort(struct slice batch, const struct batch_head *h)
     batch_set_crc((uint8_t *)(uintptr_t)batch.p, batch.n);
 }
 
+/* A checksum shows only that nobody has changed the chunk by accident. */
+static bool chunk_is_sound(const struct kp_backup_index_chunk *c, struct slice in)
+{
+    struct batch_head h;
+    struct slice batch;
+    int64_t next = c->from_offset;
+    for (bool first = true; batch_take(&in, &h, &batch); first = false) {
+        if ((first ? h.last_offset : h.base_offset) < next || h.last_offset >= c->to_offset) return false;
+        next = h.last_offset + 1;
+    }
+    return in.n == 0 && next == c->to_offset;
+}
+
 static int chunk_replay(struct pass *x, const struct kp_backup_index_chunk *c, struct slice in,
                         struct strbuf *why)
 {
@@ -225,7 +247,14 @@ static int chunk_replay(struct pass *x, const struct kp_backup_index_chunk *c, s
     struct slice run = {0}, batch;
     struct batch_head h;
     if (!chunk_is_next(part, c) || !part->topic->wanted) return 0;
-    if (c->from_offset > part->next) return part_lacks(x->plan, part, c->from_offset, why);
+    if (c->from_offset > part->next)
+        return part_lacks(x->plan, part, part->next, min_i64(c->from_offset, part->end), why);
+    if (!chunk_is_sound(c, in)) {
+        strbuf_printf(why, "%s is damaged: the batches at offset %lld of %.*s-%d do not match their index",
+                      store_url(x->plan->store), (long long)c->from_offset, (int)part->topic->stored->name.n,
+                      (const char *)part->topic->stored->name.p, part->index);
+        return ERR_FORMAT;
+    }
     while (batch_take(&in, &h, &batch) && h.base_offset < part->end) {
         if (h.last_offset < part->next) continue;
         if (h.attributes & BATCH_CONTROL && backup_batch_is_dropped(part, &h)) marker_make_abort(batch, &h);

@@ -29,6 +29,10 @@ struct backup_part {
     /* ---- private ---- */
     int64_t stream;
     int64_t certain_end; /* the records below existed at the moment, whatever their timestamps say */
+    int64_t copied_end;  /* the chunks must reach this far, for the markers beyond the end */
+    int64_t indexed_end; /* how far they do */
+    bool is_new;         /* only the point after the moment has it */
+    bool ends_early;     /* that point does not continue it */
     struct backup_dropped *dropped;
     int dropped_n, dropped_cap;
 };
@@ -53,6 +57,7 @@ struct backup_plan {
     /* ---- results of backup_plan_make ---- */
     int64_t aborted;   /* commit markers that become abort markers */
     int64_t estimated; /* producers whose transactions only a pause between their markers tells apart */
+    bool held_back;    /* the transactions are those of the point, because a wanted partition ends there */
     /* ---- private ---- */
     struct arena arena;
     struct map streams;

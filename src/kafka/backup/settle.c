@@ -6,15 +6,21 @@
  * after another.
  *
  * If a commit marker lies beyond its partition's cut, that piece is the producer's first excluded one. The
- * pieces before it are then excluded too, back to a boundary between two transactions. Two neighbours are
- * known to belong to different transactions if
- * 1. their epochs differ, which is always so with version 2 of the transaction protocol (KIP-890),
- * 2. they are in the same partition, or
- * 3. the later one has a record that was created after the earlier one's marker.
- * Without such a boundary nearby, the longest pause between two markers counts as one.
+ * pieces before it are then excluded too, back to a boundary between two transactions. Markers of the same
+ * millisecond have no order, so a boundary never separates them. There is known to be one between two
+ * neighbouring milliseconds if
+ * 1. the epochs differ, which is always so with version 2 of the transaction protocol (KIP-890),
+ * 2. each has one marker, and both are in the same partition, or
+ * 3. each piece of the later one has a record that was created after the earlier one.
+ * Without such a boundary nearby, the longest pause between two markers counts as one. Only the first rule is
+ * independent of the clocks of brokers and producers.
  *
  * A piece without a marker never shares a transaction with an included one, because a backup copies beyond
- * its cut until the markers that were being written at the cut are complete. */
+ * its cut until the markers that were being written at the cut are complete.
+ *
+ * A moment between two points may lack a partition's latest pieces altogether, if the later point does not
+ * continue it. If that partition has had transactions, the markers after the earlier point are all excluded.
+ */
 #include "backup/plan_int.h"
 #include "base/grow.h"
 
@@ -29,13 +35,14 @@ struct piece {
     int64_t producer_id;
     int16_t epoch;
     bool committed;
+    bool ends_epoch;       /* its marker has the next epoch (KIP-890) */
     int64_t first, marker; /* offsets; marker is INT64_MAX while there is none */
     int64_t records_ms, marker_ms;
 };
 /* A producer that the cuts may have split a transaction of. */
 struct cut_producer {
     struct piece excluded;
-    struct piece *before;
+    struct piece *before; /* its committed pieces up to that one, and those that tie with it */
     int before_n, before_cap;
     bool trimmed;
 };
@@ -50,10 +57,16 @@ static int compare(int64_t a, int64_t b)
     return (a > b) - (a < b);
 }
 
+/* Only one transaction can end an epoch, so its pieces all tie, whatever the brokers' clocks say. */
+static int64_t piece_time_ms(const struct piece *x)
+{
+    return x->ends_epoch ? INT64_MAX : x->marker_ms;
+}
+
 static int piece_order(const void *a, const void *b)
 {
     const struct piece *x = a, *y = b;
-    return x->epoch != y->epoch ? compare(x->epoch, y->epoch) : compare(x->marker_ms, y->marker_ms);
+    return x->epoch != y->epoch ? compare(x->epoch, y->epoch) : compare(piece_time_ms(x), piece_time_ms(y));
 }
 
 static void piece_drop(struct settling *s, const struct piece *x)
@@ -91,6 +104,7 @@ static void event_apply(struct settling *s, struct backup_part *part, const stru
         x->records_ms = max_i64(x->records_ms, e->time_ms);
     } else if (x) {
         x->committed = e->kind == BACKUP_COMMIT;
+        x->ends_epoch = e->producer_epoch > x->epoch;
         x->marker = e->offset;
         x->marker_ms = e->time_ms;
         s->piece_ended(s, x);
@@ -104,7 +118,9 @@ static int pack_apply(void *arg, const struct backup_pack *pack, struct strbuf *
     (void)why;
     for (const struct kp_backup_index_chunk *c = pack->chunks; c < pack->chunks + pack->chunks_n; c++) {
         struct backup_part *part = backup_part_of(s->plan, c->stream);
-        for (int32_t i = 0; part && i < c->events_n; i++) event_apply(s, part, &c->events[i]);
+        /* A marker in a hole between two chunks is missed, which would join two transactions in one piece. */
+        if (!part || c->to_offset <= part->start || c->from_offset > part->indexed_end) continue;
+        for (int32_t i = 0; i < c->events_n; i++) event_apply(s, part, &c->events[i]);
     }
     return 0;
 }
@@ -136,9 +152,17 @@ static struct cut_producer *producer_of(const struct settling *s, int64_t id)
     return map_get(&s->producers, hash_u64((uint64_t)id), &id, producer_eq);
 }
 
+static bool marker_is_excluded(const struct backup_plan *p, const struct piece *x)
+{
+    if (x->marker >= x->part->end) return true;
+    if (!p->held_back) return false;
+    return x->part->is_new ? x->marker_ms > p->point.time_ms - SEARCHED_MS
+                           : x->marker >= x->part->certain_end;
+}
+
 static void excluded_note(struct settling *s, const struct piece *x)
 {
-    if (!x->committed || x->marker < x->part->end) return;
+    if (!x->committed || !marker_is_excluded(s->plan, x)) return;
     struct cut_producer *c = producer_of(s, x->producer_id);
     if (c && piece_order(x, &c->excluded) >= 0) return;
     if (!c) map_put(&s->producers, hash_u64((uint64_t)x->producer_id), c = xcalloc(1, sizeof *c));
@@ -157,7 +181,7 @@ static void producer_sort(struct cut_producer *c)
 static void piece_classify(struct settling *s, const struct piece *x)
 {
     struct cut_producer *c = producer_of(s, x->producer_id);
-    if (!x->committed || (c && piece_order(x, &c->excluded) >= 0)) piece_drop(s, x);
+    if (!x->committed || (c && piece_order(x, &c->excluded) > 0)) piece_drop(s, x);
     else if (c) {
         if (c->before_n == 2 * PIECES_KEPT) producer_sort(c);
         c->before = grown(c->before, c->before_n, &c->before_cap, sizeof *c->before);
@@ -165,27 +189,38 @@ static void piece_classify(struct settling *s, const struct piece *x)
     }
 }
 
-static bool is_boundary(const struct piece *x, const struct piece *next)
+/* Returns the first of the pieces that have the same epoch and millisecond as the one at `last`. */
+static int ties_first(const struct cut_producer *c, int last)
 {
-    if (x->epoch != next->epoch) return true;
-    /* A record that is newer than its own marker shows only that the producer's clock is ahead. */
-    bool created_later = next->records_ms > x->marker_ms && next->records_ms <= next->marker_ms;
-    return next->marker_ms > x->marker_ms && (x->part == next->part || created_later);
+    while (last > 0 && piece_order(&c->before[last - 1], &c->before[last]) == 0) last--;
+    return last;
 }
 
-/* Returns how many of the pieces before the first excluded one stay committed. */
+/* The pieces from i to end are those of one millisecond, and i is not 0. */
+static bool is_boundary(const struct cut_producer *c, int i, int end)
+{
+    const struct piece *x = &c->before[i - 1], *next = x + 1;
+    if (x->epoch != next->epoch || next->ends_epoch) return true;
+    if (x->part == next->part && end == i + 1 && ties_first(c, i - 1) == i - 1) return true;
+    /* A record that is newer than its own marker shows only that the producer's clock is ahead. */
+    for (; next < c->before + end; next++)
+        if (next->records_ms <= x->marker_ms || next->records_ms > next->marker_ms) return false;
+    return true;
+}
+
+/* Returns how many pieces stay committed. */
 static int boundary_find(struct settling *s, const struct cut_producer *c)
 {
-    int widest = c->before_n, i = c->before_n;
+    int end = c->before_n, excluded = end ? ties_first(c, end - 1) : 0, widest = excluded, i = excluded;
     int64_t widest_ms = 0;
-    for (; i > 0 && widest_ms < PAUSE_ENOUGH_MS; i--) {
-        const struct piece *x = &c->before[i - 1], *next = i == c->before_n ? &c->excluded : x + 1;
-        if (is_boundary(x, next)) return i;
-        if (next->marker_ms - x->marker_ms > widest_ms) {
-            widest_ms = next->marker_ms - x->marker_ms;
+    for (; i > 0 && widest_ms < PAUSE_ENOUGH_MS; end = i, i = ties_first(c, i - 1)) {
+        const struct piece *x = &c->before[i - 1];
+        if (is_boundary(c, i, end)) return i;
+        if (x[1].marker_ms - x->marker_ms > widest_ms) {
+            widest_ms = x[1].marker_ms - x->marker_ms;
             widest = i;
         }
-        if (c->before[c->before_n - 1].marker_ms - x->marker_ms > SEARCHED_MS) break;
+        if (c->before[excluded - 1].marker_ms - x->marker_ms > SEARCHED_MS) break;
     }
     if (i == 0 && widest_ms < PAUSE_ENOUGH_MS && !c->trimmed) return 0;
     s->plan->estimated++;

@@ -1,5 +1,8 @@
 /* A stream's start offset never falls, and a stream that has ended does not come back. So the oldest point
- * alone decides which chunks of the steps up to its own are live. All chunks of later steps count as live. */
+ * decides which chunks of the steps up to its own are live. All chunks of later steps count as live.
+ *
+ * The exception is a point that was stored so late that another writer had continued the one before it. The
+ * state after the oldest point may therefore have streams that this has ended, and counts as well. */
 #include "backup/upkeep.h"
 #include "base/hash.h"
 
@@ -7,22 +10,37 @@
 
 struct oldest {
     struct arena arena;
-    struct kp_backup_point point;
-    struct map streams;
+    struct map streams, next_streams;
     int64_t step;
 };
 
-static int oldest_read(struct store *s, struct backup_entry e, struct oldest *o, struct strbuf *why)
+static int streams_read(struct store *s, struct backup_key key, struct arena *a, struct map *out,
+                        struct strbuf *why)
 {
-    int rc = backup_point_read(s, backup_key_of_point(e), &o->arena, &o->point, why);
-    if (rc == 0) backup_streams_map(&o->point, &o->streams);
-    if (rc == 0) o->step = e.step;
+    struct kp_backup_point point;
+    int rc = backup_point_read(s, key, a, &point, why);
+    if (rc == 0) backup_streams_map(&point, out);
+    return rc;
+}
+
+/* If the point itself cannot be read, all chunks count as live. */
+static int oldest_read(struct store *s, const struct backup_catalog *c, size_t i, struct oldest *o,
+                       struct strbuf *why)
+{
+    int64_t progress = c->progress.n ? c->progress.v[c->progress.n - 1] : 0;
+    int rc = streams_read(s, backup_key_of_point(c->points[i]), &o->arena, &o->streams, why);
+    if (rc == 0) o->step = c->points[i].step;
+    if (rc == 0 && (i + 1 < c->points_n || progress > c->points[i].step))
+        rc = streams_read(
+            s, i + 1 < c->points_n ? backup_key_of_point(c->points[i + 1]) : backup_key_of_progress(progress),
+            &o->arena, &o->next_streams, why);
     return rc;
 }
 
 static void oldest_fini(struct oldest *o)
 {
     map_fini(&o->streams);
+    map_fini(&o->next_streams);
     arena_fini(&o->arena);
 }
 
@@ -31,6 +49,7 @@ static bool pack_is_live(const struct oldest *o, int64_t step, const struct kp_b
 {
     for (int32_t i = 0; i < n; i++) {
         const struct kp_backup_point_partition *p = backup_stream_find(&o->streams, chunks[i].stream);
+        if (!p) p = backup_stream_find(&o->next_streams, chunks[i].stream);
         if (step > o->step || (p && chunks[i].to_offset > p->start_offset)) return true;
     }
     return false;
@@ -42,8 +61,8 @@ static int key_order(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-static int step_expire(struct store *s, const struct oldest *o, int64_t step, struct backup_tally *deleted,
-                       struct strbuf *why)
+static int step_expire(struct store *s, const struct oldest *o, int64_t step, bool keeps_index,
+                       struct backup_tally *deleted, struct strbuf *why)
 {
     struct arena a = {0};
     struct kp_backup_index index = {0};
@@ -62,8 +81,7 @@ static int step_expire(struct store *s, const struct oldest *o, int64_t step, st
         deleted->packs++;
         deleted->bytes += stored.v[i].bytes;
     }
-    /* The index of the oldest point may be the newest, which keeps a second writer from reusing its step. */
-    if (rc == 0 && !live_n && step < o->step) rc = store_delete(s, backup_key_of_index(step).text, why);
+    if (rc == 0 && !live_n && !keeps_index) rc = store_delete(s, backup_key_of_index(step).text, why);
     store_listing_fini(&stored);
     arena_fini(&a);
     return rc;
@@ -76,13 +94,15 @@ int backup_expire(struct store *s, int64_t since_ms, struct backup_tally *delete
     size_t kept = 0;
     int rc = backup_catalog_require(s, &c, why);
     while (kept + 1 < c.points_n && c.points[kept + 1].time_ms <= since_ms) kept++;
-    if (rc == 0) rc = oldest_read(s, c.points[kept], &o, why);
+    if (rc == 0) rc = oldest_read(s, &c, kept, &o, why);
     for (size_t i = 0; rc == 0 && i < kept; i++) {
         rc = store_delete(s, backup_key_of_point(c.points[i]).text, why);
         deleted->points++;
     }
+    /* An index outlives the points before it by one expiry, so that it still stops a writer that has just
+     * seen one of them (step_check_free). */
     for (int i = 0; rc == 0 && i < c.indexes.n && c.indexes.v[i] <= o.step; i++)
-        rc = step_expire(s, &o, c.indexes.v[i], deleted, why);
+        rc = step_expire(s, &o, c.indexes.v[i], c.indexes.v[i] >= c.points[0].step, deleted, why);
     oldest_fini(&o);
     backup_catalog_fini(&c);
     return rc;
@@ -140,7 +160,7 @@ static int pack_verify(void *arg, const struct backup_pack *pack, struct strbuf 
     for (const struct kp_backup_index_chunk *c = pack->chunks; c < pack->chunks + pack->chunks_n; c++) {
         struct covered *x = covered_of(v, c->stream);
         if (c->from_offset > x->to) x->from = c->from_offset;
-        x->to = c->to_offset;
+        x->to = max_i64(x->to, c->to_offset);
     }
     return 0;
 }
@@ -154,7 +174,8 @@ static int point_verify(struct verifying *v, struct backup_entry e)
         for (int32_t k = 0; rc == 0 && k < point.topics[i].partitions_n; k++) {
             const struct kp_backup_point_partition *p = &point.topics[i].partitions[k];
             const struct covered *x = covered_of(v, p->stream);
-            if (p->start_offset == p->end_offset || (x->from <= p->start_offset && x->to >= p->end_offset))
+            if (p->start_offset == p->copied_offset ||
+                (x->from <= p->start_offset && x->to >= p->copied_offset))
                 continue;
             strbuf_printf(&v->finding, "point %lld lacks records of %.*s-%d", (long long)e.step,
                           (int)point.topics[i].name.n, (const char *)point.topics[i].name.p, k);
@@ -171,8 +192,8 @@ int backup_verify(struct store *s, void (*report)(void *arg, const char *finding
     struct verifying v = {.store = s, .report = report, .arg = arg, .read = read};
     struct backup_catalog c = {0};
     int rc = backup_catalog_require(s, &c, &v.finding), at = 0;
-    /* If the oldest point is damaged, point_verify reports it, and all chunks count as live. */
-    if (rc == 0 && oldest_read(s, c.points[0], &v.oldest, &v.finding)) strbuf_reset(&v.finding);
+    /* If a point is damaged, point_verify reports it. */
+    if (rc == 0 && oldest_read(s, &c, 0, &v.oldest, &v.finding)) strbuf_reset(&v.finding);
     for (size_t i = 0; rc == 0 && i < c.points_n; i++) {
         for (; rc == 0 && at < c.indexes.n && c.indexes.v[at] <= c.points[i].step; at++) {
             const struct backup_catalog one = {.indexes = {.v = &c.indexes.v[at], .n = 1}};

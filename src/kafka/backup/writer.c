@@ -85,6 +85,7 @@ int backup_writer_open(struct backup_writer *w, struct arena *a, struct kp_backu
     if (rc == 0) rc = backup_packs_visit(w->store, &c, step + 1, INT64_MAX, pack_adopt, &streams, why);
     w->step = max_i64(step, c.indexes.n ? c.indexes.v[c.indexes.n - 1] : 0) + 1;
     w->index.run = random_id(w);
+    if (c.points_n) w->newest = c.points[c.points_n - 1];
     for (int i = 0; i < c.progress.n; i++) i64s_add(&w->progress, c.progress.v[i]);
     map_fini(&streams);
     backup_catalog_fini(&c);
@@ -218,13 +219,33 @@ static int strays_delete(struct backup_writer *w, struct strbuf *why)
     return rc;
 }
 
+/* If another writer has gone ahead, its index of our step may have expired, and would not stop us. But the
+ * newest point that we know expires before that index does. */
+static int step_check_free(struct backup_writer *w, struct strbuf *why)
+{
+    struct backup_catalog c = {0};
+    struct strbuf byte = {0};
+    size_t why_n = why->n;
+    int rc = w->newest.step ? store_get_range(w->store, backup_key_of_point(w->newest).text, 0, 1, &byte, why)
+                            : backup_catalog_read(w->store, &c, why);
+    if (rc == ERR_NOENT || (rc == 0 && c.points_n)) {
+        why->n = why_n;
+        strbuf_printf(why, "the points in %s have changed", store_url(w->store));
+        rc = ERR_EXISTS;
+    }
+    strbuf_fini(&byte);
+    backup_catalog_fini(&c);
+    return rc;
+}
+
 static int index_store(struct backup_writer *w, struct kp_writer *bytes, struct strbuf *why)
 {
     int rc = backup_writer_end_pack(w, why);
     if (rc == 0 && w->uploader) rc = w->uploader->finish(w->uploader, why);
     if (rc) return rc;
     backup_index_encode(&w->index, bytes);
-    rc = store_put_new(w->store, backup_key_of_index(w->step).text, kp_writer_slice(bytes), why);
+    rc = step_check_free(w, why);
+    if (rc == 0) rc = store_put_new(w->store, backup_key_of_index(w->step).text, kp_writer_slice(bytes), why);
     if (rc == ERR_EXISTS) strbuf_add_cstr(why, ", so another process is writing to this backup");
     w->index.packs_n = 0;
     w->entries = 0;
@@ -236,8 +257,8 @@ int backup_writer_commit(struct backup_writer *w, const struct kp_backup_point *
                          struct strbuf *why)
 {
     struct kp_writer bytes = {0};
-    struct backup_key key = finished ? backup_key_of_point((struct backup_entry){w->step, point->time_ms})
-                                     : backup_key_of_progress(w->step);
+    const struct backup_entry entry = {w->step, point->time_ms};
+    struct backup_key key = finished ? backup_key_of_point(entry) : backup_key_of_progress(w->step);
     int rc = index_store(w, &bytes, why);
     if (rc == 0) backup_point_encode(point, &bytes);
     if (rc == 0) rc = store_put(w->store, key.text, kp_writer_slice(&bytes), why);
@@ -245,7 +266,8 @@ int backup_writer_commit(struct backup_writer *w, const struct kp_backup_point *
     if (rc == 0 && !w->swept) rc = strays_delete(w, why);
     while (rc == 0 && w->progress.n)
         rc = store_delete(w->store, backup_key_of_progress(w->progress.v[--w->progress.n]).text, why);
-    if (!finished) i64s_add(&w->progress, w->step);
+    if (finished) w->newest = entry;
+    else i64s_add(&w->progress, w->step);
     w->step++;
     return rc;
 }

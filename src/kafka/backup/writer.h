@@ -36,6 +36,7 @@ struct backup_writer {
     struct arena arena;
     struct strbuf pack_data;
     struct i64s progress; /* the steps whose progress objects may exist */
+    struct backup_entry newest; /* of the points; its step is 0 if there is none */
     bool swept;
 };
 

@@ -1,5 +1,6 @@
-/* sim SEED [SECONDS] [--cluster | --heal | --mirror | --scenario=NAME] [--share] [-v]: one run, of one broker
- * or of a cluster. Prints "ok SEED HASH steps=N" or "FAIL SEED HASH why". */
+/* sim SEED [SECONDS] [--cluster | --heal | --mirror | --scenario=NAME] [--share] [--backup] [-v]: one run, of
+ * one broker or of a cluster. Prints "ok SEED HASH steps=N" or "FAIL SEED HASH why". */
+#include "backups.h"
 #include "cluster.h"
 #include "mirror.h"
 #include "work.h"
@@ -21,6 +22,7 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "--cluster") == 0) several = true;
         else if (strcmp(argv[i], "--mirror") == 0) mirrored = true;
         else if (strcmp(argv[i], "--share") == 0) sharing.on = true;
+        else if (strcmp(argv[i], "--backup") == 0) backups_on = true;
         else if (strcmp(argv[i], "--heal") == 0) several = cluster_healing = true;
         else if (strncmp(argv[i], "--scenario=", 11) == 0) {
             several = true;
@@ -34,6 +36,7 @@ int main(int argc, char **argv)
     if (mirrored) mirror_run(w.seconds);
     else if (several) cluster_run(w.seconds);
     else work_run(&w);
+    if (backups_on) backups_run();
     if (world.failed)
         printf("FAIL %llu %016llx at %.3f s: %s\n", (unsigned long long)seed, (unsigned long long)world.trace,
                (double)world.now_ns / 1e9, world.failure);

@@ -47,6 +47,15 @@ MUTANTS = [
     ("taken-from-its-reader", "src/broker/grp/grp_reconcile.c", "        if (grp_owner_of(g, tp)) waits = true;", "        if (false && grp_owner_of(g, tp)) waits = true;", 80),
     ("revocation-not-awaited", "src/broker/grp/grp_reconcile.c", "if (revoking.n && still_owns(owned, &revoking)) {", "if (false && still_owns(owned, &revoking)) {", 80),
     ("shares-not-logged", "src/broker/grp/grp_consumer_record.c", "if (all || m->dirty & DIRTY_CURRENT) log_current", "if (all) log_current", 200),
+    ("split-transaction-stays", "src/kafka/backup/plan.c", "rc == 0 && p->transactional ?", "rc == 0 && p->transactional && false ?", 8, "--backup"),
+    ("ended-partition-ignored", "src/kafka/backup/settle.c", "if (!p->held_back) return false;", "if (p) return false;", 16, "--backup"),
+    ("expired-pieces-joined", "src/kafka/backup/settle.c", " || c->to_offset <= part->start", "", 80, "--backup"),
+    ("tied-markers-ordered", "src/kafka/backup/settle.c", " && end == i + 1 && ties_first(c, i - 1) == i - 1", "", 200, "--backup"),
+    ("index-overwritten", "src/kafka/backup/writer.c", "rc = store_put_new(", "rc = store_put(", 16, "--backup"),
+    ("expired-step-reused", "src/kafka/backup/writer.c", "(rc == ERR_NOENT || (rc == 0 && c.points_n))", "(rc == ERR_NOENT && (rc = 0) != 0)", 200, "--backup"),
+    ("orphans-not-adopted", "src/kafka/backup/writer.c", "if (!p || c->to_offset <= p->copied_offset) continue;", "if (!p || c->to_offset) continue;", 80, "--backup"),
+    ("live-pack-expires", "src/kafka/backup/upkeep.c", "chunks[i].to_offset > p->start_offset", "chunks[i].from_offset >= p->start_offset", 16, "--backup"),
+    ("late-point-ends-streams", "src/kafka/backup/upkeep.c", "        if (!p) p = backup_stream_find(&o->next_streams, chunks[i].stream);\n", "", 200, "--backup"),
 ]
 
 """The same for runs of whole clusters."""

@@ -9,6 +9,7 @@
   ./simulate --heal ...                clusters that heal themselves, and in the end lose a broker and get it back
   ./simulate --mirror ...              two clusters, of which one mirrors the other and finally takes over
   ./simulate --share ...               a share group is the only load, on one broker or a cluster
+  ./simulate --backup ...              then backs up the run's transactions, and invented ones, into a faulty store, and restores them
   ./simulate --scenario=NAME ...       clusters in histories in which others lost records: last-standing, two-leaders, restless,
                                        rolling, double-crash, deposed-alone, sleepers
 
@@ -128,7 +129,7 @@ def mutants(names, seconds):
 
 def main(args):
     seconds = 300
-    more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share", "--heal", "--mirror"))]
+    more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share", "--heal", "--mirror", "--backup"))]
     args = [a for a in args if a not in more]
     if "--seconds" in args:
         i = args.index("--seconds")

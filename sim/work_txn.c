@@ -6,6 +6,7 @@
  *     ^                   \--anything fails-----> begins anew: InitProducerId ends what was open
  *     +-- InitProducerId -----------------------/ */
 #include "work_int.h"
+#include "backups.h"
 #include "base/logline.h"
 #include "kp/add_offsets_to_txn.h"
 #include "kp/add_partitions_to_txn.h"
@@ -318,6 +319,7 @@ static void read_batch(const uint8_t *b, const struct batch_head *h)
             loop.newest = (int32_t)n;
         }
     }
+    if (!world.failed) backups_note(loop.partition, b, h);
     loop.position = h->last_offset + 1;
     kp_writer_fini(&scratch);
 }

@@ -46,7 +46,7 @@ static int group_restore(struct restore *r, const struct kp_backup_point_group *
         const struct backup_part *part = restore_part_of(r, p);
         if (!part) continue;
         const struct restore_topic *t = part->topic->arg;
-        if (t != last) skipped = t->finished || group_reads(present, t->name);
+        if (!last || t != last) skipped = t->finished || group_reads(present, t->name);
         last = t;
         if (skipped) continue;
         const struct restore_range *range = &t->ranges[p->partition];

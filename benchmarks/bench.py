@@ -238,25 +238,25 @@ def table(title, unit, rows):
 
 
 def produce():
-    """acks=1 against the floor; acks=all as Apache Kafka does with one replica (unsynced, against the plain floor), and as we
-    answer it: synced, against a floor that syncs one file for each partition, as Kafka's format wants, and against one that
-    has a single file. Each figure is the best of two runs, or of three where much is copied and it matters which pages the
-    kernel gives; they alternate between the systems and begin on clean pages."""
+    """Apache Kafka does not sync for acks=all, and moldau does. So each is also measured with the other's durability. The runs
+    alternate between the systems, and begin on clean pages."""
     sizes = [(batch, conns) for batch in (1024, 16384, 262144) for conns in (1, 4, 64)]
     if QUICK:
         sizes = [(b, 4) for b in (1024, 16384, 262144)]
-    kinds = {"acks=1": (1, "floor", "moldau"), "acks=all, unsynced": (-1, "floor", "moldau-unsynced"),
-             "acks=all": (-1, "floor-files", "moldau"), "acks=all, one file": (-1, "floor-sync", "moldau")}
-    runs = [("floor", 1), ("moldau", 1), ("moldau-unsynced", -1), ("moldau", -1), ("floor-files", -1), ("floor-sync", -1)]
-    runs += [] if NO_KAFKA else [("kafka", 1), ("kafka", -1)]
+    kinds = {"acks=1": (1, "floor", "moldau", "kafka"), "acks=all, neither syncs": (-1, "floor", "moldau-unsynced", "kafka"),
+             "acks=all, defaults": (-1, "floor-sync", "moldau", "kafka"), "acks=all, both sync": (-1, "floor-sync", "moldau", "kafka-sync")}
+    runs = [("floor", 1), ("moldau", 1), ("moldau-unsynced", -1), ("moldau", -1), ("floor-sync", -1)]
+    runs += [] if NO_KAFKA else [("kafka", 1), ("kafka", -1), ("kafka-sync", -1)]
     kafka = None if NO_KAFKA else System("kafka", log_segment_delete_delay_ms=1000)
     resident, got = {}, {}
 
-    def run(name, acks, size, turn):
-        topic = "t%d-%d-%d-%d" % (turn, acks, *size)
-        s = kafka if name == "kafka" else System(name)
+    def run(name, acks, size):
+        topic = "%s%d-%d-%d" % (name, acks, *size)
+        s = kafka if name.startswith("kafka") else System(name)
+        if name == "kafka-sync":
+            s.create({topic: PARTITIONS}, flush_messages=1)
         s.topic(topic)
-        if name == "kafka" and size == sizes[0] and not turn:  # each kind of acks runs other code
+        if name == "kafka" and size == sizes[0]:  # each kind of acks runs other code
             s.warm("produce", topic=topic, acks=acks, batch=1024, conns=4)
         os.sync()
         # not so much that the kernel makes writers wait for the disk, which is another benchmark
@@ -264,29 +264,25 @@ def produce():
         if size[1] == 64 or name not in resident:
             time.sleep(1)  # after the load, not in the middle of the last connections' end
             resident[name] = max(resident.get(name, 0), resident_mb(s.pid))
-        if name == "kafka":
+        if s is kafka:
             with s.wire() as w:
                 w.delete([topic])
         else:
             s.stop()
-        best = got.setdefault((name, acks, size), r)
-        if r:
-            best["cpu_s_gb"] = min(best.get("cpu_s_gb", r["cpu_s_gb"]), r["cpu_s_gb"])
-            best["mb_s"] = max(best.get("mb_s", r["mb_s"]), r["mb_s"])
+        got[name, acks, size] = r
 
     for size in sizes:
-        for turn in range(1 if QUICK else 3 if size[0] > 100000 else 2):
-            for name, acks in runs:
-                run(name, acks, size, turn)
+        for name, acks in runs:
+            run(name, acks, size)
     if kafka:
         kafka.stop()
 
     def rows(key):
         out = []
-        for kind, (acks, floor, ours) in kinds.items():
+        for kind, (acks, floor, ours, theirs) in kinds.items():
             for size in sizes:
                 cells = {"floor": got[floor, 1 if floor == "floor" else -1, size], "moldau": got[ours, acks, size],
-                         "kafka": got.get(("kafka", acks, size), {})}
+                         "kafka": got.get((theirs, acks, size), {})}
                 out.append(("%s, %d KB, %d connections" % (kind, size[0] // 1024, size[1]), {n: g.get(key) for n, g in cells.items()}))
         return out
     table("produce: CPU", "seconds of the broker a GB", rows("cpu_s_gb"))
@@ -318,7 +314,7 @@ def fetch():
         if name == "kafka":
             s.warm("fetch", topic="t", batch=16384)
         os.sync()
-        got[name] = max((s.load("fetch", topic="t", batch=16384, seconds=2) for _ in range(5)), key=lambda r: r["mb_s"])
+        got[name] = s.load("fetch", topic="t", batch=16384, seconds=SECONDS)
         s.stop()
     table("fetch of cached data, 1 MB", "", [
         (k, {n: (got.get(n) or {}).get(k) for n in systems()}) for k in ("cpu_s_gb", "mb_s")])

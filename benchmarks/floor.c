@@ -5,11 +5,11 @@
  *   floor PORT FILE         speaks just enough of Produce v7 and Fetch v11 for benchmarks/load
  *   floor PORT FILE sync    the same, and what came in one turn is synced with one fdatasync before the
  *                           answers
- *   floor PORT FILE files   the same with a file for each partition, as Kafka's format has it: every one that
- *                           was written in the turn is synced
  *   floor PORT FILE tls     the same as the first, through OpenSSL, with the key and certificate in
- * $BENCH_PEM floor scan FILE...      reads logs and checks the CRC of each batch, as the least recovery has
- * to do */
+ *                           $BENCH_PEM
+ *   floor scan FILE...      reads logs and checks the CRC of each batch, as the least recovery has to do
+ *
+ * The batches of one receive are written with one call, and their answers are sent with one. */
 #include "base/base.h"
 #include "base/hash.h"
 #include "kp/batch_head.h"
@@ -25,6 +25,7 @@
 #include <sys/epoll.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #define IN_BYTES ((size_t)1 << 20)
@@ -37,20 +38,17 @@ struct conn {
     /* a fetch answer under way */
     off_t file_at;
     size_t file_left;
-    /* answers that wait for the sync at the end of the turn */
+    bool blocked; /* it waits for room in the socket */
+    /* answers that wait for the write, or for the sync at the end of the turn */
     uint8_t held[65536];
     size_t held_n;
 };
 
-#define FILES_MAX 64
-
-static bool syncing, many; /* many: a file for each partition, else all in the first */
-static const char *file_name;
-static struct file {
-    int fd;
-    off_t end;
-    bool dirty;
-} files[FILES_MAX];
+static bool syncing;
+static int log_fd;
+static off_t log_end;
+static struct iovec unwritten[1024];
+static int unwritten_n;
 static int ep;
 
 static void fail(const char *what)
@@ -113,24 +111,21 @@ static const uint8_t *after_header(const uint8_t *f)
     return f + 8 + 2 + load_be16(f + 8);
 }
 
-static struct file *file_of(uint32_t partition)
+static void log_write(void)
 {
-    struct file *x = &files[many ? partition % FILES_MAX : 0];
-    char name[4096];
-    if (x->fd) return x;
-    snprintf(name, sizeof name, many ? "%s.%u" : "%s", file_name, partition);
-    x->fd = open(name, O_RDWR | O_CREAT, 0644);
-    if (x->fd < 0) fail(name);
-    x->end = lseek(x->fd, 0, SEEK_END);
-    return x;
+    if (unwritten_n && (writev(log_fd, unwritten, unwritten_n) < 0)) fail("write");
+    unwritten_n = 0;
 }
 
-static void sync_files(void)
+static void log_sync(void)
 {
-    for (int i = 0; i < FILES_MAX; i++) {
-        if (files[i].dirty && fdatasync(files[i].fd)) fail("sync");
-        files[i].dirty = false;
-    }
+    if (syncing && fdatasync(log_fd)) fail("sync");
+}
+
+static void answers_send(struct conn *c)
+{
+    send_all(c, c->held, c->held_n, 0);
+    c->held_n = 0;
 }
 
 static void produce(struct conn *c, const uint8_t *f, size_t n)
@@ -144,10 +139,13 @@ static void produce(struct conn *c, const uint8_t *f, size_t n)
         fprintf(stderr, "floor: a bad batch\n");
         exit(1);
     }
-    struct file *x = file_of(load_be32(q));
-    if (pwrite(x->fd, batch, len, x->end) != (ssize_t)len) fail("write");
-    x->dirty = true;
-    uint8_t out[512], *o = out + 4;
+    if (unwritten_n == NELEMS(unwritten) || c->held_n + 512 > sizeof c->held) {
+        log_write();
+        log_sync();
+        answers_send(c);
+    }
+    unwritten[unwritten_n++] = (struct iovec){(void *)(uintptr_t)batch, len};
+    uint8_t *out = c->held + c->held_n, *o = out + 4;
     store_be32(o, load_be32(f + 4));
     store_be32(o + 4, 1);
     memcpy(o + 8, p, 2 + name);
@@ -155,21 +153,14 @@ static void produce(struct conn *c, const uint8_t *f, size_t n)
     store_be32(o, 1);
     memcpy(o + 4, q, 4);
     store_be16(o + 8, 0);
-    store_be64(o + 10, (uint64_t)x->end);
+    store_be64(o + 10, (uint64_t)log_end);
     store_be64(o + 18, UINT64_MAX);
     store_be64(o + 26, 0);
     store_be32(o + 34, 0);
     o += 38;
     store_be32(out, (uint32_t)(o - out - 4));
-    x->end += len;
-    size_t bytes = (size_t)(o - out);
-    if (syncing && c->held_n + bytes <= sizeof c->held) {
-        memcpy(c->held + c->held_n, out, bytes);
-        c->held_n += bytes;
-        return;
-    }
-    if (syncing) sync_files();
-    send_all(c, out, bytes, 0);
+    log_end += len;
+    c->held_n += (size_t)(o - out);
 }
 
 static void fetch(struct conn *c, const uint8_t *f)
@@ -180,7 +171,7 @@ static void fetch(struct conn *c, const uint8_t *f)
     /* The load asks by byte position here; whole batches are its own business. */
     off_t at = (off_t)load_be64(q + 8);
     size_t want = load_be32(q + 24);
-    off_t file_end = file_of(0)->end;
+    off_t file_end = log_end;
     size_t n = at >= file_end ? 0 : min_size((size_t)(file_end - at), want);
     uint8_t out[512], *o = out + 4;
     store_be32(o, load_be32(f + 4));
@@ -207,10 +198,12 @@ static void fetch(struct conn *c, const uint8_t *f)
 static void drain(struct conn *c)
 {
     while (c->file_left) {
-        ssize_t r = give_file(c, files[0].fd);
+        ssize_t r = give_file(c, log_fd);
         if (r <= 0) break;
         c->file_left -= (size_t)r;
     }
+    if (c->blocked == (c->file_left > 0)) return;
+    c->blocked = c->file_left > 0;
     struct epoll_event ev = {.events = c->file_left ? EPOLLOUT : EPOLLIN, .data.ptr = c};
     epoll_ctl(ep, EPOLL_CTL_MOD, c->fd, &ev);
 }
@@ -239,6 +232,8 @@ static bool input(struct conn *c)
         }
         at += 4 + n;
     }
+    log_write();
+    if (!syncing) answers_send(c);
     if (at) memmove(c->in, c->in + at, c->have - at);
     c->have -= at;
     if (asked) drain(c);
@@ -272,8 +267,8 @@ int main(int argc, char **argv)
     }
     syncing = argc > 3 && strcmp(argv[3], "tls") != 0;
     if (argc > 3 && !syncing) tls_open();
-    many = syncing && strcmp(argv[3], "files") == 0;
-    file_name = argv[2];
+    if ((log_fd = open(argv[2], O_RDWR | O_CREAT, 0644)) < 0) fail(argv[2]);
+    log_end = lseek(log_fd, 0, SEEK_END);
     signal(SIGPIPE, SIG_IGN);
     int l = socket(AF_INET, SOCK_STREAM, 0), one = 1;
     setsockopt(l, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
@@ -309,12 +304,10 @@ int main(int argc, char **argv)
         bool owed = false;
         for (int i = 0; i < n && syncing; i++)
             owed |= evs[i].data.ptr && ((struct conn *)evs[i].data.ptr)->held_n;
-        if (owed) sync_files();
+        if (owed) log_sync();
         for (int i = 0; i < n && owed; i++) {
             struct conn *c = evs[i].data.ptr;
-            if (!c) continue;
-            send_all(c, c->held, c->held_n, 0);
-            c->held_n = 0;
+            if (c) answers_send(c);
         }
     }
 }

@@ -206,6 +206,13 @@ static bool stream_is_stale(const struct run *r, const struct kp_backup_point_to
            (keep_ms >= 0 && now - p->started_ms > max_i64(keep_ms, DELETE_RETENTION_MS));
 }
 
+static void truncation_say(const struct pull_part *part)
+{
+    say_as("backup",
+           "the source has truncated %.*s-%d, so it is copied anew. Earlier points keep the old records.",
+           SLICE_ARGS(part->topic), part->index);
+}
+
 /* Each partition's limit is its end, and `listed` its start. */
 static int streams_prepare(struct run *r)
 {
@@ -219,15 +226,12 @@ static int streams_prepare(struct run *r)
     for (struct pull_part *part = r->pull.parts; rc == 0 && part < end; part++) {
         struct kp_backup_point_partition *p = part->arg;
         bool truncated = p->stream && !part->gone && (part->diverged || part->limit < p->copied_offset);
-        if (truncated)
-            say_as("backup",
-                   "the source has truncated %.*s-%d, so it is copied anew. Earlier points keep the old "
-                   "records.",
-                   SLICE_ARGS(part->topic), part->index);
+        if (truncated) truncation_say(part);
         if (!p->stream || truncated || stream_is_stale(r, r->topics[part - r->pull.parts], p, part->limit))
             backup_stream_start(&r->copy->writer, p, max_i64(part->listed, 0), os_now_wall_ms());
         backup_stream_trim(p, part->listed);
-        part->offset = p->copied_offset;
+        bool overlaps = p->copied_offset > p->start_offset && p->copied_offset < part->limit;
+        part->offset = p->copied_offset - overlaps;
     }
     return rc;
 }
@@ -259,22 +263,45 @@ static int epoch_check(struct run *r, struct pull_part *part, const struct batch
                            "the source has just truncated %.*s-%d", SLICE_ARGS(part->topic), part->index);
 }
 
+/* A run fetches the last batch of the run before it again. A source can lose records and go on in the same
+ * epoch, as a single broker does after a power loss, or one whose disk is restored from a snapshot. */
+static void overlap_check(struct run *r, struct pull_part *part, struct reader_partition *fetched,
+                          const struct batch_head *h)
+{
+    struct kp_backup_point_partition *p = part->arg;
+    const struct kp_backup_point_topic *t = r->topics[part - r->pull.parts];
+    bool comparable = p->last_crc && !state_has_policy(t->settings, t->settings_n, "compact");
+    if (h->last_offset + 1 == p->copied_offset && (!comparable || h->crc == p->last_crc)) return;
+    truncation_say(part);
+    fetched->offset = p->start_offset;
+    backup_stream_start(&r->copy->writer, p, p->start_offset, os_now_wall_ms());
+}
+
 static int fetched_add(void *arg, struct pull_part *part, struct reader_partition *fetched)
 {
     struct run *r = arg;
+    struct kp_backup_point_partition *p = part->arg;
     struct reader_batch first, b;
     struct strbuf why = {0};
     int rc = fetched->error ? pull_skip_removed(&r->pull, part, fetched) : 0;
-    if (fetched->error) backup_stream_trim(part->arg, fetched->offset);
+    if (fetched->error) backup_stream_trim(p, fetched->offset);
     if (rc || !reader_next_batch(fetched, &first)) return rc;
+    if (first.head.base_offset < p->copied_offset && p->copied_offset > p->start_offset) {
+        int64_t stream = p->stream;
+        overlap_check(r, part, fetched, &first.head);
+        if (p->stream != stream || !reader_next_batch(fetched, &first)) return 0;
+    }
     struct slice batches = first.bytes;
+    uint32_t last_crc = first.head.crc;
     r->transactional |= (first.head.attributes & BATCH_TRANSACTIONAL) != 0;
     while (reader_next_batch(fetched, &b)) {
+        last_crc = b.head.crc;
         batches.n = (size_t)(b.bytes.p - batches.p) + b.bytes.n;
         r->transactional |= (b.head.attributes & BATCH_TRANSACTIONAL) != 0;
     }
     if ((rc = epoch_check(r, part, &first.head)) != 0) return rc;
-    rc = store_result(r, backup_writer_add(&r->copy->writer, part->arg, batches, &why));
+    rc = store_result(r, backup_writer_add(&r->copy->writer, p, batches, &why));
+    if (rc == 0) p->last_crc = last_crc;
     strbuf_reset(&r->admin->why);
     if (rc == ERR_CORRUPT_MESSAGE)
         strbuf_printf(&r->admin->why, "%.*s-%d: ", SLICE_ARGS(part->topic), part->index);

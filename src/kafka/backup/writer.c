@@ -49,6 +49,7 @@ static int pack_adopt(void *streams, const struct backup_pack *pack, struct strb
         if (c->from_offset > p->copied_offset) backup_stream_trim(p, c->from_offset);
         p->copied_offset = c->to_offset;
         p->last_epoch = c->last_epoch;
+        p->last_crc = 0;
     }
     return 0;
 }

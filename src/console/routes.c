@@ -16,11 +16,12 @@
     SCRIPT(X, api)                                                                                           \
     SCRIPT(X, dom)                                                                                           \
     SCRIPT(X, format)                                                                                        \
-    SCRIPT(X, table) SCRIPT(X, dialog) SCRIPT(X, chart) SCRIPT(X, cluster) SCRIPT(X, topics)                 \
-        SCRIPT(X, groups) SCRIPT(X, records) SCRIPT(X, transfer) SCRIPT(X, schemas) SCRIPT(X, settings)      \
-            SCRIPT(X, fields) SCRIPT(X, record) SCRIPT(X, logical) SCRIPT(X, scaling) SCRIPT(X, alarms)      \
-                SCRIPT(X, traffic) SCRIPT(X, moving) SCRIPT(X, access) SCRIPT(X, connect) SCRIPT(X, msk)     \
-                    SCRIPT(X, health)
+    SCRIPT(X, table)                                                                                         \
+    SCRIPT(X, dialog) SCRIPT(X, chart) SCRIPT(X, cluster) SCRIPT(X, topics) SCRIPT(X, groups)                \
+        SCRIPT(X, records) SCRIPT(X, transfer) SCRIPT(X, schemas) SCRIPT(X, settings) SCRIPT(X, fields)      \
+            SCRIPT(X, record) SCRIPT(X, logical) SCRIPT(X, scaling) SCRIPT(X, alarms) SCRIPT(X, traffic)     \
+                SCRIPT(X, moving) SCRIPT(X, access) SCRIPT(X, connect) SCRIPT(X, msk) SCRIPT(X, health)      \
+                    SCRIPT(X, backups)
 
 #define X(name, file, type) WEB_EMBED(console_page_##name, "src/console/page/" file)
 FILES(X)

@@ -184,6 +184,27 @@ static void print_notes(const char *notes)
     }
 }
 
+static json_t *backups_report(const struct exam_backup *v, int32_t n)
+{
+    json_t *rows = n < 0 ? json_null() : json_array();
+    for (int32_t i = 0; i < n; i++)
+        report_add(rows, "{s:o, s:o, s:o, s:o, s:s}", "group", report_text(v[i].group), "location",
+                   report_text(slice_cstr(v[i].location)), "time_ms", report_number(v[i].time_ms), "age_ms",
+                   report_number(v[i].age_ms), "state", v[i].state);
+    return rows;
+}
+
+static void backups_print(const struct exam_backup *v, int32_t n)
+{
+    for (int32_t i = 0; i < n; i++) {
+        struct strbuf age = {0};
+        doctor_duration_add(&age, v[i].age_ms);
+        printf("The backup in %s is %s%s old.\n", v[i].location, v[i].age_ms < 60000 ? "less than " : "",
+               age.s);
+        strbuf_fini(&age);
+    }
+}
+
 int doctor_main(int argc, char **argv)
 {
     struct cli_option o[] = {
@@ -195,6 +216,7 @@ int doctor_main(int argc, char **argv)
     struct admin a;
     struct exam x = {0};
     struct findings f = {0};
+    struct exam_backup *backups = NULL;
     int64_t partitions = 0;
     cli_parse(argc, argv, "moldau doctor: diagnose a cluster and suggest fixes", o, NULL, NULL);
     const char *bootstrap = cli_bootstrap(o);
@@ -208,15 +230,17 @@ int doctor_main(int argc, char **argv)
     doctor_groups(&a, &x, &f);
     doctor_mirrors(&a, &x, &f);
     for (int32_t i = 0; i < x.meta->topics_n; i++) partitions += x.meta->topics[i].partitions_n;
+    int32_t backups_n = doctor_backups(&a, &x, &f, &backups);
     if (json)
-        report_print("{s:o, s:i, s:i, s:o, s:o, s:o}", "cluster_id", report_text(x.cluster->cluster_id),
+        report_print("{s:o, s:i, s:i, s:o, s:o, s:o, s:o}", "cluster_id", report_text(x.cluster->cluster_id),
                      "broker_count", x.brokers_n, "topic_count", x.meta->topics_n, "partition_count",
                      report_number(partitions), "problems", report_lines(strbuf_cstr(&f.text)), "notes",
-                     report_lines(strbuf_cstr(&f.notes)));
+                     report_lines(strbuf_cstr(&f.notes)), "backups", backups_report(backups, backups_n));
     else if (f.n) printf("%s", strbuf_cstr(&f.text));
     else
         printf("All is well with cluster %.*s: brokers %d, topics %d, partitions %lld.\n",
                TEXT(x.cluster->cluster_id), x.brokers_n, x.meta->topics_n, (long long)partitions);
+    if (!json) backups_print(backups, backups_n);
     if (!json) print_notes(strbuf_cstr(&f.notes));
     strbuf_fini(&f.notes);
     strbuf_fini(&f.text);

@@ -48,5 +48,22 @@ void doctor_settings(const struct exam *x, struct findings *out);
 struct admin;
 void doctor_groups(struct admin *a, const struct exam *x, struct findings *out);
 void doctor_mirrors(struct admin *a, const struct exam *x, struct findings *out);
+/* Adds "3 minutes", "5 hours" or "2 days". */
+void doctor_duration_add(struct strbuf *b, int64_t ms);
+
+/* The newest point of a backup. */
+struct exam_backup {
+    struct slice group;
+    const char *location, *state;
+    int64_t time_ms, age_ms;
+    /* Topics that have deleted records which it lacks, and those that soon will. */
+    struct backup_topics {
+        struct slice first;
+        int32_t n;
+    } overtaken, endangered;
+};
+/* Returns the number of backups, newest first, or -1 if the groups cannot be listed. */
+int32_t doctor_backups(struct admin *a, const struct exam *x, struct findings *out,
+                       struct exam_backup **backups);
 
 #endif

@@ -381,7 +381,7 @@ static void judge_disks(const struct exam *x, struct findings *f)
 }
 
 /* ---- early warnings, which only moldau's brokers give ---- */
-static void duration_add(struct strbuf *b, int64_t ms)
+void doctor_duration_add(struct strbuf *b, int64_t ms)
 {
     int64_t minutes = max_i64(ms / 60000, 1), n = minutes >= 2880  ? minutes / 1440
                                                   : minutes >= 120 ? minutes / 60
@@ -403,7 +403,7 @@ static void warn_of_certificate(const struct exam *x, int32_t broker,
     text_add_printable(notes, c->listener);
     strbuf_printf(notes, " at broker %d %s", broker,
                   c->expiry_ms > x->answered_ms ? "expires in " : "has expired");
-    if (c->expiry_ms > x->answered_ms) duration_add(notes, c->expiry_ms - x->answered_ms);
+    if (c->expiry_ms > x->answered_ms) doctor_duration_add(notes, c->expiry_ms - x->answered_ms);
     strbuf_printf(notes, ": replace it in the %s store, which the broker reloads by itself.\n",
                   c->is_issuer ? "trust" : "key");
 }
@@ -421,7 +421,7 @@ static void warn_early(const struct exam *x, const struct exam_broker *b, struct
         const struct kp_describe_log_dirs_response_result *r = &b->dirs->results[i];
         if (r->full_in_ms < 0 || r->full_in_ms > FULL_SOON_MS) continue;
         strbuf_printf(notes, "The disk of %.*s at broker %d will be full in about ", TEXT(r->log_dir), b->id);
-        duration_add(notes, r->full_in_ms);
+        doctor_duration_add(notes, r->full_in_ms);
         strbuf_add_cstr(notes, " at the present rate: find the writers with moldau top, lower retention.ms "
                                "and retention.bytes of large topics, or move partitions " BY_BALANCING ".\n");
     }

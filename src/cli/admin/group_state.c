@@ -215,12 +215,13 @@ bool group_offsets_merge(struct group_offsets *o, struct topic_part *twice)
 }
 
 static void add_committed(struct admin *a, struct group_offsets *o, struct slice topic, int32_t part,
-                          int64_t offset, int32_t epoch, int16_t error)
+                          int64_t offset, int32_t epoch, struct slice metadata, int16_t error)
 {
     if (error || offset < 0) return;
     struct group_offset *g = group_offset_add(a, o, (struct topic_part){topic, part});
     g->committed = offset;
     g->leader_epoch = epoch;
+    g->metadata = metadata;
 }
 
 int group_committed(struct admin *a, struct slice id, int32_t coordinator, struct group_offsets *out)
@@ -243,7 +244,7 @@ int group_committed(struct admin *a, struct slice id, int32_t coordinator, struc
             for (int32_t k = 0; k < resp.topics[i].partitions_n; k++) {
                 const struct kp_offset_fetch_response_partition *p = &resp.topics[i].partitions[k];
                 add_committed(a, out, resp.topics[i].name, p->partition_index, p->committed_offset,
-                              p->committed_leader_epoch, p->error_code);
+                              p->committed_leader_epoch, p->metadata, p->error_code);
             }
     } else if (resp.groups_n == 1) {
         const struct kp_offset_fetch_response_group *g = &resp.groups[0];
@@ -253,7 +254,7 @@ int group_committed(struct admin *a, struct slice id, int32_t coordinator, struc
             for (int32_t k = 0; k < g->topics[i].partitions_n; k++) {
                 const struct kp_offset_fetch_response_partitions *p = &g->topics[i].partitions[k];
                 add_committed(a, out, g->topics[i].name, p->partition_index, p->committed_offset,
-                              p->committed_leader_epoch, p->error_code);
+                              p->committed_leader_epoch, p->metadata, p->error_code);
             }
     }
     if (out->n) qsort(out->v, (size_t)out->n, sizeof *out->v, topic_part_cmp); /* tp comes first in it */

@@ -24,6 +24,7 @@ struct group_offset {
     int64_t committed, answer; /* answer: of the last offsets_of_partitions */
     int32_t leader_epoch;
     int16_t error; /* of the same */
+    struct slice metadata; /* of the commit; only group_committed sets it */
 };
 struct group_offsets {
     struct group_offset *v;

@@ -1,4 +1,5 @@
 // The findings of moldau doctor. Each is a sentence of the form "what is wrong: what to do".
+import { backupList } from "./backups.js";
 import { commandDialog } from "./dialog.js";
 import { button, card, h, notice, quiet } from "./dom.js";
 import { sentence } from "./format.js";
@@ -54,9 +55,10 @@ function finding(page, text) {
 export function healthCard(page) {
   const list = h("ul.stack.tight");
   let shown;
-  return card("Health", page.live(() => page.describe("doctor"), ({ problems }) => {
+  return card("Health", page.live(() => page.describe("doctor"), ({ problems, backups }) => {
     if (shown !== problems.join()) list.replaceChildren(...problems.slice(0, SHOWN_MAX).map((text) => finding(page, text)));
     shown = problems.join();
-    return problems.length ? [list, problems.length > SHOWN_MAX && quiet(`moldau doctor lists ${problems.length - SHOWN_MAX} more.`)] : notice("All is well.", "good");
+    const more = problems.length > SHOWN_MAX && quiet(`moldau doctor lists ${problems.length - SHOWN_MAX} more.`);
+    return [problems.length ? list : notice("All is well.", "good"), more, backupList(backups)];
   }, 30));
 }

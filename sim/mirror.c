@@ -33,6 +33,7 @@
 #define TWINS 6        /* producers that write one record to each cluster */
 #define TWIN_ID 700000 /* the first one's */
 #define PATIENCE (300 * SIM_S)
+#define CRAWL 100 /* bytes a second */
 #define BRIEFLY (3 * SIM_S)
 
 static enum { PLANNED, DISASTER, UNCLEAN, HISTORIES_N } history;
@@ -255,8 +256,7 @@ static int64_t produce(struct side *s, int64_t patience_ns, struct writer w, int
     b.producer_id = w.id;
     b.producer_epoch = w.epoch;
     b.base_sequence = w.id < 0 ? -1 : 0;
-    batch_add(&b, world.wall_offset_ms + world.now_ns / SIM_MS, (struct slice){0},
-              slice_of(value, sizeof value), NULL, 0);
+    batch_add(&b, os_boot_wall_ms(), (struct slice){0}, slice_of(value, sizeof value), NULL, 0);
     kp_writer_init(&bytes, 0);
     int rc = batch_finish(&b, &bytes);
     ASSERT(rc == 0);
@@ -347,6 +347,7 @@ static void alter(enum mirror_action action)
         q.source = slice_cstr(address);
         q.replication_factor = NODES;
     }
+    if (action == MIRROR_ALTER) q.throttle = CRAWL;
     insist(&copy, "AlterMirror", KP_API_ALTER_MIRROR, 0, &q);
 }
 
@@ -489,11 +490,15 @@ static void cut_off_source(int64_t for_ns)
         machines_part(source.nodes[i / NODES].machine, copy.nodes[i % NODES].machine, world.now_ns + for_ns);
 }
 
-/* The last records and the last commit are made while the copy cannot see them. */
+/* The last records and the last commit are made while the copy cannot see them, and perhaps is throttled. */
 static int64_t stop_writing(void)
 {
     source.calm = true;
     pass(40 * SIM_S);
+    if (world_below(2)) {
+        alter(MIRROR_ALTER);
+        write_for(5 * SIM_S);
+    }
     bool open_first = world_below(2);
     if (history != UNCLEAN && open_first) (void)transact(&source, PATIENCE, false, false);
     if (world_below(2)) pass(SIM_S);

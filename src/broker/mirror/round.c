@@ -381,6 +381,9 @@ static void ask_offsets(struct round *r, struct ask *listing)
     if (!ask_succeeded(listing, listing->rc ? 0 : resp->error_code, "its groups")) return;
     for (int32_t i = 0; i < resp->groups_n; i++) {
         const struct kp_list_groups_response_listed_group *g = &resp->groups[i];
+        if (slice_eq_cstr(slice_of(g->group_id.p, min_size(g->group_id.n, strlen(BACKUP_GROUP_PREFIX))),
+                          BACKUP_GROUP_PREFIX))
+            continue;
         if (slice_eq_cstr(g->protocol_type, "share")) {
             plan_say(&r->plan.notes, "The position of share group %.*s is not copied.", TEXT(g->group_id));
             continue;

@@ -4,12 +4,12 @@
 #include "admin/doctor_int.h"
 #include "admin/group_state.h"
 #include "base/text.h"
+#include "kp/import.h"
 #include "os/blocking.h"
 
 #include <stdlib.h>
 
 #define TEXT(s) (int)(s).n, (const char *)(s).p
-#define GROUP_PREFIX "moldau-backup-"
 #define GROUP_DIGITS 8
 #define MARK "moldau backup "
 #define PURGED_SUFFIX                                                                                        \
@@ -20,8 +20,8 @@ enum { RESOURCE_TOPIC = 2 };
 
 static bool is_backup_group(struct slice id)
 {
-    size_t n = strlen(GROUP_PREFIX);
-    if (id.n != n + GROUP_DIGITS || memcmp(id.p, GROUP_PREFIX, n) != 0) return false;
+    size_t n = strlen(BACKUP_GROUP_PREFIX);
+    if (id.n != n + GROUP_DIGITS || memcmp(id.p, BACKUP_GROUP_PREFIX, n) != 0) return false;
     for (; n < id.n; n++)
         if (!id.p[n] || !strchr("0123456789abcdef", id.p[n])) return false;
     return true;

@@ -7,6 +7,7 @@
 #include "cli/commands.h"
 #include "conf/conf.h"
 #include "connections/store_tool.h"
+#include "kp/import.h"
 #include "os/blocking.h"
 #include "output/report.h"
 #include "output/table.h"
@@ -202,7 +203,7 @@ static void publish(struct backup_tool *t)
 {
     char group[64];
     if (cli_given(t->o, "no-group")) return;
-    snprintf(group, sizeof group, "moldau-backup-%08x", load_be32(t->copy.point.backup_id.b));
+    snprintf(group, sizeof group, BACKUP_GROUP_PREFIX "%08x", load_be32(t->copy.point.backup_id.b));
     bool failed = copy_publish(&t->copy, group) != 0;
     if (failed && !t->unpublished)
         say_as("backup",

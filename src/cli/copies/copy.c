@@ -30,7 +30,7 @@ struct run {
         pull; /* each partition's arg is its kp_backup_point_partition, whose stream is 0 while it has none */
     struct kp_backup_point_topic **topics; /* of each of the pull's partitions */
     int64_t progress_ms;
-    bool transactional; /* a batch of this run was */
+    bool transactional; /* the cluster has such producers, or a batch beyond the last point's ends was */
     bool store_failed;
 };
 
@@ -162,6 +162,7 @@ static int groups_read_ahead(struct run *r)
     if (rc == 0)
         rc = producers_list_patiently(
             r, (const char *const[]){"Ongoing", "PrepareCommit", "CompleteCommit", NULL}, &producers);
+    r->transactional = producers.n > 0;
     if (rc == 0 && producers.n) os_sleep_ms(GROUPS_AHEAD_MS);
     i64s_fini(&producers);
     return rc;
@@ -226,6 +227,7 @@ static int streams_prepare(struct run *r)
     for (struct pull_part *part = r->pull.parts; rc == 0 && part < end; part++) {
         struct kp_backup_point_partition *p = part->arg;
         bool truncated = p->stream && !part->gone && (part->diverged || part->limit < p->copied_offset);
+        r->transactional |= p->end_offset < p->copied_offset;
         if (truncated) truncation_say(part);
         if (!p->stream || truncated || stream_is_stale(r, r->topics[part - r->pull.parts], p, part->limit))
             backup_stream_start(&r->copy->writer, p, max_i64(part->listed, 0), os_now_wall_ms());
@@ -462,8 +464,11 @@ int copy_publish(struct copy *c, const char *group)
     struct arena a = {0};
     struct kp_backup_point_group g = {
         .name = slice_cstr(group), .positions = arena_zalloc(&a, (size_t)c->partitions, sizeof *g.positions)};
-    const char *mark = arena_printf(&a, STATE_BACKUP_MARK "%lld %.200s", (long long)c->point.time_ms,
-                                    store_url(c->writer.store));
+    const char *url = store_url(c->writer.store);
+    char *path = strstr(url, "://") ? NULL : os_real_path(url);
+    const char *mark =
+        arena_printf(&a, STATE_BACKUP_MARK "%lld %.200s", (long long)c->point.time_ms, path ? path : url);
+    free(path);
     for (const struct kp_backup_point_topic *t = c->point.topics; t < c->point.topics + c->point.topics_n;
          t++)
         for (int32_t i = 0; i < t->partitions_n; i++)

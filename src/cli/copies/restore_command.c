@@ -266,9 +266,13 @@ static void plan_print(const struct restore_tool *t)
     if (p->aborted)
         printf("Transactions that were not complete in all their partitions are aborted: %s.\n",
                text_of_count(p->aborted, "marker").text);
+    if (p->held_back)
+        printf("Warning: a partition was deleted or copied anew after point %lld, so all later transactions "
+               "are aborted.\n",
+               (long long)p->step);
     if (p->estimated)
         printf("Warning: the last transaction of %s was told from the next only by a pause, because their "
-               "timestamps are not those of sending.\n",
+               "timestamps are not those of sending. It may be split, or a group may be past its input.\n",
                text_of_count(p->estimated, "producer").text);
     if (p->point.time_ms > p->time_ms && groups_count(r))
         puts("Warning: no point is that old, so the groups may be further than they were then.");

@@ -41,4 +41,8 @@ static inline bool mirror_names_file(struct slice name)
     return false;
 }
 
+/* Names the group for which a backup commits its offsets. They concern one cluster, so no copy takes them
+ * along. */
+#define BACKUP_GROUP_PREFIX "moldau-backup-"
+
 #endif

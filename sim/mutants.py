@@ -6,7 +6,7 @@ MUTANTS = [
     ("journal-not-put-back", "src/broker/host/partitions.c", "(rc = part_restore(p, b->journal)) != 0", "false", 40),
     ("journal-written-over", "src/broker/part/commit.c", "    if (!list_empty(&c->held[!c->half])) return;\n", "", 500),
     ("journal-removed-early", "src/broker/part/commit.c", "    if (ps->owing_n || !paid) return;", "    if (!paid) return;", 500),
-    ("acknowledged-early", "src/broker/part/part.c", "(a->acks_all && p->home->sync == PART_SYNC_ACKS_ALL && part_alone(p))", "(a->acks_all && p->home->sync == PART_SYNC_ALWAYS)", 40),
+    ("acknowledged-early", "src/broker/part/part.c", "p->home->sync == PART_SYNC_ACKS_ALL && part_alone(p))", "p->home->sync == PART_SYNC_ALWAYS)", 40),
     ("names-not-synced", "src/broker/part/sync.c", "if (y->rc == 0 && (y->name_made || y->parent))", "if (y->rc == 0 && y->parent)", 80),
     ("index-not-synced", "src/broker/part/sync.c", "for (int i = 0; i < y->sealed_n && y->rc == 0; i++)", "for (int i = 0; i < 0 && y->rc == 0; i++)", 400),
     ("duplicates-not-seen", "src/broker/part/part.c", "(rc = check_producer(p, a, &h, &dup)) == 1) {", "(rc = check_producer(p, a, &h, &dup)) == 1 && (rc = 0) != 0) {", 40),

@@ -73,15 +73,26 @@ static bool is_secret(const struct connector *c, const char *name, const char *v
            strcmp(text_in(definition_of(c, name), "type"), "PASSWORD") == 0 || secret_is_likely(name, value);
 }
 
+static int longest_first(const void *a, const void *b)
+{
+    size_t x = strlen(*(const char *const *)a), y = strlen(*(const char *const *)b);
+    return (x < y) - (x > y);
+}
+
+/* One secret may contain another, and would no longer be found once that is hidden. */
 static void secrets_scrub(const struct connector *c, json_t *config, struct strbuf *text)
 {
-    const char *name;
+    const char *name, **secrets = xcalloc(json_object_size(config) + 1, sizeof *secrets);
+    size_t n = 0;
     json_t *value;
     json_object_foreach(config, name, value)
     {
         if (json_is_string(value) && is_secret(c, name, json_string_value(value)))
-            secret_scrub(text, json_string_value(value));
+            secrets[n++] = json_string_value(value);
     }
+    qsort(secrets, n, sizeof *secrets, longest_first);
+    for (size_t i = 0; i < n; i++) secret_scrub(text, secrets[i]);
+    free(secrets);
 }
 
 /* ---- descriptions ---- */

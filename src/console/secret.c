@@ -34,11 +34,16 @@ static bool has_word(const char *text)
     return false;
 }
 
+static bool ends_with(const char *name, const char *end)
+{
+    return strlen(name) > strlen(end) && strcasecmp(name + strlen(name) - strlen(end), end) == 0;
+}
+
 bool secret_is_likely(const char *name, const char *value)
 {
     /* key.converter is about records, and api.key or aws.access.key.id is not. */
-    const char *key = strcasestr(name, "key"), *at = strchr(value, '@');
-    if (has_word(name) || (key && key > name && (!key[3] || strcasecmp(key + 3, ".id") == 0))) return true;
+    const char *at = strchr(value, '@');
+    if (has_word(name) || ends_with(name, "key") || ends_with(name, "key.id")) return true;
     if (at && strcspn(value, ":/") < (size_t)(at - value)) return true; /* user:password@host */
     return strpbrk(value, "=: ") && (has_word(value) || strcasestr(value, "key="));
 }

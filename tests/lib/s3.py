@@ -52,7 +52,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         for part in scope.split("/"):
             k = mac(k, part)
         wanted = mac(k, "\n".join(("AWS4-HMAC-SHA256", self.headers["x-amz-date"], scope, hashlib.sha256(whole.encode()).hexdigest()))).hex()
-        return (key, signature) == (KEY, wanted) and all(n.lower() in names.split(";") for n in self.headers if n.lower().startswith("x-amz"))
+        return (key, signature) == (self.server.key, wanted) and all(n.lower() in names.split(";") for n in self.headers if n.lower().startswith("x-amz"))
 
     def listing(self, query):
         keys = sorted(k for k in self.server.objects if k.startswith(query["prefix"]) and k > query.get("continuation-token", ""))
@@ -112,7 +112,7 @@ class Mock(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects, self.headers, self.lock, self.fault = {}, {}, threading.Lock(), lambda method, key: None
-        self.url = "http://127.0.0.1:%d" % self.server_port
+        self.key, self.url = KEY, "http://127.0.0.1:%d" % self.server_port
         self.env = environment(self.url)
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 

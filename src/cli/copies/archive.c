@@ -271,6 +271,16 @@ static int partitions_find(struct archive *x)
     return rc;
 }
 
+static int truncation_check(struct archive *x, const struct pull_part *part)
+{
+    if (part->gone || part->limit >= part->offset) return 0;
+    strbuf_printf(&x->admin.why,
+                  "the cluster has lost offsets %lld to %lld of %s-%d, so new records there would be "
+                  "skipped; archive the topic under another prefix",
+                  (long long)part->limit, (long long)part->offset - 1, x->topic, part->index);
+    return ERR_EXISTS;
+}
+
 /* Repeats the last round if it may be unfinished, and then archives what the topic has now. */
 static int catch_up(struct archive *x)
 {
@@ -287,6 +297,7 @@ static int catch_up(struct archive *x)
     for (size_t i = 0; rc == 0 && i < p->parts_n; i++) {
         p->parts[i].limit = p->parts[i].listed;
         pull_enqueue(p, &p->parts[i]);
+        rc = truncation_check(x, &p->parts[i]);
     }
     for (; rc == 0 && !pull_is_done(p); worked = true) rc = round_run(x);
     if (rc == 0 && worked) rc = state_write(x); /* its ranges are empty, so there is nothing to repeat */

@@ -112,8 +112,12 @@ static int topics_find(struct run *r)
         topic_continue(r, t);
         for (int32_t i = 0; i < t->partitions_n; i++) {
             r->topics[n] = t;
-            r->pull.parts[n++] = (struct pull_part){
-                .topic = t->name, .topic_id = t->id, .index = i, .epoch = -1, .arg = &t->partitions[i]};
+            r->pull.parts[n++] = (struct pull_part){.topic = t->name,
+                                                    .topic_id = t->id,
+                                                    .index = i,
+                                                    .epoch = -1,
+                                                    .may_be_hidden = !t->partitions->stream,
+                                                    .arg = &t->partitions[i]};
         }
     }
     return pull_open(&r->pull);
@@ -271,8 +275,8 @@ static void overlap_check(struct run *r, struct pull_part *part, struct reader_p
                           const struct batch_head *h)
 {
     struct kp_backup_point_partition *p = part->arg;
-    const struct kp_backup_point_topic *t = r->topics[part - r->pull.parts];
-    bool comparable = p->last_crc && !state_has_policy(t->settings, t->settings_n, "compact");
+    bool compacted = h->count <= h->last_offset - h->base_offset || h->attributes & BATCH_DELETE_HORIZON;
+    bool comparable = p->last_crc && !compacted;
     if (h->last_offset + 1 == p->copied_offset && (!comparable || h->crc == p->last_crc)) return;
     truncation_say(part);
     fetched->offset = p->start_offset;
@@ -394,6 +398,8 @@ static void point_finish(struct run *r)
         const struct kp_backup_point_topic t = p->topics[i];
         int64_t lost = 0;
         bool gone = first->gone;
+        if (first->hidden)
+            say_as("backup", "%.*s is left out, because its restore has not finished.", SLICE_ARGS(t.name));
         first += t.partitions_n;
         if (gone) continue;
         for (int32_t k = 0; k < t.partitions_n; k++) lost += t.partitions[k].lost;

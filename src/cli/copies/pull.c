@@ -151,6 +151,13 @@ static void readers_fini(struct readers *rs)
 }
 
 /* ---- offsets and epochs ---- */
+static void topic_hide(const struct pull *p, struct pull_part *part)
+{
+    struct pull_part *first = part - part->index;
+    for (size_t i = 0, n = first->hidden ? 0 : topic_width(p, first); i < n; i++)
+        first[i].gone = first[i].hidden = true;
+}
+
 static void list_once(struct pull *p, struct pull_part *first, size_t n, int64_t time_ms, struct failure *f)
 {
     struct readers rs = {0};
@@ -167,8 +174,10 @@ static void list_once(struct pull *p, struct pull_part *first, size_t n, int64_t
     for (int i = 0; i < rs.n; i++)
         for (const struct reader_partition *x = rs.v[i]->partitions;
              x < rs.v[i]->partitions + rs.v[i]->partitions_n; x++) {
-            if (reader_error(rs.v[i], x, f)) continue;
-            if (x->received && x->offset >= 0) ((struct pull_part *)x->arg)->listed = x->offset;
+            struct pull_part *part = x->arg;
+            if (x->error == KERR_REPLICA_NOT_AVAILABLE && part->may_be_hidden) topic_hide(p, part);
+            if (part->gone || reader_error(rs.v[i], x, f)) continue;
+            if (x->received && x->offset >= 0) part->listed = x->offset;
             else failure_note(f, x->arg, ERR_OFFSET_NOT_AVAILABLE, NULL);
         }
     readers_fini(&rs);

@@ -14,10 +14,12 @@ struct pull_part {
     int32_t index;
     int64_t offset, limit; /* the next one to read, and where to stop */
     int32_t epoch;         /* see pull_check_epochs; -1: none */
+    bool may_be_hidden;    /* pull_list gives its topic up if an unfinished restore hides it */
     void *arg;
     /* ---- results ---- */
     int64_t listed; /* see pull_list */
     bool gone;      /* its topic was deleted, so all calls skip it */
+    bool hidden;    /* it is gone for that reason instead */
     bool diverged;
     /* ---- private ---- */
     struct list link;

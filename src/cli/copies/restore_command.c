@@ -227,6 +227,14 @@ static void retention_warn(const struct restore_topic *x)
                SLICE_ARGS(x->name), text_of_time(oldest_ms).text);
 }
 
+static void timestamps_warn(const struct restore_topic *x)
+{
+    if (slice_eq_cstr(state_setting(x->settings, x->settings_n, "message.timestamp.type"), "LogAppendTime"))
+        printf("Warning: the records of %.*s get the time of the restore. To keep theirs, add --set "
+               "message.timestamp.type=CreateTime.\n",
+               SLICE_ARGS(x->name));
+}
+
 static int64_t groups_count(const struct restore *r)
 {
     const struct kp_backup_point *point = &r->plan.point;
@@ -277,6 +285,8 @@ static void plan_print(const struct restore_tool *t)
     if (p->point.time_ms > p->time_ms && groups_count(r))
         puts("Warning: no point is that old, so the groups may be further than they were then.");
     for (int32_t i = 0; i < r->topics_n; i++) retention_warn(&r->topics[i]);
+    for (int32_t i = 0; t->method == &restore_by_producing && i < r->topics_n; i++)
+        timestamps_warn(&r->topics[i]);
     fflush(stdout);
 }
 

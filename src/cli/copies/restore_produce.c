@@ -81,9 +81,14 @@ static int all_flush(void *arg, struct strbuf *why)
     return rc;
 }
 
+static struct topic_producer *producer_of(const struct producing *x, const struct backup_part *part)
+{
+    return &x->producers[(struct restore_topic *)part->topic->arg - x->restore->topics];
+}
+
 static void record_queue(struct producing *x, struct backup_part *part, const struct record *r)
 {
-    struct topic_producer *t = &x->producers[(struct restore_topic *)part->topic->arg - x->restore->topics];
+    struct topic_producer *t = producer_of(x, part);
     struct producer_record out = {part->index,
                                   r->time_ms,
                                   r->key,
@@ -124,6 +129,8 @@ static int batches_take(void *arg, struct backup_part *part, struct slice batche
         if (!h.count || !backup_batch_is_committed(part, &h)) continue;
         kp_writer_reset(&x->scratch);
         int rc = batch_body(batches.p, &h, UNPACKED_BYTES_MAX, &x->scratch, &body);
+        /* A record may fit max.message.bytes only when it is compressed. */
+        if (x->producers && batch_codec(&h)) producer_of(x, part)->producer.conf.codec = batch_codec(&h);
         if (rc == 0) {
             record_iter_init(&records, &h, batch_codec(&h) ? arena_slice_dup(&x->bodies, body) : body);
             for (struct record r; record_next(&records, &r);)

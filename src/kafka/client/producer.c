@@ -42,7 +42,13 @@ static void batch_encode(const struct producer *p, struct producer_queue *q)
             (p->conf.batch_bytes && batch_builder_bytes(&b) >= p->conf.batch_bytes))
             break;
     }
+    b.codec = p->conf.codec;
     int rc = batch_finish(&b, &q->batch);
+    if (rc) {
+        b.codec = 0;
+        kp_writer_reset(&q->batch);
+        rc = batch_finish(&b, &q->batch);
+    }
     ASSERT(rc == 0); /* only compression can fail */
     q->count = b.count;
     batch_builder_fini(&b);

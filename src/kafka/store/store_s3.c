@@ -138,6 +138,7 @@ static int response_error(struct s3_request *r, struct strbuf *why)
     text_add_printable(why, slice_of(strbuf_cstr(&code), min_size(code.n, MESSAGE_BYTES_MAX)));
     strbuf_add_cstr(why, message.n ? ": " : "");
     text_add_printable(why, slice_of(strbuf_cstr(&message), min_size(message.n, MESSAGE_BYTES_MAX)));
+    if (status == 400 || status == 403) r->s3->key.expires_ms = 1; /* it may have been replaced meanwhile */
     if (status == 301) strbuf_printf(why, " (is the bucket in the region %s?)", r->s3->region);
     int rc = status == 412 ? ERR_EXISTS : status == 416 ? ERR_EOF : ERR_INVALID_CONFIG;
     if (status == 404 && r->key && strcmp(strbuf_cstr(&code), "NoSuchBucket") != 0) rc = ERR_NOENT;

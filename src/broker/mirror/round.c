@@ -385,7 +385,7 @@ static void ask_offsets(struct round *r, struct ask *listing)
                           BACKUP_GROUP_PREFIX))
             continue;
         if (slice_eq_cstr(g->protocol_type, "share")) {
-            plan_say(&r->plan.notes, "The position of share group %.*s is not copied.", TEXT(g->group_id));
+            plan_say(&r->plan.notes, "Share group %.*s " MIRROR_SHARE_NOTE, TEXT(g->group_id));
             continue;
         }
         struct kp_offset_fetch_request *q = room(r, 1, sizeof *q);

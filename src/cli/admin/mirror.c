@@ -264,6 +264,18 @@ static int describe(struct tool *t)
 }
 
 /* ---- --promote ---- */
+/* The source may be out of this tool's reach, so a failure stops the promotion only with --source-config. */
+static void shares_copy(struct tool *t, description *d)
+{
+    const char *config = cli_value(t->options, "source-config");
+    if (mirror_shares_copy(&t->a, d, config) == 0) printf("Copied the positions of the share groups.\n");
+    else if (config)
+        cli_die("Mirror %s is not promoted, and goes on copying. %s", t->name, strbuf_cstr(&t->a.why));
+    else
+        printf("Warning: The positions of the share groups are not copied (see --source-config): %s\n",
+               strbuf_cstr(&t->a.why));
+}
+
 static int promote(struct tool *t)
 {
     description *d = describe_one(t);
@@ -294,10 +306,16 @@ static int promote(struct tool *t)
         }
         os_sleep_ms(d->behind.n ? POLL_MS : QUIET_MS);
     }
+    int32_t topics = d->copies_n;
+    strbuf_reset(&told);
+    strbuf_add_slice(&told, d->notes);
+    if (d->state == MIRROR_ACTIVE &&
+        (strstr(strbuf_cstr(&told), MIRROR_SHARE_NOTE) || cli_given(t->options, "source-config")))
+        shares_copy(t, d);
     alter(t, MIRROR_PROMOTE, NULL);
     await_writable(t);
-    printf("Promoted mirror %s. Topics that are now writable: %d.\n", t->name, d->copies_n);
-    print_lines("Note: ", d->notes);
+    printf("Promoted mirror %s. Topics that are now writable: %d.\n", t->name, topics);
+    print_lines("Note: ", strbuf_slice(&told));
     strbuf_fini(&told);
     return 0;
 }
@@ -417,7 +435,7 @@ static const struct {
     {"create", create, DEFINITION},
     {"alter", change, DEFINITION},
     {"describe", describe, " verbose "},
-    {"promote", promote, " timeout "},
+    {"promote", promote, " timeout source-config "},
     {"failover", fail_over, ""},
     {"pause", pause_mirror, ""},
     {"resume", resume, ""},

@@ -46,6 +46,11 @@ struct mirror_lag mirror_lag_of(const struct mirror_survey *s,
 void mirror_login_read(struct arena *a, const char *path, const char *source,
                        struct kp_alter_mirror_request *q);
 
+/* ---- mirror_shares.c ---- */
+/* Gives the share groups the start offsets that they have at the source. It frees a's responses. */
+int mirror_shares_copy(struct admin *a, const struct kp_describe_mirrors_response_description *mirror,
+                       const char *source_config) MUST_USE;
+
 /* ---- mirror_verify.c ---- */
 /* Reads the copies and the source, prints what differs, and returns the exit code. */
 int mirror_verify(struct admin *a, const struct mirror_survey *s, const char *source_config);

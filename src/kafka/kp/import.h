@@ -45,4 +45,7 @@ static inline bool mirror_names_file(struct slice name)
  * along. */
 #define BACKUP_GROUP_PREFIX "moldau-backup-"
 
+/* Ends a mirror's note about each share group of its source. */
+#define MIRROR_SHARE_NOTE "gets its position only from --promote."
+
 #endif

@@ -5,6 +5,7 @@
 #include "base/topic_name.h"
 #include "cli/commands.h"
 #include "connections/store_tool.h"
+#include "kp/describe_cluster.h"
 #include "os/blocking.h"
 #include "output/table.h"
 #include "records/filter.h"
@@ -170,6 +171,19 @@ static int method_choose(struct restore_tool *t)
     return rc;
 }
 
+/* A broker that is down for the moment must not cost the topics a replica. Older clusters do not list it. */
+static int32_t brokers_count(struct admin *a, int32_t running)
+{
+    struct kp_describe_cluster_request req;
+    struct kp_describe_cluster_response resp;
+    kp_describe_cluster_request_init(&req);
+    req.include_fenced_brokers = true;
+    bool told =
+        cluster_call(a, CALLER_ANY_NODE, KP_API_DESCRIBE_CLUSTER, -1, &req, &resp) == 0 && !resp.error_code;
+    strbuf_reset(&a->why);
+    return (int32_t)max_i64(max_i64(running, told ? resp.brokers_n : 0), 1);
+}
+
 static int cluster_open(struct restore_tool *t)
 {
     struct restore *r = &t->restore;
@@ -185,7 +199,7 @@ static int cluster_open(struct restore_tool *t)
     if (rc == 0) rc = method_choose(t);
     if (rc == 0) rc = cluster_metadata(&t->admin, true, &m);
     if (rc) return rc;
-    r->brokers = (int32_t)max_i64(m.brokers_n, 1);
+    r->brokers = brokers_count(&t->admin, m.brokers_n);
     for (int32_t i = 0; i < m.topics_n; i++) {
         struct restore_topic *x = bsearch(&(struct restore_topic){.name = m.topics[i].name}, r->topics,
                                           (size_t)r->topics_n, sizeof *x, topic_order);

@@ -40,12 +40,23 @@ void queue_settings(const struct broker *b, struct slice group, struct queue_set
 {
     struct conf_group g;
     groups_conf(b, group, &g);
+    out->metadata_offset = b->image.offset;
     out->committed = g.share_read_committed;
     out->rules = (struct window_rules){.lock_ms = g.share_record_lock_duration_ms,
                                        .deliveries_max = g.share_delivery_count_limit,
                                        .locks_max = g.share_partition_max_record_locks,
                                        .renews = g.share_renew_acknowledge_enable,
                                        .dead_letters = dead_letters_topic(b, group).n > 0};
+}
+
+/* A request has the settings of its arrival, and a fetch may have waited since then. */
+static void queue_configure(struct queue *q, struct queue_settings settings)
+{
+    if (settings.metadata_offset < q->b->image.offset) queue_settings(q->b, q->key.group, &settings);
+    if (settings.metadata_offset < q->settings_offset) return;
+    q->settings_offset = settings.metadata_offset;
+    q->window.rules = settings.rules;
+    q->committed = settings.committed;
 }
 
 void queue_poke(struct queue *q)
@@ -424,8 +435,7 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     if (!q) q = queue_new(b, &key);
     if (q->leader_epoch != p->leader_epoch) queue_reset(q, ERR_NOT_LEADER_OR_FOLLOWER);
     q->leader_epoch = p->leader_epoch;
-    q->window.rules = settings->rules;
-    q->committed = settings->committed;
+    queue_configure(q, *settings);
     struct holder *h = holder_of(q, u);
     h->shard = u->shard;
     h->ticket = u->ticket;
@@ -464,7 +474,7 @@ void queue_acknowledge(struct broker *b, const struct queue_user *u, struct uuid
         a->done(a, b->shard);
         return;
     }
-    q->window.rules = settings->rules;
+    queue_configure(q, *settings);
     a->err = window_acknowledge(&q->window, member_of(b, u), a->acks, os_mono_ms(b->shard->os), &a->why);
     a->change = q->window.changes;
     queue_poke(q);

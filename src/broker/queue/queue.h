@@ -21,6 +21,7 @@ struct queue_user {
 };
 
 struct queue_settings {
+    int64_t metadata_offset; /* at which they were read */
     struct window_rules rules;
     bool committed;
 };

@@ -18,6 +18,7 @@ struct queue {
     bool committed;
     bool settling, start_stored, passed_barrier; /* only to verify invariants 4, 2 and 6 */
     struct window window;
+    int64_t settings_offset; /* of the metadata that the window's rules and `committed` come from */
     struct map holders;  /* by member */
     struct list waiting; /* holders, the longest waiting first */
     bool waking;         /* a holder is being woken */

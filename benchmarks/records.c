@@ -1,9 +1,9 @@
-/* What applications do: librdkafka produces JSON records of about 170 bytes at a fixed rate, and consumer
+/* An application's load: librdkafka produces JSON records of about 170 bytes at a fixed rate, and consumer
  * groups read them as they come.
  *
  *   records HOST:PORT key=value...
- *   topic=t records=1000000 rate=100000 (a second) keys=0 (distinct ones; 0: records have none) zstd=1 acks=-1
- *   groups=1 (each has one consumer) turn=0 (makes their names new) pid=N (broker, for its CPU)
+ *   topic=t records=1000000 rate=100000 (a second) keys=0 (distinct ones; 0: records have none) zstd=1
+ * acks=-1 groups=1 (each has one consumer) turn=0 (makes their names new) pid=N (broker, for its CPU)
  *
  * Prints one JSON object. Latency runs from a record's planned time to its arrival at a consumer. */
 #include "bench.h"

@@ -1,4 +1,4 @@
-/* What the sources of this room share. */
+/* Private to src/broker/mirror. */
 #ifndef MOLDAU_MIRROR_INT_H
 #define MOLDAU_MIRROR_INT_H
 
@@ -16,7 +16,7 @@ struct mirrors {
     bool stopped;
 };
 
-/* What the coordinator found in a mirror's last round. */
+/* The findings of a mirror's last round. */
 struct summary {
     int64_t ended_ms; /* monotonic; 0: no round has ended */
     bool reached;     /* the source answered */

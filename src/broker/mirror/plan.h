@@ -1,4 +1,4 @@
-/* What a mirror does about what its source has said. Pure: round.c asks, and carries out the results. The
+/* Turns the source's responses into a mirror's changes. Pure: round.c asks, and carries out the results. The
  * source's responses are outside input. All memory comes from plan.arena. */
 #ifndef MOLDAU_MIRROR_PLAN_H
 #define MOLDAU_MIRROR_PLAN_H

@@ -80,7 +80,7 @@ struct round {
     int statuses_n;
 };
 
-/* What was last committed for a group. */
+/* A group's last commit. */
 struct committed_group {
     uint64_t name_hash, sum;
     int64_t at_ms;

@@ -1,4 +1,4 @@
-/* What a broker tells of its mirrors, and the groups' offsets that it commits for them.
+/* Reports a broker's progress on its mirrors, and commits the groups' offsets for them.
  *
  *   mirror_query -> visit (each shard in turn) -> at home: a commit for each group -> done
  *   mirror_describe -> shard 0 --with sync: after the next round--> done */

@@ -1,4 +1,4 @@
-/* What moldau doctor says about mirrors. */
+/* moldau doctor's findings on mirrors. */
 #include "admin/doctor_int.h"
 #include "admin/mirror_int.h"
 #include "base/text.h"

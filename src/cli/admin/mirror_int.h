@@ -1,4 +1,4 @@
-/* What the sources of `moldau mirror` share, also with `moldau doctor`. */
+/* Private to `moldau mirror` and `moldau doctor`. */
 #ifndef MOLDAU_ADMIN_MIRROR_INT_H
 #define MOLDAU_ADMIN_MIRROR_INT_H
 

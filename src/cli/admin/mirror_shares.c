@@ -4,12 +4,6 @@
 
 #include <stdlib.h>
 
-static int topic_order(const void *a, const void *b)
-{
-    return slice_cmp(((const struct kp_backup_point_topic *)a)->name,
-                     ((const struct kp_backup_point_topic *)b)->name);
-}
-
 int mirror_shares_copy(struct admin *a, const struct kp_describe_mirrors_response_description *mirror,
                        const char *source_config)
 {
@@ -22,7 +16,7 @@ int mirror_shares_copy(struct admin *a, const struct kp_describe_mirrors_respons
                                     .topics_n = mirror->copies_n};
     for (int32_t i = 0; i < mirror->copies_n; i++)
         point.topics[i].name = arena_slice_dup(&arena, mirror->copies[i].name);
-    qsort(point.topics, (size_t)point.topics_n, sizeof *point.topics, topic_order);
+    qsort(point.topics, (size_t)point.topics_n, sizeof *point.topics, state_topic_order);
     int rc = admin_open(&from, options, arena_printf(&arena, "%.*s", MIRROR_TEXT(mirror->source)), NULL);
     if (rc == 0) rc = state_read_groups(&from, &point, &arena);
     strbuf_reset(&a->why);

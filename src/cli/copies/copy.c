@@ -35,17 +35,12 @@ struct run {
 };
 
 /* ---- topics ---- */
-static int topic_order(const void *a, const void *b)
-{
-    return slice_cmp(((const struct kp_backup_point_topic *)a)->name,
-                     ((const struct kp_backup_point_topic *)b)->name);
-}
-
 static void topic_continue(struct run *r, struct kp_backup_point_topic *t)
 {
     const struct kp_backup_point *last = &r->copy->point;
     const struct kp_backup_point_topic *was =
-        last->topics_n ? bsearch(t, last->topics, (size_t)last->topics_n, sizeof *t, topic_order) : NULL;
+        last->topics_n ? bsearch(t, last->topics, (size_t)last->topics_n, sizeof *t, state_topic_order)
+                       : NULL;
     if (!was) return;
     if (uuid_eq(was->id, t->id) && was->partitions_n <= t->partitions_n)
         memcpy(t->partitions, was->partitions, (size_t)was->partitions_n * sizeof *t->partitions);
@@ -81,7 +76,7 @@ static int topics_choose(struct run *r, const struct kp_metadata_response *m)
                 arena_zalloc(&r->arena, (size_t)x->partitions_n, sizeof(struct kp_backup_point_partition))};
         r->pull.parts_n += (size_t)x->partitions_n;
     }
-    qsort(p->topics, (size_t)p->topics_n, sizeof *p->topics, topic_order);
+    qsort(p->topics, (size_t)p->topics_n, sizeof *p->topics, state_topic_order);
     if (matched) return 0;
     strbuf_add_cstr(&r->admin->why, "no topic that this login can see matches --topic");
     return ERR_NOENT;

@@ -74,7 +74,7 @@ static const char *pair_value(const struct cli_option *option, struct slice name
 }
 
 /* ---- topics ---- */
-/* What the source's brokers gave a topic comes along only if records would otherwise be lost or refused. */
+/* A setting from the source's brokers is restored only if records would otherwise be lost or refused. */
 static bool setting_applies(const struct kp_backup_point_setting *s, int16_t replicas)
 {
     static const char *const vital[] = {"cleanup.policy", "retention.ms", "retention.bytes",

@@ -1,4 +1,4 @@
-/* What backup, restore and archive share: their options, their messages, and patience with a cluster. */
+/* Options, messages and retries, for backup, restore and archive. */
 #ifndef MOLDAU_COPIES_SHARED_H
 #define MOLDAU_COPIES_SHARED_H
 

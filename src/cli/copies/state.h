@@ -19,6 +19,9 @@ int64_t state_setting_number(const struct kp_backup_point_setting *v, int32_t n,
 /* Whether cleanup.policy includes "compact" or "delete". */
 bool state_has_policy(const struct kp_backup_point_setting *v, int32_t n, const char *policy);
 
+/* Compares two kp_backup_point_topic by name. */
+int state_topic_order(const void *a, const void *b);
+
 /* These fill the point, whose topics are known, from the arena. What the cluster does not reveal is added to
  * its omissions. */
 int state_read_settings(struct admin *a, struct kp_backup_point *point, struct arena *arena) MUST_USE;

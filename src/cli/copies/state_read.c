@@ -93,6 +93,12 @@ static int32_t settings_take(struct reading *r, const struct kp_describe_configs
     return n;
 }
 
+int state_topic_order(const void *a, const void *b)
+{
+    return slice_cmp(((const struct kp_backup_point_topic *)a)->name,
+                     ((const struct kp_backup_point_topic *)b)->name);
+}
+
 static int topic_order(const void *name, const void *topic)
 {
     return slice_cmp(*(const struct slice *)name, ((const struct kp_backup_point_topic *)topic)->name);

@@ -30,7 +30,7 @@ struct backup_key backup_key_of_progress(int64_t step);
 struct backup_key backup_key_of_packs(int64_t step); /* their prefix */
 struct backup_key backup_key_of_pack(int64_t step, int64_t run, int32_t pack);
 
-/* What the names in a store say. Zero it before the first use. */
+/* A backup's steps, from the names of its objects. Zero it before the first use. */
 struct backup_catalog {
     struct backup_entry {
         int64_t step, time_ms;

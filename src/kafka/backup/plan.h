@@ -1,4 +1,4 @@
-/* What a restore takes from a backup, and the reading of it:
+/* Chooses and reads the records for a restore:
  *
  *     backup_plan_open(&plan, store, moment, why);    then set `wanted` in the topics
  *     backup_plan_make(&plan, why);                   reads the indexes

@@ -1,4 +1,4 @@
-/* What a kind of store implements: store_dir.c, store_s3.c and store_memory.c. Each function makes one
+/* The interface of each kind of store: store_dir.c, store_s3.c and store_memory.c. Each function makes one
  * attempt, and returns STORE_RETRY for a failure that may pass. store.c checks keys and retries. */
 #ifndef MOLDAU_STORE_BACKEND_H
 #define MOLDAU_STORE_BACKEND_H

@@ -19,6 +19,7 @@
 #define RESPONSE_BYTES_MAX ((size_t)1 << 20)
 #define CONNECTIONS_KEPT 4096L
 #define EVENTS_MAX 64
+#define BULK_BUFFER_BYTES (256L << 10) /* libcurl's default costs a system call for each 16 KiB */
 /* By number, because libcurl's header has either not introduced or already deprecated them. */
 #define OPTION_PROTOCOLS ((CURLoption)181)
 #define OPTION_REDIR_PROTOCOLS ((CURLoption)182)
@@ -130,6 +131,7 @@ static void http_set(struct http_transfer *t)
     SET(t, CURLOPT_PATH_AS_IS, (long)q->path_as_is);
     if (q->read) {
         upload_set(t);
+        SET(t, CURLOPT_UPLOAD_BUFFERSIZE, BULK_BUFFER_BYTES);
         SET(t, CURLOPT_INFILESIZE_LARGE, (curl_off_t)q->upload_bytes);
     } else if (q->body.p) {
         SET(t, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)q->body.n);
@@ -140,6 +142,7 @@ static void http_set(struct http_transfer *t)
         snprintf(range, sizeof range, "%lld-%lld", (long long)q->range_from,
                  (long long)(q->range_from + q->range_bytes - 1));
         SET(t, CURLOPT_RANGE, range);
+        if (q->range_bytes >= BULK_BUFFER_BYTES) SET(t, CURLOPT_BUFFERSIZE, BULK_BUFFER_BYTES);
     }
     if (q->aws_scope) SET(t, CURLOPT_AWS_SIGV4, q->aws_scope);
     if (q->redirects == HTTP_REDIRECTS_NONE) return;

@@ -122,6 +122,9 @@
     X(EVP_sha256)                                                                                            \
     X(EVP_sha384)                                                                                            \
     X(EVP_sha512)                                                                                            \
+    X(EVP_DigestInit_ex)                                                                                     \
+    X(EVP_DigestUpdate)                                                                                      \
+    X(EVP_DigestFinal_ex)                                                                                    \
     X(EVP_Digest)                                                                                            \
     X(HMAC)                                                                                                  \
     X(PKCS5_PBKDF2_HMAC)                                                                                     \

@@ -9,6 +9,9 @@
 #define ATTEMPTS 8 /* over about ten seconds */
 #define BACKOFF_MS_MIN 100
 #define BACKOFF_MS_MAX 5000
+#define PAUSE_MS_MAX 50                 /* between two checks for a cancellation */
+#define PIECE_BYTES ((size_t)256 << 10) /* it stays in the processor's cache between its read and its write  \
+                                         */
 
 static int url_refuse(const char *url, const char *problem, struct strbuf *why)
 {
@@ -18,9 +21,13 @@ static int url_refuse(const char *url, const char *problem, struct strbuf *why)
     return ERR_INVALID_CONFIG;
 }
 
-int store_open(struct os *os, const struct store_conf *conf, struct store **out, struct strbuf *why)
+static int backend_open(struct os *os, const struct store_conf *conf, struct store **out, struct strbuf *why)
 {
     const char *url = conf->url;
+    if (conf->memory) {
+        *out = store_memory_share(os, conf->memory);
+        return 0;
+    }
     if (strncasecmp(url, "s3://", 5) == 0) {
         if (strchr(url, '@') && strchr(url, '@') < strchrnul(url + 5, '/'))
             return url_refuse(url, "keys do not belong in the URL; set AWS_ACCESS_KEY_ID or AWS_PROFILE",
@@ -35,10 +42,17 @@ int store_open(struct os *os, const struct store_conf *conf, struct store **out,
              : for_s3        ? url_refuse(url, "the settings for S3 do not apply to a directory", why)
                              : 0;
     if (rc == 0) {
-        *out = store_dir_open(os, path);
+        *out = store_dir_open(os, path, conf->marker);
         (*out)->url = url;
     }
     free(path);
+    return rc;
+}
+
+int store_open(struct os *os, const struct store_conf *conf, struct store **out, struct strbuf *why)
+{
+    int rc = backend_open(os, conf, out, why);
+    if (rc == 0) (*out)->dots = conf->dots;
     return rc;
 }
 
@@ -52,13 +66,44 @@ const char *store_url(const struct store *s)
     return s->url;
 }
 
-/* A key may come from a stored object, and must not lead out of the store. */
-static int key_check(const struct store *s, const char *key, bool is_prefix, struct strbuf *why)
+void store_cancel_by(struct store *s, const atomic_bool *cancelled)
+{
+    s->cancelled = cancelled;
+}
+
+void store_hurry(struct store *s, int64_t ms)
+{
+    s->hurry_ms = ms;
+}
+
+static bool is_cancelled(const struct store *s)
+{
+    return s->cancelled && atomic_load(s->cancelled);
+}
+
+int store_cancel_check(const struct store *s, struct strbuf *why)
+{
+    if (!is_cancelled(s)) return 0;
+    strbuf_add_cstr(why, "the request was cancelled");
+    return ERR_IO;
+}
+
+static bool key_parts_are_valid(const struct store *s, const char *key)
+{
+    for (const char *end; *key; key = *end ? end + 1 : end) {
+        end = strchrnul(key, '/');
+        bool only_dots = key + strspn(key, ".") == end; /* or empty */
+        if (only_dots || (*key == '.' && !(s->dots && *end))) return false;
+    }
+    return true;
+}
+
+/* Checks that a call may begin. A key may come from a stored object, and must not lead out of the store. */
+static int call_check(const struct store *s, const char *key, bool is_prefix, struct strbuf *why)
 {
     size_t n = strlen(key);
     bool ends_well = is_prefix ? n == 0 || key[n - 1] == '/' : n > 0 && key[n - 1] != '/';
-    if (ends_well && *key != '.' && *key != '/' && !strstr(key, "/.") && !strstr(key, "//") && n < 1000)
-        return 0;
+    if (ends_well && key_parts_are_valid(s, key) && n < 1000) return store_cancel_check(s, why);
     strbuf_printf(why, "%s: '%.200s' cannot be the name of an object", s->url, key);
     return ERR_INVALID_REQUEST;
 }
@@ -71,24 +116,32 @@ struct attempts {
     int n;
 };
 
+/* Returns false if the call is cancelled meanwhile. */
+static bool attempt_pause(const struct store *s, int64_t ms)
+{
+    for (; ms > 0 && !is_cancelled(s); ms -= PAUSE_MS_MAX) s->backend->pause(min_i64(ms, PAUSE_MS_MAX));
+    return !is_cancelled(s);
+}
+
 /* Returns true if another attempt is due, after waiting. Otherwise it describes a failure in why. */
 static bool attempt_again(struct attempts *a, int *rc)
 {
     struct store *s = a->store;
-    if (*rc == STORE_RETRY && ++a->n < ATTEMPTS) {
+    if (*rc == STORE_RETRY && ++a->n < ATTEMPTS && !s->hurry_ms) {
         uint16_t jitter;
         os_entropy(s->os, &jitter, sizeof jitter);
         int64_t ms = min_i64((int64_t)BACKOFF_MS_MIN << (a->n - 1), BACKOFF_MS_MAX);
-        s->backend->pause(ms / 2 + jitter % (ms / 2));
-        strbuf_reset(&a->cause);
-        return true;
+        if (attempt_pause(s, ms / 2 + jitter % (ms / 2))) {
+            strbuf_reset(&a->cause);
+            return true;
+        }
     }
     bool slash = *a->key && s->url[strlen(s->url) - 1] != '/';
     if (*rc)
         strbuf_printf(a->why, "cannot %s %s%s%s: %s", a->verb, s->url, slash ? "/" : "", a->key,
                       strbuf_cstr(&a->cause));
     if (*rc == STORE_RETRY) {
-        strbuf_printf(a->why, " (%d attempts)", a->n);
+        if (a->n > 1) strbuf_printf(a->why, " (%d attempts)", a->n);
         *rc = ERR_IO;
     }
     strbuf_fini(&a->cause);
@@ -98,11 +151,54 @@ static bool attempt_again(struct attempts *a, int *rc)
 int store_put(struct store *s, const char *key, struct slice bytes, struct strbuf *why)
 {
     struct attempts a = {.store = s, .verb = "write", .key = key, .why = why};
-    int rc = key_check(s, key, false, why);
+    int rc = call_check(s, key, false, why);
     if (rc) return rc;
     do rc = s->backend->put(s, key, bytes, false, &a.cause);
     while (attempt_again(&a, &rc));
     return rc;
+}
+
+int store_stream_next(struct store_stream *in, struct slice *piece, struct strbuf *why)
+{
+    size_t n = (size_t)min_i64(in->file_bytes - in->at, (int64_t)in->piece_bytes);
+    int rc = store_cancel_check(in->store, why);
+    *piece = (struct slice){0};
+    if (rc || n == 0) return rc;
+    if (!in->buffer) in->buffer = xmalloc(n); /* the first piece is the largest */
+    ssize_t got = os_pread(in->store->os, in->fd, in->buffer, n, in->at);
+    if (got != (ssize_t)n) {
+        strbuf_printf(why, "the local file cannot be read: %s", got < 0 ? os_why() : "it is too short");
+        return ERR_IO;
+    }
+    *piece = slice_of(in->buffer, n);
+    if (in->chunks) rc = in->chunks->transform(in->chunks, (size_t)in->at / in->piece_bytes, *piece, piece);
+    if (rc) strbuf_add_cstr(why, err_text(rc));
+    in->at += (int64_t)n;
+    return rc;
+}
+
+int store_put_chunks(struct store *s, const char *key, int fd, int64_t bytes, struct store_chunks *chunks,
+                     struct strbuf *why)
+{
+    struct attempts a = {.store = s, .verb = "write", .key = key, .why = why};
+    struct store_stream in = {.store = s,
+                              .fd = fd,
+                              .file_bytes = bytes,
+                              .chunks = chunks,
+                              .piece_bytes = chunks ? chunks->chunk_bytes : PIECE_BYTES};
+    int rc = call_check(s, key, false, why);
+    if (rc) return rc;
+    do {
+        in.at = 0;
+        rc = s->backend->put_stream(s, key, &in, &a.cause);
+    } while (attempt_again(&a, &rc));
+    free(in.buffer);
+    return rc;
+}
+
+int store_put_file(struct store *s, const char *key, int fd, int64_t bytes, struct strbuf *why)
+{
+    return store_put_chunks(s, key, fd, bytes, NULL, why);
 }
 
 /* An earlier attempt may have succeeded although its response was lost. */
@@ -125,7 +221,7 @@ static int put_new_once(struct store *s, const char *key, struct slice bytes, st
 int store_put_new(struct store *s, const char *key, struct slice bytes, struct strbuf *why)
 {
     struct attempts a = {.store = s, .verb = "write", .key = key, .why = why};
-    int rc = key_check(s, key, false, why);
+    int rc = call_check(s, key, false, why);
     if (rc) return rc;
     do rc = put_new_once(s, key, bytes, &a.cause);
     while (attempt_again(&a, &rc));
@@ -135,7 +231,7 @@ int store_put_new(struct store *s, const char *key, struct slice bytes, struct s
 static int get(struct store *s, const struct store_get *g, struct strbuf *out, struct strbuf *why)
 {
     struct attempts a = {.store = s, .verb = "read", .key = g->key, .why = why};
-    int rc = key_check(s, g->key, false, why);
+    int rc = call_check(s, g->key, false, why);
     if (rc) return rc;
     do {
         strbuf_reset(out);
@@ -166,7 +262,7 @@ int store_get_range(struct store *s, const char *key, int64_t from, size_t bytes
 int store_delete(struct store *s, const char *key, struct strbuf *why)
 {
     struct attempts a = {.store = s, .verb = "delete", .key = key, .why = why};
-    int rc = key_check(s, key, false, why);
+    int rc = call_check(s, key, false, why);
     if (rc) return rc;
     do rc = s->backend->remove(s, key, &a.cause);
     while (attempt_again(&a, &rc));
@@ -188,7 +284,7 @@ int store_list(struct store *s, const char *prefix, struct store_listing *out, s
 {
     struct strbuf cursor = {0};
     store_listing_fini(out);
-    int rc = key_check(s, prefix, true, why);
+    int rc = call_check(s, prefix, true, why);
     for (bool more = true; rc == 0 && more; more = cursor.n > 0) {
         struct attempts a = {.store = s, .verb = "list", .key = prefix, .why = why};
         size_t before = out->n;

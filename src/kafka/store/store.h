@@ -1,8 +1,9 @@
 /* Objects under keys, in a directory or in a bucket of S3 or a compatible server.
  *
  * An object appears whole or not at all, and is durable when store_put returns. Keys are paths with slashes;
- * no part may be empty or begin with a dot. Every call blocks, and retries failures that may pass, with a
- * backoff. A handle belongs to one thread at a time, so open one for each thread.
+ * no part may be empty or, unless store_conf allows it, begin with a dot. Every call blocks, and retries
+ * failures that may pass, with a backoff. A handle belongs to one thread at a time, so open one for each
+ * thread.
  *
  * Functions return 0, or ERR_* with a sentence in why that names the object and the cause, but no secret. */
 #ifndef MOLDAU_STORE_STORE_H
@@ -12,10 +13,26 @@
 #include "base/strbuf.h"
 #include "os/os.h"
 
+#include <stdatomic.h>
+
+enum store_addressing {
+    STORE_BUCKET_ANYWHERE, /* in the path if there is an endpoint, otherwise in the host's name */
+    STORE_BUCKET_IN_PATH,
+    STORE_BUCKET_IN_HOST,
+};
+
 /* The texts are borrowed for as long as the store is open. NULL means the default. */
 struct store_conf {
     const char *url; /* a path, file:///PATH, or s3://BUCKET/PREFIX */
+    bool dots;       /* every part of a key but the last may begin with a dot, as a topic's name may */
+    /* Not NULL: the store is another handle of this one, which store_memory_open has returned. */
+    struct store *memory;
+    /* ---- directories only ---- */
+    /* The name of a hidden file in the root. While it is absent, the disk counts as unmounted: a missing
+     * object is then a failure of the store, and no directory is created. */
+    const char *marker;
     /* ---- S3 only ---- */
+    enum store_addressing addressing;
     const char
         *endpoint;      /* the default is AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, the profile's, or Amazon's */
     const char *region; /* the default comes from the environment or the profile */
@@ -32,9 +49,26 @@ int store_open(struct os *os, const struct store_conf *conf, struct store **out,
 /* NULL is allowed. */
 void store_close(struct store *s);
 const char *store_url(const struct store *s);
+/* Once any thread sets the flag, calls fail with ERR_IO: they make no further attempt, and abandon a transfer
+ * within a fraction of a second. The flag must outlive the handle. */
+void store_cancel_by(struct store *s, const atomic_bool *cancelled);
+/* From now on each call makes a single attempt, which a server must answer within ms. */
+void store_hurry(struct store *s, int64_t ms);
 
 /* Replaces the object, if there is one. */
 int store_put(struct store *s, const char *key, struct slice bytes, struct strbuf *why) MUST_USE;
+/* The same with the first bytes of a file, which is read through the store's os. Memory does not grow with
+ * it. */
+int store_put_file(struct store *s, const char *key, int fd, int64_t bytes, struct strbuf *why) MUST_USE;
+/* The same with the first bytes of a file, of which `transform` changes each chunk. It is called with rising
+ * indexes, perhaps in several passes, and must return the same bytes each time. They stay valid until its
+ * next call. */
+struct store_chunks {
+    size_t chunk_bytes;
+    int (*transform)(struct store_chunks *c, size_t index, struct slice in, struct slice *out);
+};
+int store_put_chunks(struct store *s, const char *key, int fd, int64_t bytes, struct store_chunks *chunks,
+                     struct strbuf *why) MUST_USE;
 /* Returns ERR_EXISTS if the key has an object with other contents. Of two writers, only one succeeds. */
 int store_put_new(struct store *s, const char *key, struct slice bytes, struct strbuf *why) MUST_USE;
 /* Replaces the contents of out with the object. Returns ERR_NOENT if there is none, and ERR_MESSAGE_TOO_LARGE

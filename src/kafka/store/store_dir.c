@@ -11,6 +11,7 @@
 struct dir_store {
     struct store store;
     char *root;
+    const char *marker; /* may be NULL */
     struct arena paths; /* of the call under way */
 };
 
@@ -32,13 +33,43 @@ static int failed(int rc, struct strbuf *why)
     return rc;
 }
 
-/* ---- writing ---- */
-static int file_write(struct os *os, const char *path, struct slice bytes)
+/* Call it when a file is missing, since the whole disk may be. */
+static int root_check(struct dir_store *d, struct strbuf *why)
 {
+    struct os_stat st;
+    if (!d->marker || os_stat(d->store.os, path_of(d, d->marker), &st) == 0) return 0;
+    strbuf_printf(why, "the directory or its file %s is gone; is the disk mounted?", d->marker);
+    return ERR_IO;
+}
+
+/* ---- writing ---- */
+struct contents {
+    struct slice bytes;
+    struct store_stream *stream; /* NULL: the bytes */
+};
+
+static int stream_write(struct os *os, int fd, struct store_stream *in, struct strbuf *why)
+{
+    struct slice piece;
+    for (int64_t at = 0;; at += (int64_t)piece.n) {
+        int rc = store_stream_next(in, &piece, why);
+        if (rc || piece.n == 0) return rc;
+        rc = failed(os_pwrite(os, fd, piece.p, piece.n, at), why);
+        if (rc) return rc;
+    }
+}
+
+static int file_write(struct dir_store *d, const char *parent, const char *path, struct contents c,
+                      struct strbuf *why)
+{
+    struct os *os = d->store.os;
     int fd = os_open(os, path, OS_WRITE | OS_CREATE | OS_EXCL);
-    if (fd < 0) return fd;
-    int rc = os_pwrite(os, fd, bytes.p, bytes.n, 0);
-    if (rc == 0) rc = os_fdatasync(os, fd);
+    if (fd == ERR_NOENT && (fd = os_mkdir_p(os, parent)) == 0)
+        fd = os_open(os, path, OS_WRITE | OS_CREATE | OS_EXCL);
+    if (fd < 0) return failed(fd, why);
+    int rc = c.stream ? stream_write(os, fd, c.stream, why)
+                      : failed(os_pwrite(os, fd, c.bytes.p, c.bytes.n, 0), why);
+    if (rc == 0) rc = failed(os_fdatasync(os, fd), why);
     os_close(os, fd);
     return rc;
 }
@@ -58,22 +89,34 @@ static int rename_if_new(struct dir_store *d, const char *from, const char *to)
     return rc == ERR_BUSY ? STORE_RETRY : rc;
 }
 
-static int dir_put(struct store *s, const char *key, struct slice bytes, bool exclusive, struct strbuf *why)
+static int contents_put(struct store *s, const char *key, struct contents c, bool exclusive,
+                        struct strbuf *why)
 {
     struct dir_store *d = dir_of(s);
+    if (root_check(d, why)) return ERR_IO;
     uint64_t random;
     os_entropy(s->os, &random, sizeof random);
     const char *path = path_of(d, key),
                *parent = arena_strndup(&d->paths, path, (size_t)(strrchr(path, '/') - path));
     const char *temporary =
         arena_printf(&d->paths, "%s/" TEMPORARY "%016llx", parent, (unsigned long long)random);
-    int rc = file_write(s->os, temporary, bytes);
-    if (rc == ERR_NOENT && (rc = os_mkdir_p(s->os, parent)) == 0) rc = file_write(s->os, temporary, bytes);
-    if (rc == 0) rc = exclusive ? rename_if_new(d, temporary, path) : os_rename(s->os, temporary, path);
-    if (failed(rc, why)) (void)!os_unlink(s->os, temporary);
+    int rc = file_write(d, parent, temporary, c, why);
+    if (rc == 0)
+        rc = failed(exclusive ? rename_if_new(d, temporary, path) : os_rename(s->os, temporary, path), why);
+    if (rc) (void)!os_unlink(s->os, temporary);
     /* An object that exists may be that of a writer who died before this sync. */
     int synced = rc == 0 || rc == ERR_EXISTS ? failed(os_fsync_dir(s->os, parent), why) : 0;
     return synced ? synced : rc == ERR_NOENT ? STORE_RETRY : rc; /* a delete may have removed the parent */
+}
+
+static int dir_put(struct store *s, const char *key, struct slice bytes, bool exclusive, struct strbuf *why)
+{
+    return contents_put(s, key, (struct contents){.bytes = bytes}, exclusive, why);
+}
+
+static int dir_put_stream(struct store *s, const char *key, struct store_stream *in, struct strbuf *why)
+{
+    return contents_put(s, key, (struct contents){.stream = in}, false, why);
 }
 
 static int dir_remove(struct store *s, const char *key, struct strbuf *why)
@@ -82,9 +125,11 @@ static int dir_remove(struct store *s, const char *key, struct strbuf *why)
     char *path = path_of(d, key);
     int rc = os_unlink(s->os, path);
     if (rc && rc != ERR_NOENT) return failed(rc, why);
+    if (rc && root_check(d, why)) return ERR_IO;
     *strrchr(path, '/') = 0;
     /* Callers delete in an order, which a power loss must keep. */
-    if (rc == 0 && failed(os_fsync_dir(s->os, path), why)) return ERR_IO;
+    rc = rc ? 0 : os_fsync_dir(s->os, path);
+    if (rc != ERR_NOENT && failed(rc, why)) return ERR_IO; /* another delete may have removed the directory */
     while (strlen(path) > strlen(d->root) && os_rmdir(s->os, path) == 0) *strrchr(path, '/') = 0;
     return 0;
 }
@@ -111,6 +156,7 @@ static int file_read(struct os *os, int fd, const struct store_get *g, struct st
 static int dir_get(struct store *s, const struct store_get *g, struct strbuf *out, struct strbuf *why)
 {
     int fd = os_open(s->os, path_of(dir_of(s), g->key), OS_READ);
+    if (fd == ERR_NOENT && root_check(dir_of(s), why)) return ERR_IO;
     if (fd < 0) return failed(fd, why);
     int rc = failed(file_read(s->os, fd, g, out), why);
     os_close(s->os, fd);
@@ -130,8 +176,8 @@ static int walk_entry(void *arg, const char *name, bool is_dir)
     const struct walk *w = arg;
     struct os *os = w->dir->store.os;
     struct os_stat st;
-    bool temporary = strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0;
-    if (*name == '.' && !temporary) return 0;
+    bool temporary = !is_dir && strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0;
+    if (*name == '.' && !temporary && !(is_dir && w->dir->store.dots)) return 0;
     const char *key = arena_printf(&w->dir->paths, "%s%s%s", w->prefix, name, is_dir ? "/" : "");
     if (is_dir)
         return w->depth < DEPTH_MAX ? walk_below(&(struct walk){w->dir, key, w->depth + 1, w->out}) : 0;
@@ -155,6 +201,7 @@ static int dir_list(struct store *s, const char *prefix, struct strbuf *cursor, 
                     struct strbuf *why)
 {
     (void)cursor;
+    if (root_check(dir_of(s), why)) return ERR_IO;
     return failed(walk_below(&(struct walk){dir_of(s), prefix, 0, out}), why);
 }
 
@@ -171,14 +218,15 @@ static void dir_close(struct store *s)
     free(d);
 }
 
-struct store *store_dir_open(struct os *os, const char *path)
+struct store *store_dir_open(struct os *os, const char *path, const char *marker)
 {
-    static const struct store_backend backend = {dir_put,   dir_get,     dir_remove, dir_list,
-                                                 dir_sweep, os_sleep_ms, dir_close};
+    static const struct store_backend backend = {dir_put,  dir_put_stream, dir_get,     dir_remove,
+                                                 dir_list, dir_sweep,      os_sleep_ms, dir_close};
     struct dir_store *d = xcalloc(1, sizeof *d);
     size_t n = strlen(path);
     while (n > 1 && path[n - 1] == '/') n--;
     d->root = xstrndup(path, n);
+    d->marker = marker;
     d->store = (struct store){.backend = &backend, .os = os};
     return &d->store;
 }

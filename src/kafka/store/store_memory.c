@@ -12,6 +12,7 @@ struct object {
 };
 struct memory_store {
     struct store store;
+    struct memory_store *owner; /* the handle that has the objects, perhaps this one */
     struct object *objects; /* sorted by key */
     size_t n, cap;
     struct object duplicate; /* its key is NULL if no put is under way */
@@ -71,7 +72,7 @@ struct attempt {
 /* Returns true if the request takes effect. */
 static bool attempt_begin(struct attempt *a, struct store *s, const char *key)
 {
-    struct memory_store *m = CONTAINER_OF(s, struct memory_store, store);
+    struct memory_store *m = CONTAINER_OF(s, struct memory_store, store)->owner;
     *a = (struct attempt){m, m->fault_cb ? m->fault_cb(m->arg, key) : STORE_FAULT_NONE};
     return a->fault != STORE_FAULT_REQUEST_LOST && a->fault != STORE_FAULT_REFUSED;
 }
@@ -99,6 +100,17 @@ static int memory_put(struct store *s, const char *key, struct slice bytes, bool
         strbuf_add_slice(&a.store->duplicate.bytes, bytes);
         a.store->duplicate_exclusive = exclusive;
     }
+    return rc;
+}
+
+static int memory_put_stream(struct store *s, const char *key, struct store_stream *in, struct strbuf *why)
+{
+    struct strbuf whole = {0};
+    struct slice piece;
+    int rc;
+    while ((rc = store_stream_next(in, &piece, why)) == 0 && piece.n) strbuf_add_slice(&whole, piece);
+    if (rc == 0) rc = memory_put(s, key, strbuf_slice(&whole), false, why);
+    strbuf_fini(&whole);
     return rc;
 }
 
@@ -162,9 +174,20 @@ static void memory_close(struct store *s)
 
 struct store *store_memory_open(store_fault_cb *cb, void *arg)
 {
-    static const struct store_backend backend = {memory_put, memory_get,   memory_remove, memory_list,
-                                                 NULL,       memory_pause, memory_close};
+    static const struct store_backend backend = {memory_put,    memory_put_stream, memory_get,
+                                                 memory_remove, memory_list,       NULL,
+                                                 memory_pause,  memory_close};
     struct memory_store *m = xcalloc(1, sizeof *m);
-    *m = (struct memory_store){.store = {.backend = &backend, .url = "memory"}, .fault_cb = cb, .arg = arg};
+    *m = (struct memory_store){
+        .store = {.backend = &backend, .url = "memory"}, .owner = m, .fault_cb = cb, .arg = arg};
     return &m->store;
+}
+
+struct store *store_memory_share(struct os *os, struct store *memory)
+{
+    struct store *s = store_memory_open(NULL, NULL);
+    s->os = os;
+    CONTAINER_OF(s, struct memory_store, store)->owner =
+        CONTAINER_OF(memory, struct memory_store, store)->owner;
+    return s;
 }

@@ -14,7 +14,8 @@ enum store_fault {
 /* Decides the fault of each attempt, before it is made. It may use the store. */
 typedef enum store_fault store_fault_cb(void *arg, const char *key);
 
-/* cb may be NULL. Close the store with store_close. */
+/* cb may be NULL. Close the store with store_close, after the handles that store_conf.memory has opened. All
+ * handles belong to one thread. */
 struct store *store_memory_open(store_fault_cb *cb, void *arg);
 
 #endif

@@ -1,11 +1,14 @@
 /* A store in a bucket of S3 or a compatible server.
  *
  * An object is one PUT. Its Content-MD5 is among the signed headers, so the server verifies the body without
- * a second digest. Chunked bodies and checksum trailers are avoided, because many compatible servers reject
- * them. The signing is ours, since some versions of libcurl get queries wrong. */
+ * a second digest. A file is streamed with a CRC-32C instead, which costs a twentieth of the time, unless the
+ * server refuses that header. Either way it is read twice, since the header precedes the body. Chunked bodies
+ * and checksum trailers are avoided, because many compatible servers reject them. The signing is ours, since
+ * some versions of libcurl get queries wrong. */
 #include "aws/aws_profile.h"
 #include "aws/aws_sign.h"
 #include "base/base64.h"
+#include "base/hash.h"
 #include "base/percent.h"
 #include "base/text.h"
 #include "http/http.h"
@@ -19,6 +22,8 @@
 
 #define CONNECT_MS 10000
 #define REQUEST_MS 60000
+#define STALL_MS 30000 /* a download or a streamed upload that makes no progress for so long fails */
+#define POLL_MS 50
 #define BYTES_PER_MS_MIN 100 /* a transfer that is slower than this times out */
 #define XML_BYTES_MAX ((size_t)8 << 20)
 #define MESSAGE_BYTES_MAX 300
@@ -36,6 +41,7 @@ struct s3_store {
     struct aws_key key;
     struct openssl openssl;
     struct http_client *client;
+    bool refuses_crc;
 };
 
 struct s3_request {
@@ -45,6 +51,12 @@ struct s3_request {
     const char *headers[HEADERS_MAX][2]; /* all are signed; names are in lower case */
     int headers_n;
     struct http_request http;
+    /* ---- a streamed body ---- */
+    struct store_stream *stream;
+    struct slice piece; /* the part that is not sent yet */
+    size_t sent_bytes;
+    int stream_rc;
+    struct strbuf stream_why;
 };
 
 /* ---- signing ---- */
@@ -150,6 +162,28 @@ static int response_error(struct s3_request *r, struct strbuf *why)
     return rc;
 }
 
+/* Returns an error if it has abandoned the request. */
+static int request_wait(struct s3_request *r, struct strbuf *why)
+{
+    struct s3_store *s = r->s3;
+    size_t moved = 0;
+    for (int64_t moved_ms = os_now_mono_ms();;) {
+        http_wait(s->client, POLL_MS);
+        if (!r->http.transfer) return 0;
+        int rc = store_cancel_check(&s->store, why);
+        if (r->http.body.p || moved != r->sent_bytes + r->http.response.n) moved_ms = os_now_mono_ms();
+        moved = r->sent_bytes + r->http.response.n;
+        if (rc == 0 && os_now_mono_ms() - moved_ms > STALL_MS) {
+            strbuf_printf(why, "%s has not responded for %d s", s->host, STALL_MS / 1000);
+            rc = STORE_RETRY;
+        }
+        if (rc) {
+            http_cancel(&r->http);
+            return rc;
+        }
+    }
+}
+
 /* bytes is the most that the transfer carries. */
 static int request_run(struct s3_request *r, size_t bytes, struct strbuf *why)
 {
@@ -163,10 +197,16 @@ static int request_run(struct s3_request *r, size_t bytes, struct strbuf *why)
     q->path_as_is = true;
     q->connect_ms = CONNECT_MS;
     q->timeout_ms = REQUEST_MS + (int64_t)(min_size(bytes, (size_t)64 << 20) / BYTES_PER_MS_MIN);
+    if (r->stream) q->timeout_ms = 0;
+    if (s->store.hurry_ms) q->timeout_ms = s->store.hurry_ms;
     q->response_bytes_max = max_size(bytes, XML_BYTES_MAX);
     q->tls.ca_file = getenv("AWS_CA_BUNDLE");
     http_send(s->client, q);
-    http_wait(s->client, -1);
+    if ((rc = request_wait(r, why)) != 0) return rc;
+    if (r->stream_rc) {
+        strbuf_add_slice(why, strbuf_slice(&r->stream_why));
+        return r->stream_rc;
+    }
     if (q->result == HTTP_ANSWERED) return q->status / 100 == 2 ? 0 : response_error(r, why);
     strbuf_printf(why, "%s: %s", s->host, q->why);
     if (q->result == HTTP_TOO_LARGE) return ERR_MESSAGE_TOO_LARGE;
@@ -182,32 +222,95 @@ static int request_end(struct s3_request *r, int rc)
 {
     http_request_fini(&r->http);
     arena_fini(&r->arena);
+    strbuf_fini(&r->stream_why);
     return rc;
+}
+
+/* ---- writing ---- */
+static void put_headers_add(struct s3_request *r, const char *digest_name, const uint8_t *digest, size_t n)
+{
+    struct strbuf text = {0};
+    base64_add(&text, digest, n);
+    header_add(r, digest_name, arena_strndup(&r->arena, text.s, text.n));
+    header_add(r, "content-type", "application/octet-stream");
+    header_add(r, "x-amz-server-side-encryption", r->s3->conf.encryption);
+    header_add(r, "x-amz-server-side-encryption-aws-kms-key-id", r->s3->conf.kms_key);
+    header_add(r, "x-amz-storage-class", r->s3->conf.storage_class);
+    strbuf_fini(&text);
+}
+
+static int md5_missing(struct strbuf *why)
+{
+    strbuf_add_cstr(why, "OpenSSL does not offer MD5, which S3 uses as a checksum");
+    return ERR_INVALID_CONFIG;
 }
 
 static int s3_put(struct store *s, const char *key, struct slice bytes, bool exclusive, struct strbuf *why)
 {
     struct s3_request r = request_of(s, "PUT", key);
     const struct openssl *o = &r.s3->openssl;
-    struct strbuf md5 = {0};
     uint8_t digest[16];
     r.http.body = bytes.n ? bytes : slice_cstr("");
-    if (o->EVP_Digest(r.http.body.p, bytes.n, digest, NULL, o->EVP_md5(), NULL) != 1) {
-        strbuf_add_cstr(why, "OpenSSL does not offer MD5, which S3 uses as a checksum");
-        return request_end(&r, ERR_INVALID_CONFIG);
-    }
-    base64_add(&md5, digest, sizeof digest);
-    header_add(&r, "content-md5", md5.s);
-    header_add(&r, "content-type", "application/octet-stream");
+    if (o->EVP_Digest(r.http.body.p, bytes.n, digest, NULL, o->EVP_md5(), NULL) != 1)
+        return request_end(&r, md5_missing(why));
+    put_headers_add(&r, "content-md5", digest, sizeof digest);
     header_add(&r, "if-none-match", exclusive ? "*" : NULL);
-    header_add(&r, "x-amz-server-side-encryption", r.s3->conf.encryption);
-    header_add(&r, "x-amz-server-side-encryption-aws-kms-key-id", r.s3->conf.kms_key);
-    header_add(&r, "x-amz-storage-class", r.s3->conf.storage_class);
-    int rc = request_run(&r, bytes.n, why);
-    strbuf_fini(&md5);
+    return request_end(&r, request_run(&r, bytes.n, why));
+}
+
+/* The first pass over the stream, for its length and its checksum. */
+static int stream_measure(struct s3_request *r, struct strbuf *why)
+{
+    const struct openssl *o = &r->s3->openssl;
+    EVP_MD_CTX *md5 = r->s3->refuses_crc ? o->EVP_MD_CTX_new() : NULL;
+    uint8_t digest[16];
+    uint32_t crc = 0;
+    struct slice piece;
+    int rc = r->s3->refuses_crc && (!md5 || o->EVP_DigestInit_ex(md5, o->EVP_md5(), NULL) != 1)
+                 ? md5_missing(why)
+                 : 0;
+    r->stream->at = 0;
+    while (rc == 0 && (rc = store_stream_next(r->stream, &piece, why)) == 0 && piece.n) {
+        if (md5) o->EVP_DigestUpdate(md5, piece.p, piece.n);
+        else crc = crc32c(crc, piece.p, piece.n);
+        r->http.upload_bytes += (int64_t)piece.n;
+    }
+    r->stream->at = 0;
+    store_be32(digest, crc);
+    if (rc == 0 && md5) o->EVP_DigestFinal_ex(md5, digest, NULL);
+    if (rc == 0) put_headers_add(r, md5 ? "content-md5" : "x-amz-checksum-crc32c", digest, md5 ? 16 : 4);
+    o->EVP_MD_CTX_free(md5);
+    return rc;
+}
+
+static size_t stream_read_cb(struct http_request *q, void *to, size_t n)
+{
+    struct s3_request *r = CONTAINER_OF(q, struct s3_request, http);
+    if (r->piece.n == 0) r->stream_rc = store_stream_next(r->stream, &r->piece, &r->stream_why);
+    if (r->stream_rc || r->piece.n == 0) return 0;
+    n = min_size(n, r->piece.n);
+    memcpy(to, r->piece.p, n);
+    r->piece = slice_of(r->piece.p + n, r->piece.n - n);
+    r->sent_bytes += n;
+    return n;
+}
+
+static int s3_put_stream(struct store *s, const char *key, struct store_stream *in, struct strbuf *why)
+{
+    struct s3_request r = request_of(s, "PUT", key);
+    r.stream = in;
+    r.http.read = stream_read_cb;
+    int rc = stream_measure(&r, why);
+    if (rc == 0) rc = request_run(&r, 0, why);
+    /* Servers have no common code for a header that they do not know. */
+    if (rc == ERR_INVALID_CONFIG && (r.http.status == 400 || r.http.status == 501) && !r.s3->refuses_crc) {
+        r.s3->refuses_crc = true;
+        rc = STORE_RETRY;
+    }
     return request_end(&r, rc);
 }
 
+/* ---- reading, deleting and listing ---- */
 static int s3_get(struct store *s, const struct store_get *g, struct strbuf *out, struct strbuf *why)
 {
     struct s3_request r = request_of(s, "GET", g->key);
@@ -292,8 +395,11 @@ static int address_of_endpoint(struct s3_store *s, const char *endpoint, const c
         return ERR_INVALID_CONFIG;
     }
     while (path_n && path[path_n - 1] == '/') path_n--;
-    s->host = arena_strndup(&s->arena, host, (size_t)(path - host));
-    s->base = arena_printf(&s->arena, "%.*s/%s", (int)path_n, path, bucket);
+    bool in_host = s->conf.addressing == STORE_BUCKET_IN_HOST;
+    s->host = arena_printf(&s->arena, "%s%s%.*s", in_host ? bucket : "", in_host ? "." : "",
+                           (int)(path - host), host);
+    s->base =
+        arena_printf(&s->arena, "%.*s%s%s", (int)path_n, path, in_host ? "" : "/", in_host ? "" : bucket);
     if (!s->region) s->region = "us-east-1";
     return 0;
 }
@@ -307,7 +413,8 @@ static int address_at_amazon(struct s3_store *s, const char *bucket, struct strb
         strbuf_printf(why, "%s: the region is not known; set AWS_REGION", s->store.url);
         return ERR_INVALID_CONFIG;
     }
-    bool in_path = strchr(bucket, '.') != NULL; /* Amazon's certificate covers no name with more dots */
+    /* Amazon's certificate covers no name with more dots. */
+    bool in_path = strchr(bucket, '.') || s->conf.addressing == STORE_BUCKET_IN_PATH;
     s->scheme = "https";
     s->host = arena_printf(&s->arena, "%s%ss3.%s.amazonaws.com%s", in_path ? "" : bucket, in_path ? "" : ".",
                            s->region, strncmp(s->region, "cn-", 3) == 0 ? ".cn" : "");
@@ -335,8 +442,8 @@ static int address_find(struct s3_store *s, struct strbuf *why)
 
 int store_s3_open(struct os *os, const struct store_conf *conf, struct store **out, struct strbuf *why)
 {
-    static const struct store_backend backend = {s3_put, s3_get,      s3_remove, s3_list,
-                                                 NULL,   os_sleep_ms, s3_close};
+    static const struct store_backend backend = {s3_put,  s3_put_stream, s3_get,      s3_remove,
+                                                 s3_list, NULL,          os_sleep_ms, s3_close};
     struct s3_store *s = xcalloc(1, sizeof *s);
     s->store = (struct store){.backend = &backend, .os = os, .url = conf->url};
     s->conf = *conf;

@@ -331,6 +331,14 @@ int dump_contents(struct dump *d, const struct dump_record *r)
     case DUMP_METADATA:
         metadata_contents(d, r, prefix);
         return 0;
+    case DUMP_REMOTE:
+        strbuf_printf(&d->out, "%spayload: ", prefix);
+        if (!dump_remote(r->value, &d->out))
+            strbuf_printf(
+                &d->out,
+                "Error at offset %lld, skipping. It is not a valid record of the remote log's metadata",
+                (long long)r->offset);
+        return 0;
     case DUMP_TEXT:
         break;
     }

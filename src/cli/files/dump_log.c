@@ -258,6 +258,7 @@ static enum dump_decoder decoder(const struct cli_option *o)
     if (cli_given(o, "transaction-log-decoder")) return DUMP_TRANSACTIONS;
     if (cli_given(o, "cluster-metadata-decoder")) return DUMP_METADATA;
     if (cli_given(o, "share-group-state-decoder")) return DUMP_SHARE;
+    if (cli_given(o, "remote-log-metadata-decoder")) return DUMP_REMOTE;
     return DUMP_TEXT;
 }
 
@@ -279,6 +280,7 @@ int dump_log_main(int argc, char **argv)
         {"offsets-decoder", false, "records of __consumer_offsets", NULL, 0},
         {"transaction-log-decoder", false, "records of __transaction_state", NULL, 0},
         {"cluster-metadata-decoder", false, "records of __cluster_metadata", NULL, 0},
+        {"remote-log-metadata-decoder", false, "records of __remote_log_metadata", NULL, 0},
         {"share-group-state-decoder", false, "records of __share_group_state", NULL, 0},
         {NULL, false, NULL, NULL, 0},
     };

@@ -7,7 +7,7 @@
 #include "kp/batch.h"
 #include "kp/kp_api.h"
 
-enum dump_decoder { DUMP_TEXT, DUMP_OFFSETS, DUMP_TRANSACTIONS, DUMP_METADATA, DUMP_SHARE };
+enum dump_decoder { DUMP_TEXT, DUMP_OFFSETS, DUMP_TRANSACTIONS, DUMP_METADATA, DUMP_SHARE, DUMP_REMOTE };
 enum dump_class { DUMP_STRING, DUMP_INTEGER, DUMP_LONG };
 
 /* A pair of numbers to tell at the end, under the file's absolute path. */
@@ -102,6 +102,8 @@ int dump_txn_index(struct dump *d, const struct dump_file *f) MUST_USE;
  * has no such record type; ERR_FORMAT: `why` has the words of Java's reader. */
 int dump_coordinator(enum kp_log log, struct slice key, struct slice value, bool plain,
                      struct strbuf *key_json, struct strbuf *value_json, struct strbuf *why) MUST_USE;
+/* Appends a record of __remote_log_metadata as Kafka prints it. Returns false if it is not valid. */
+bool dump_remote(struct slice value, struct strbuf *out);
 /* " key: …", " payload: …" as the chosen decoder reads them. */
 int dump_contents(struct dump *d, const struct dump_record *r) MUST_USE;
 /* " SnapshotHeader {…}" and the like. */

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     int rc = 0;
     dump_init(&d);
     d.record_max = 1 << 20;
-    d.decoder = (enum dump_decoder)(data[1] % 5);
+    d.decoder = (enum dump_decoder)(data[1] % 6);
     d.deep = true;
     d.print = data[1] & 8;
     d.skip_metadata = data[1] & 16;

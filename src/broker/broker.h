@@ -34,6 +34,8 @@ struct node {
     struct uuid incarnation;
     struct client_security *peers_security;       /* towards other brokers; NULL: PLAINTEXT */
     struct client_security *controllers_security; /* towards controllers; the same */
+    const struct tiered_place *tiers;             /* NULL: no store is configured */
+    char *tier_cache_dir; /* an existing directory, perhaps a log directory; set if `tiers` is */
 };
 
 struct controller;

@@ -13,6 +13,8 @@
 #include "kp/describe_configs.h"
 #include "kp/incremental_alter_configs.h"
 #include "kp/list_config_resources.h"
+#include "conf/conf_tiers.h"
+#include "tiered/event.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -310,6 +312,23 @@ static int resolve(struct altering *al, struct alter_resource *x, const struct c
     return rc;
 }
 
+/* A controller need not have the store's settings, so the metadata topic counts as a sign of a store. */
+static int topic_check(const struct broker *zero, struct slice name, const struct conf_override *o, size_t n,
+                       struct strbuf *why)
+{
+    const struct slice enable = slice_cstr("remote.storage.enable");
+    bool has_store = conf_has_store(&zero->conf) || image_topic(&zero->image, slice_cstr(TIERED_TOPIC));
+    int rc = conf_topic_check(&zero->conf, o, n, why);
+    for (size_t i = 0; i < n && rc == 0 && slice_eq_cstr(name, TIERED_TOPIC); i++)
+        if (slice_eq(o[i].name, enable) && conf_text_is_true(o[i].value))
+            rc = refuse(why, ERR_INVALID_CONFIG,
+                        "%s describes the remote segments, and cannot be tiered itself.", name);
+    if (rc == 0 && has_store &&
+        conf_text_is_true(image_config(image_configs(&zero->image, RESOURCE_TOPIC, name), enable)))
+        rc = conf_topic_check_tiered(&zero->conf, o, n, why);
+    return rc;
+}
+
 static int check_all(struct broker *zero, struct altering *al, struct alter_resource *x,
                      struct conf_override *o, size_t n, struct strbuf *why)
 {
@@ -317,7 +336,7 @@ static int check_all(struct broker *zero, struct altering *al, struct alter_reso
     int rc = 0;
     switch (x->type) {
     case RESOURCE_TOPIC:
-        return conf_topic_check(&zero->conf, o, n, why);
+        return topic_check(zero, x->name, o, n, why);
     case RESOURCE_GROUP:
         return conf_group_check(&zero->conf, o, n, why);
     case RESOURCE_CLIENT_METRICS:

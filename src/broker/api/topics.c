@@ -6,6 +6,8 @@
 #include "kp/create_partitions.h"
 #include "kp/create_topics.h"
 #include "kp/delete_topics.h"
+#include "conf/conf_tiers.h"
+#include "tiered/event.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -236,6 +238,18 @@ static void refuse_both(struct delete *d, struct image_topic **found)
     d->out.responses_n = kept;
 }
 
+static bool any_topic_is_tiered(const struct image *im)
+{
+    enum { RESOURCE_TOPIC = 2 };
+    MAP_FOREACH(it, struct image_configs, c, &im->configs)
+    {
+        if (c->type == RESOURCE_TOPIC &&
+            conf_text_is_true(image_config(c, slice_cstr("remote.storage.enable"))))
+            return true;
+    }
+    return false;
+}
+
 static void delete_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
 {
     (void)now;
@@ -255,7 +269,12 @@ static void delete_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
             o->error_code = d->r->version < 3 ? KERR_INVALID_REQUEST : KERR_TOPIC_DELETION_DISABLED;
         } else if (!found[i])
             o->error_code = o->name.p ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_UNKNOWN_TOPIC_ID;
-        else if (!quota_changes_allow(&d->quota, zero, found[i]->parts_n))
+        else if (strcmp(found[i]->name, TIERED_TOPIC) == 0 && any_topic_is_tiered(&zero->image)) {
+            o->error_code = KERR_POLICY_VIOLATION;
+            o->error_message =
+                slice_cstr(TIERED_TOPIC " cannot be deleted while a topic has remote.storage.enable=true.");
+            continue;
+        } else if (!quota_changes_allow(&d->quota, zero, found[i]->parts_n))
             o->error_code = KERR_THROTTLING_QUOTA_EXCEEDED;
         else {
             o->topic_id = found[i]->id;

@@ -6,6 +6,7 @@
 #include "ctl/placement.h"
 #include "ctl/replicas.h"
 #include "kp/metadata_records.h"
+#include "tiered/event.h"
 
 #include <stdlib.h>
 
@@ -337,6 +338,12 @@ int ctl_create_partitions(const struct image *im, struct ctl_now *now,
 {
     const struct image_topic *topic = image_topic(im, t->name);
     const struct import x = topic ? import_of(im, topic->id) : (struct import){0};
+    if (topic && slice_eq_cstr(t->name, TIERED_TOPIC)) {
+        strbuf_add_cstr(
+            why, TIERED_TOPIC
+            " cannot get more partitions: their number decides where each remote segment is recorded.");
+        return ERR_POLICY_VIOLATION;
+    }
     if (!import_runs(&x)) return ctl_grow_topic(im, now, t, rs, why);
     strbuf_add_cstr(why, "The topic has its source's partitions while it is mirrored or restored.");
     return ERR_POLICY_VIOLATION;

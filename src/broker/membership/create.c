@@ -3,7 +3,9 @@
 #include "controller/controller.h"
 #include "base/hash.h"
 #include "membership/ask.h"
+#include "conf/conf_tiers.h"
 #include "kp/create_topics.h"
+#include "tiered/event.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +16,7 @@
 struct internal {
     struct kp_create_topics_request_creatable_topic_config v[5];
     int n;
-    char segment[24], min_isr[24];
+    char segment[24], min_isr[24], retention[24];
 };
 static void set(struct internal *x, const char *name, const char *value)
 {
@@ -63,6 +65,24 @@ static void internal_settings(const struct conf *c, struct slice name,
     t->configs_n = x->n;
 }
 
+static void tiers_settings(const struct broker *b, struct kp_create_topics_request_creatable_topic *t,
+                           struct internal *x)
+{
+    struct conf_tiers_topic c = conf_tiers_topic(&b->conf, b->image.brokers_n);
+    t->num_partitions = c.partitions_n;
+    t->replication_factor = c.replication_factor;
+    snprintf(x->min_isr, sizeof x->min_isr, "%d", c.min_isr);
+    snprintf(x->retention, sizeof x->retention, "%lld", (long long)c.retention_ms);
+    x->n = 0;
+    set(x, "cleanup.policy", "delete");
+    set(x, "retention.ms", x->retention);
+    set(x, "retention.bytes", "-1"); /* or log.retention.bytes would make brokers forget segments */
+    set(x, "min.insync.replicas", x->min_isr);
+    set(x, "remote.storage.enable", "false");
+    t->configs = x->v;
+    t->configs_n = x->n;
+}
+
 static void dead_letter_settings(struct kp_create_topics_request_creatable_topic *t, struct internal *x)
 {
     x->n = 0;
@@ -84,7 +104,8 @@ static bool auto_one(struct broker *zero, struct ctl_now *now, struct slice name
     t.name = name;
     t.num_partitions = -1;
     t.replication_factor = -1;
-    if (topic_is_internal(t.name)) internal_settings(&zero->conf, t.name, &t, &settings);
+    if (slice_eq_cstr(name, TIERED_TOPIC)) tiers_settings(zero, &t, &settings);
+    else if (topic_is_internal(t.name)) internal_settings(&zero->conf, t.name, &t, &settings);
     else if (dead_letters) dead_letter_settings(&t, &settings);
     int before = rs->n;
     int rc = ctl_create_topic(&zero->image, now, &t, rs, &id, &n, why);
@@ -188,7 +209,9 @@ static void auto_ask_others(struct broker *b, struct auto_create *c)
         t->name = arena_slice_dup(&x->arena, c->names[i]);
         t->num_partitions = (int32_t)conf_i64(&b->conf, CONF_NUM_PARTITIONS);
         t->replication_factor = (int16_t)conf_i64(&b->conf, CONF_DEFAULT_REPLICATION_FACTOR);
-        if (topic_is_internal(t->name))
+        if (slice_eq_cstr(t->name, TIERED_TOPIC))
+            tiers_settings(b, t, arena_alloc(&x->arena, sizeof(struct internal)));
+        else if (topic_is_internal(t->name))
             internal_settings(&b->conf, t->name, t, arena_alloc(&x->arena, sizeof(struct internal)));
         else if (c->dead_letters) dead_letter_settings(t, arena_alloc(&x->arena, sizeof(struct internal)));
         q->topics_n++;

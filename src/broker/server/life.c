@@ -757,6 +757,7 @@ int server_open(struct server *sv, struct os **loops, int n, struct strbuf *why)
     if (rc == 0) rc = settle_advertised(sv, loops[0], why);
     if (rc) return rc;
     rc = storage_check(loops[0], &sv->conf, &sv->node, &st, why);
+    if (rc == 0) rc = tiers_open(&sv->tiers, loops[0], &sv->conf, &sv->node, why);
     if (rc) {
         storage_undo(loops[0], st);
         return rc;
@@ -815,6 +816,7 @@ void server_fini(struct server *sv, struct os *os)
     free(sv->journal_files.v);
     client_security_free(sv->node.peers_security);
     client_security_free(sv->node.controllers_security);
+    tiers_fini(&sv->tiers);
     storage_unlock(os, &sv->node);
     free(sv->listeners);
     free(sv->shards);

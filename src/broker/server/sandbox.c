@@ -1,15 +1,19 @@
-/* Within reach are, to write, the log directories and the audit log's folder; to read, the system's libraries and
- * settings, and the folder of each file that the broker's settings name: a new file there, such as a certificate
- * that is renewed, is found. The file of AWS keys is looked through like the settings, for its policies. */
+/* Within reach are, to write, the log directories, the audit log's folder, and tiered storage's cache and
+ * directory; to read, the system's libraries and settings, and the folder of each file that the broker's
+ * settings name: a new file there, such as a certificate that is renewed, is found. The file of AWS keys is
+ * looked through like the settings, for its policies. */
 #include "server/sandbox.h"
 #include "auth/aws_login.h"
+#include "aws/aws_profile.h"
 #include "base/ini.h"
 #include "base/err.h"
 #include "base/logline.h"
 #include "base/percent.h"
+#include "conf/conf_tiers.h"
 #include "os/confine.h"
 #include "os/os.h"
 #include "server/settings.h"
+#include "server/tiers.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -130,6 +134,41 @@ static void add_directories(struct reach *r, const struct conf *c)
     for (int i = first; i < r->n; i++) (void)!os_mkdir_p(NULL, r->v[i].path); /* who opens it tells why not */
     if (audit && *audit) add_folder_of(r, audit, true);
 }
+/* What the AWS credential chain and TLS read. A profile may name a token's file. */
+static void add_aws(struct reach *r)
+{
+    static const char *const names[] = {"AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE", "AWS_CA_BUNDLE",
+                                        "AWS_WEB_IDENTITY_TOKEN_FILE",
+                                        "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"};
+    struct strbuf path = {0};
+    struct aws_profiles files;
+    for (size_t i = 0; i < NELEMS(names); i++) {
+        const char *v = getenv(names[i]);
+        if (v && strcmp(v, "/dev/null") != 0) add_file(r, v);
+    }
+    strbuf_printf(&path, "%s/.aws", getenv("HOME") ? getenv("HOME") : "");
+    add(r, strbuf_slice(&path), false);
+    aws_profiles_read(NULL, &files);
+    char *token = aws_profile_get(&files, aws_profile_default(), "web_identity_token_file");
+    if (token) add_file(r, token);
+    free(token);
+    aws_profiles_fini(&files);
+    strbuf_fini(&path);
+}
+static void add_tiers(struct reach *r, const struct conf *c)
+{
+    struct arena a = {0};
+    struct conf_store store;
+    const char *cache = conf_str(c, CONF_MOLDAU_REMOTE_CACHE_DIR);
+    conf_store_init(&store, c, &a);
+    char *root = tiers_directory(store.url);
+    if (root) add(r, slice_cstr(root), true);
+    else add_aws(r);
+    if (cache && os_mkdir_p(NULL, cache) == 0)
+        add(r, slice_cstr(cache), true); /* tiers_open reports a failure */
+    free(root);
+    arena_fini(&a);
+}
 
 int sandbox_enter(const struct conf *c, struct strbuf *why)
 {
@@ -144,11 +183,14 @@ int sandbox_enter(const struct conf *c, struct strbuf *why)
     add_settings(&r, c);
     add_policies(&r, conf_str(c, CONF_MOLDAU_IAM_CREDENTIALS_FILE));
     add_directories(&r, c);
+    bool tiers = c->is_broker && conf_has_store(c);
+    if (tiers) add_tiers(&r, c);
     bool well = os_confine(r.v, r.n);
     if (well)
         logline(LOG_INFO, "sandbox",
-                "this process writes to its log directories only, reads only system and configured files, "
-                "and cannot run programs");
+                "this process writes to its log directories%s only, reads only system and configured files, "
+                "and cannot run programs",
+                tiers ? " and tiered storage" : "");
     else if (strcmp(when, "auto") == 0)
         logline(LOG_WARN, "sandbox", "none: Landlock is not available (%s)", os_why());
     else strbuf_printf(why, "moldau.sandbox=always, but Landlock is not available: %s", os_why());

@@ -297,7 +297,8 @@ static int options_check(const struct options *o, struct conf *c)
         return 1;
     }
     conf_report_init(&r, c);
-    if (access_check(c, &why) || tokens_check(c, &why) || settings_try_security(NULL, c, &why))
+    if (access_check(c, &why) || tokens_check(c, &why) || settings_try_security(NULL, c, &why) ||
+        tiers_check(NULL, c, &why))
         strbuf_printf(&r.unsupported, "%s\n", strbuf_cstr(&why));
     printf("%s%s%s", strbuf_cstr(&r.unsupported), strbuf_cstr(&unknown), strbuf_cstr(&r.unneeded));
     if (!r.unsupported.n) puts("moldau can run with these settings.");

@@ -318,6 +318,9 @@ struct conf_topic {
     int32_t max_decompressed_message_bytes;
     int64_t segment_ms, segment_jitter_ms, retention_ms, retention_bytes;
     int64_t local_retention_ms, local_retention_bytes; /* -2 already replaced by the retention */
+    /* -1 is already replaced by the local retention. If it is still -1, that is unlimited, and the check does
+     * not apply. */
+    int64_t remote_copy_lag_ms, remote_copy_lag_bytes;
     int64_t delete_retention_ms, file_delete_delay_ms, flush_messages, flush_ms;
     int64_t min_compaction_lag_ms, max_compaction_lag_ms;
     int64_t message_timestamp_before_max_ms, message_timestamp_after_max_ms;

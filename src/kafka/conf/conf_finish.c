@@ -446,6 +446,7 @@ void conf_check_cross(const struct conf *c, struct strbuf *errors)
     relations_check(c, errors);
     overrides_check(c, errors);
     cordoned_check(c, errors);
+    conf_tiers_check(c, errors);
     if (conf_has(c, CONF_NODE_ID) && conf_i64(c, CONF_BROKER_ID) >= 0 &&
         conf_i64(c, CONF_BROKER_ID) != conf_i64(c, CONF_NODE_ID))
         strbuf_printf(errors, "broker.id %s and node.id %s must be the same; node.id alone is enough\n",

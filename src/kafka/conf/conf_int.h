@@ -32,5 +32,10 @@ int conf_strict_check(const struct conf *c, const struct conf_def *d, struct sli
                       struct strbuf *err) MUST_USE;
 /* Checks that concern several settings. */
 void conf_check_cross(const struct conf *c, struct strbuf *errors);
+/* Those of them that concern the store of tiered storage. */
+void conf_tiers_check(const struct conf *c, struct strbuf *errors);
+/* The class of a setting of tiered storage's plug-ins, with its reason. Any other name works. */
+enum conf_support conf_plugin_support(const struct conf *c, const char *name, struct slice value,
+                                      const char **reason);
 
 #endif

@@ -23,6 +23,8 @@ static const struct {
     {CONF_GROUP_SHARE_ASSIGNORS, "simple, SimpleAssignor"},
     {CONF_GROUP_STREAMS_ASSIGNORS, "sticky, StickyTaskAssignor"},
     {CONF_REPLICA_SELECTOR_CLASS, "RackAwareReplicaSelector"},
+    {CONF_REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME, "io.aiven.kafka.tieredstorage.RemoteStorageManager"},
+    {CONF_REMOTE_LOG_METADATA_MANAGER_CLASS_NAME, "TopicBasedRemoteLogMetadataManager"},
     {CONF_SSL_KEYSTORE_TYPE, "JKS, PKCS12, PEM"},
     {CONF_SSL_TRUSTSTORE_TYPE, "JKS, PKCS12, PEM"},
     {CONF_SASL_SERVER_CALLBACK_HANDLER_CLASS,
@@ -101,6 +103,11 @@ static bool is_provider_class(struct slice name)
            !memmem(name.p, name.n, ".param.", 7);
 }
 
+static const char *support_verb(enum conf_support support)
+{
+    return support == CONF_UNNEEDED ? " is not needed: " : " cannot be honoured: ";
+}
+
 enum conf_support conf_value_support(const struct conf_def *d, struct slice name, struct slice value,
                                      struct strbuf *why)
 {
@@ -109,7 +116,7 @@ enum conf_support conf_value_support(const struct conf_def *d, struct slice name
     if (support == CONF_WORKS || !value.p || (names ? all_are_built_in(value, names) : is_default(d, value)))
         return CONF_WORKS;
     strbuf_add_slice(why, name);
-    strbuf_add_cstr(why, support == CONF_UNNEEDED ? " is not needed: " : " cannot be honoured: ");
+    strbuf_add_cstr(why, support_verb(support));
     if (names) strbuf_printf(why, "moldau loads no Java classes, and has only %s", names);
     else strbuf_add_cstr(why, conf_def_reason(d));
     return support;
@@ -136,11 +143,15 @@ int conf_strict_check(const struct conf *c, const struct conf_def *d, struct sli
     return refused ? ERR_INVALID_CONFIG : 0;
 }
 
-static void report_one(const struct conf_def *d, const char *name, struct slice value,
+static void report_one(const struct conf *c, const struct conf_def *d, const char *name, struct slice value,
                        struct conf_report *out)
 {
     struct strbuf why = {0};
+    const char *reason;
     enum conf_support support = conf_value_support(d, slice_cstr(name), value, &why);
+    if (support == CONF_WORKS && !d && value.p &&
+        (support = conf_plugin_support(c, name, value, &reason)) != CONF_WORKS)
+        strbuf_printf(&why, "%s%s%s", name, support_verb(support), reason);
     if (support == CONF_UNSUPPORTED) strbuf_printf(&out->unsupported, "%s\n", why.s);
     if (support == CONF_UNNEEDED) {
         strbuf_printf(&out->unneeded, "%s\n", why.s);
@@ -153,9 +164,9 @@ void conf_report_init(struct conf_report *out, const struct conf *c)
 {
     *out = (struct conf_report){0};
     for (enum conf_id id = 0; id < CONF_BROKER_COUNT; id++)
-        report_one(conf_def(id), conf_def(id)->name, c->settings[id].text[CONF_LAYER_STATIC], out);
+        report_one(c, conf_def(id), conf_def(id)->name, c->settings[id].text[CONF_LAYER_STATIC], out);
     for (size_t i = 0; i < c->extras_n; i++)
-        report_one(conf_def_prefixed(slice_cstr(c->extras[i].name)), c->extras[i].name,
+        report_one(c, conf_def_prefixed(slice_cstr(c->extras[i].name)), c->extras[i].name,
                    c->extras[i].text[CONF_LAYER_STATIC], out);
 }
 

@@ -32,7 +32,9 @@
     X(EARLY_START, UNNEEDED, "controller listeners open first, and the others once the ACLs are loaded")     \
     X(MOVE_RATE, UNNEEDED, "moldau paces these moves without sampling windows")                              \
     X(METRICS, UNNEEDED, "moldau serves its metrics on moldau.metrics.listener")                             \
-    X(TIERS, UNSUPPORTED, "moldau has no tiered storage, and keeps all records on the local disks")          \
+    X(TIER_PLUGINS, UNNEEDED, "tiered storage and its metadata are built into moldau")                       \
+    X(TIER_CACHE, UNNEEDED, "moldau has one cache for remote segments, of moldau.remote.cache.bytes")        \
+    X(TIER_PACE, UNNEEDED, "moldau paces tiered storage by the rates and the backoff alone")                 \
     X(JAVA, UNSUPPORTED, "moldau loads no Java classes")                                                     \
     X(COMPRESSION, UNSUPPORTED, "moldau does not compress the records of its coordinators")                  \
     X(TWO_PHASE, UNSUPPORTED, "moldau has no two-phase commit")                                              \

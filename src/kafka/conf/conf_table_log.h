@@ -44,10 +44,10 @@
     X(LOG_MESSAGE_TIMESTAMP_TYPE, "log.message.timestamp.type", STRING, "CreateTime", ONE_OF("CreateTime, LogAppendTime"), CLUSTER, EFFECT, "Source of record timestamps: the producer (CreateTime) or the broker (LogAppendTime).") \
     X(LOG_MESSAGE_TIMESTAMP_BEFORE_MAX_MS, "log.message.timestamp.before.max.ms", LONG, "9223372036854775807", MIN(0), CLUSTER, EFFECT, "How far in the past a producer's timestamp may be.") \
     X(LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS, "log.message.timestamp.after.max.ms", LONG, "3600000", MIN(0), CLUSTER, EFFECT, "How far in the future a producer's timestamp may be.") \
-    X(LOG_LOCAL_RETENTION_MS, "log.local.retention.ms", LONG, "-2", MIN(-2), CLUSTER, NONE(TIERS), "With tiered storage, how long records stay on this disk; -2 follows the retention.") \
-    X(LOG_REMOTE_COPY_LAG_BYTES, "log.remote.copy.lag.bytes", LONG, "-1", MIN(-1), CLUSTER, NONE(TIERS), "With tiered storage, bytes of newer data after which a segment is copied; -1 follows the local retention.") \
-    X(LOG_REMOTE_COPY_LAG_MS, "log.remote.copy.lag.ms", LONG, "0", MIN(-1), CLUSTER, NONE(TIERS), "With tiered storage, age at which a segment is copied; -1 follows the local retention.") \
-    X(LOG_LOCAL_RETENTION_BYTES, "log.local.retention.bytes", LONG, "-2", MIN(-2), CLUSTER, NONE(TIERS), "With tiered storage, how many bytes stay on this disk; -2 follows the retention.") \
+    X(LOG_LOCAL_RETENTION_MS, "log.local.retention.ms", LONG, "-2", MIN(-2), CLUSTER, EFFECT, "With tiered storage, how long records stay on this disk; -2 follows the retention.") \
+    X(LOG_REMOTE_COPY_LAG_BYTES, "log.remote.copy.lag.bytes", LONG, "-1", MIN(-1), CLUSTER, EFFECT, "With tiered storage, bytes of newer data after which a segment is copied; -1 follows the local retention.") \
+    X(LOG_REMOTE_COPY_LAG_MS, "log.remote.copy.lag.ms", LONG, "0", MIN(-1), CLUSTER, EFFECT, "With tiered storage, age at which a segment is copied; -1 follows the local retention.") \
+    X(LOG_LOCAL_RETENTION_BYTES, "log.local.retention.bytes", LONG, "-2", MIN(-2), CLUSTER, EFFECT, "With tiered storage, how many bytes stay on this disk; -2 follows the retention.") \
     X(MAX_DECOMPRESSED_MESSAGE_BYTES, "max.decompressed.message.bytes", INT, "2147483639", RANGE(1, 2147483639), CLUSTER, EFFECT, "Maximum size, after decompression, of one record in a compressed batch from a producer; larger ones are rejected.") \
     X(MESSAGE_MAX_BYTES, "message.max.bytes", INT, "1048588", MIN(0), CLUSTER, EFFECT, "Maximum record batch a producer may send.") \
     X(COMPRESSION_TYPE, "compression.type", STRING, "producer", ONE_OF("uncompressed, zstd, lz4, snappy, gzip, producer"), CLUSTER, EFFECT, "Compression of the stored batches; producer keeps the original codec.") \
@@ -74,36 +74,36 @@
     X(PRODUCER_PURGATORY_PURGE_INTERVAL_REQUESTS, "producer.purgatory.purge.interval.requests", INT, "1000", ANY, READ_ONLY, NONE(POLLING), "Number of completed produce requests between purges.") \
     X(DELETE_RECORDS_PURGATORY_PURGE_INTERVAL_REQUESTS, "delete.records.purgatory.purge.interval.requests", INT, "1", ANY, READ_ONLY, NONE(POLLING), "Number of completed DeleteRecords requests between purges.") \
     X(SHARE_FETCH_PURGATORY_PURGE_INTERVAL_REQUESTS, "share.fetch.purgatory.purge.interval.requests", INT, "1000", ANY, READ_ONLY, NONE(POLLING), "Number of completed share fetches between purges.") \
-    X(FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE, "follower.fetch.last.tiered.offset.enable", BOOLEAN, "false", ANY, CLUSTER, NONE(TIERS), "Whether a new follower skips records that are in tiered storage.") \
-    X(REMOTE_LOG_STORAGE_SYSTEM_ENABLE, "remote.log.storage.system.enable", BOOLEAN, "false", ANY, READ_ONLY, NONE(TIERS), "Enables tiered storage.") \
-    X(REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME, "remote.log.storage.manager.class.name", STRING, NULL, NOT_EMPTY, READ_ONLY, NONE(TIERS), "Java class that implements tiered storage.") \
-    X(REMOTE_LOG_STORAGE_MANAGER_CLASS_PATH, "remote.log.storage.manager.class.path", STRING, NULL, ANY, READ_ONLY, NONE(TIERS), "Class path of tiered storage implementation.") \
-    X(REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX, "remote.log.storage.manager.impl.prefix", STRING, "rsm.config.", NOT_EMPTY, READ_ONLY, NONE(TIERS), "Prefix of the settings handed to tiered storage.") \
-    X(REMOTE_LOG_METADATA_MANAGER_CLASS_NAME, "remote.log.metadata.manager.class.name", STRING, "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager", NOT_EMPTY, READ_ONLY, NONE(TIERS), "Java class that keeps the metadata of tiered storage.") \
-    X(REMOTE_LOG_METADATA_MANAGER_CLASS_PATH, "remote.log.metadata.manager.class.path", STRING, NULL, ANY, READ_ONLY, NONE(TIERS), "Class path of tiered storage metadata implementation.") \
-    X(REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX, "remote.log.metadata.manager.impl.prefix", STRING, "rlmm.config.", NOT_EMPTY, READ_ONLY, NONE(TIERS), "Prefix of the settings handed to the metadata of tiered storage.") \
-    X(REMOTE_LOG_METADATA_MANAGER_LISTENER_NAME, "remote.log.metadata.manager.listener.name", STRING, NULL, NOT_EMPTY, READ_ONLY, NONE(TIERS), "Listener through which the metadata of tiered storage is reached.") \
-    X(REMOTE_LOG_METADATA_CUSTOM_METADATA_MAX_BYTES, "remote.log.metadata.custom.metadata.max.bytes", INT, "128", MIN(0), READ_ONLY, NONE(TIERS), "Maximum custom metadata of one tiered segment.") \
-    X(REMOTE_LOG_INDEX_FILE_CACHE_TOTAL_SIZE_BYTES, "remote.log.index.file.cache.total.size.bytes", LONG, "1073741824", MIN(1), CLUSTER, NONE(TIERS), "Disk space for cached indexes of tiered segments.") \
-    X(REMOTE_LOG_INDEX_FILE_CACHE_TTL_MS, "remote.log.index.file.cache.ttl.ms", LONG, "900000", MIN(-1), READ_ONLY, NONE(TIERS) | HIDDEN, "How long an unused cached index of a tiered segment stays; -1 forever.") \
-    X(REMOTE_LOG_MANAGER_THREAD_POOL_SIZE, "remote.log.manager.thread.pool.size", INT, "2", MIN(1), READ_ONLY, NONE(TIERS), "Threads of tiered storage for all other work.") \
-    X(REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE, "remote.log.manager.copier.thread.pool.size", INT, "10", MIN(1), CLUSTER, NONE(TIERS), "Threads that copy segments to tiered storage.") \
-    X(REMOTE_LOG_MANAGER_EXPIRATION_THREAD_POOL_SIZE, "remote.log.manager.expiration.thread.pool.size", INT, "10", MIN(1), CLUSTER, NONE(TIERS), "Threads that delete expired tiered segments.") \
-    X(REMOTE_LOG_MANAGER_FOLLOWER_THREAD_POOL_SIZE, "remote.log.manager.follower.thread.pool.size", INT, "2", MIN(1), CLUSTER, NONE(TIERS), "Threads for tiered storage tasks on followers.") \
-    X(REMOTE_LOG_MANAGER_TASK_INTERVAL_MS, "remote.log.manager.task.interval.ms", LONG, "30000", MIN(1), READ_ONLY, NONE(TIERS), "How often tiered storage tasks run.") \
-    X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MS, "remote.log.manager.task.retry.backoff.ms", LONG, "500", MIN(1), READ_ONLY, NONE(TIERS) | HIDDEN, "Initial delay after a failed tiered storage task.") \
-    X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MAX_MS, "remote.log.manager.task.retry.backoff.max.ms", LONG, "30000", MIN(1), READ_ONLY, NONE(TIERS) | HIDDEN, "Maximum delay after failed tiered storage tasks.") \
-    X(REMOTE_LOG_MANAGER_TASK_RETRY_JITTER, "remote.log.manager.task.retry.jitter", DOUBLE, "0.2", RANGE(0, 0.5), READ_ONLY, NONE(TIERS) | HIDDEN, "Random jitter added to the delays after failed tiered storage tasks.") \
-    X(REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND, "remote.log.manager.copy.max.bytes.per.second", LONG, "9223372036854775807", MIN(1), CLUSTER, NONE(TIERS), "Bytes per second that copies to tiered storage may use.") \
-    X(REMOTE_LOG_MANAGER_COPY_QUOTA_WINDOW_NUM, "remote.log.manager.copy.quota.window.num", INT, "11", MIN(1), READ_ONLY, NONE(TIERS), "Number of windows kept to measure the copies to tiered storage.") \
-    X(REMOTE_LOG_MANAGER_COPY_QUOTA_WINDOW_SIZE_SECONDS, "remote.log.manager.copy.quota.window.size.seconds", INT, "1", MIN(1), READ_ONLY, NONE(TIERS), "Length of one window of the copies to tiered storage.") \
-    X(REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND, "remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", MIN(1), CLUSTER, NONE(TIERS), "Bytes per second that reads from tiered storage may use.") \
-    X(REMOTE_LOG_MANAGER_FETCH_QUOTA_WINDOW_NUM, "remote.log.manager.fetch.quota.window.num", INT, "11", MIN(1), READ_ONLY, NONE(TIERS), "Number of windows kept to measure the reads from tiered storage.") \
-    X(REMOTE_LOG_MANAGER_FETCH_QUOTA_WINDOW_SIZE_SECONDS, "remote.log.manager.fetch.quota.window.size.seconds", INT, "1", MIN(1), READ_ONLY, NONE(TIERS), "Length of one window of the reads from tiered storage.") \
-    X(REMOTE_LOG_READER_THREADS, "remote.log.reader.threads", INT, "10", MIN(1), CLUSTER, NONE(TIERS), "Threads that read from tiered storage.") \
-    X(REMOTE_LOG_READER_MAX_PENDING_TASKS, "remote.log.reader.max.pending.tasks", INT, "100", MIN(1), READ_ONLY, NONE(TIERS), "Maximum number of queued reads from tiered storage.") \
-    X(REMOTE_FETCH_MAX_WAIT_MS, "remote.fetch.max.wait.ms", INT, "500", MIN(1), CLUSTER, NONE(TIERS), "Maximum time a fetch waits for tiered storage.") \
-    X(REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS, "remote.list.offsets.request.timeout.ms", LONG, "30000", MIN(1), CLUSTER, NONE(TIERS), "Maximum time a ListOffsets request waits for tiered storage.")
+    X(FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE, "follower.fetch.last.tiered.offset.enable", BOOLEAN, "false", ANY, CLUSTER, EFFECT, "Whether a new follower skips records that are in tiered storage; moldau does so unless this is explicitly set to false.") \
+    X(REMOTE_LOG_STORAGE_SYSTEM_ENABLE, "remote.log.storage.system.enable", BOOLEAN, "false", ANY, READ_ONLY, EFFECT, "Enables tiered storage.") \
+    X(REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME, "remote.log.storage.manager.class.name", STRING, NULL, NOT_EMPTY, READ_ONLY, EFFECT, "Java class that implements tiered storage.") \
+    X(REMOTE_LOG_STORAGE_MANAGER_CLASS_PATH, "remote.log.storage.manager.class.path", STRING, NULL, ANY, READ_ONLY, NONE(TIER_PLUGINS), "Class path of tiered storage implementation.") \
+    X(REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX, "remote.log.storage.manager.impl.prefix", STRING, "rsm.config.", NOT_EMPTY, READ_ONLY, EFFECT, "Prefix of the settings handed to tiered storage.") \
+    X(REMOTE_LOG_METADATA_MANAGER_CLASS_NAME, "remote.log.metadata.manager.class.name", STRING, "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager", NOT_EMPTY, READ_ONLY, EFFECT, "Java class that keeps the metadata of tiered storage.") \
+    X(REMOTE_LOG_METADATA_MANAGER_CLASS_PATH, "remote.log.metadata.manager.class.path", STRING, NULL, ANY, READ_ONLY, NONE(TIER_PLUGINS), "Class path of tiered storage metadata implementation.") \
+    X(REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX, "remote.log.metadata.manager.impl.prefix", STRING, "rlmm.config.", NOT_EMPTY, READ_ONLY, EFFECT, "Prefix of the settings handed to the metadata of tiered storage.") \
+    X(REMOTE_LOG_METADATA_MANAGER_LISTENER_NAME, "remote.log.metadata.manager.listener.name", STRING, NULL, NOT_EMPTY, READ_ONLY, NONE(TIER_PLUGINS), "Listener through which the metadata of tiered storage is reached.") \
+    X(REMOTE_LOG_METADATA_CUSTOM_METADATA_MAX_BYTES, "remote.log.metadata.custom.metadata.max.bytes", INT, "128", MIN(0), READ_ONLY, NONE(TIER_PLUGINS), "Maximum custom metadata of one tiered segment.") \
+    X(REMOTE_LOG_INDEX_FILE_CACHE_TOTAL_SIZE_BYTES, "remote.log.index.file.cache.total.size.bytes", LONG, "1073741824", MIN(1), CLUSTER, NONE(TIER_CACHE), "Disk space for cached indexes of tiered segments.") \
+    X(REMOTE_LOG_INDEX_FILE_CACHE_TTL_MS, "remote.log.index.file.cache.ttl.ms", LONG, "900000", MIN(-1), READ_ONLY, NONE(TIER_CACHE) | HIDDEN, "How long an unused cached index of a tiered segment stays; -1 forever.") \
+    X(REMOTE_LOG_MANAGER_THREAD_POOL_SIZE, "remote.log.manager.thread.pool.size", INT, "2", MIN(1), READ_ONLY, NONE(THREADS), "Threads of tiered storage for all other work.") \
+    X(REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE, "remote.log.manager.copier.thread.pool.size", INT, "10", MIN(1), CLUSTER, EFFECT, "Threads that copy segments to tiered storage.") \
+    X(REMOTE_LOG_MANAGER_EXPIRATION_THREAD_POOL_SIZE, "remote.log.manager.expiration.thread.pool.size", INT, "10", MIN(1), CLUSTER, EFFECT, "Threads that delete expired tiered segments.") \
+    X(REMOTE_LOG_MANAGER_FOLLOWER_THREAD_POOL_SIZE, "remote.log.manager.follower.thread.pool.size", INT, "2", MIN(1), CLUSTER, NONE(THREADS), "Threads for tiered storage tasks on followers.") \
+    X(REMOTE_LOG_MANAGER_TASK_INTERVAL_MS, "remote.log.manager.task.interval.ms", LONG, "30000", MIN(1), READ_ONLY, EFFECT, "How often tiered storage tasks run.") \
+    X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MS, "remote.log.manager.task.retry.backoff.ms", LONG, "500", MIN(1), READ_ONLY, EFFECT | HIDDEN, "Initial delay after a failed tiered storage task.") \
+    X(REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MAX_MS, "remote.log.manager.task.retry.backoff.max.ms", LONG, "30000", MIN(1), READ_ONLY, EFFECT | HIDDEN, "Maximum delay after failed tiered storage tasks.") \
+    X(REMOTE_LOG_MANAGER_TASK_RETRY_JITTER, "remote.log.manager.task.retry.jitter", DOUBLE, "0.2", RANGE(0, 0.5), READ_ONLY, NONE(TIER_PACE) | HIDDEN, "Random jitter added to the delays after failed tiered storage tasks.") \
+    X(REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND, "remote.log.manager.copy.max.bytes.per.second", LONG, "9223372036854775807", MIN(1), CLUSTER, EFFECT, "Bytes per second that copies to tiered storage may use.") \
+    X(REMOTE_LOG_MANAGER_COPY_QUOTA_WINDOW_NUM, "remote.log.manager.copy.quota.window.num", INT, "11", MIN(1), READ_ONLY, NONE(TIER_PACE), "Number of windows kept to measure the copies to tiered storage.") \
+    X(REMOTE_LOG_MANAGER_COPY_QUOTA_WINDOW_SIZE_SECONDS, "remote.log.manager.copy.quota.window.size.seconds", INT, "1", MIN(1), READ_ONLY, NONE(TIER_PACE), "Length of one window of the copies to tiered storage.") \
+    X(REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND, "remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", MIN(1), CLUSTER, EFFECT, "Bytes per second that reads from tiered storage may use.") \
+    X(REMOTE_LOG_MANAGER_FETCH_QUOTA_WINDOW_NUM, "remote.log.manager.fetch.quota.window.num", INT, "11", MIN(1), READ_ONLY, NONE(TIER_PACE), "Number of windows kept to measure the reads from tiered storage.") \
+    X(REMOTE_LOG_MANAGER_FETCH_QUOTA_WINDOW_SIZE_SECONDS, "remote.log.manager.fetch.quota.window.size.seconds", INT, "1", MIN(1), READ_ONLY, NONE(TIER_PACE), "Length of one window of the reads from tiered storage.") \
+    X(REMOTE_LOG_READER_THREADS, "remote.log.reader.threads", INT, "10", MIN(1), CLUSTER, EFFECT, "Threads that read from tiered storage.") \
+    X(REMOTE_LOG_READER_MAX_PENDING_TASKS, "remote.log.reader.max.pending.tasks", INT, "100", MIN(1), READ_ONLY, EFFECT, "Maximum number of queued reads from tiered storage.") \
+    X(REMOTE_FETCH_MAX_WAIT_MS, "remote.fetch.max.wait.ms", INT, "500", MIN(1), CLUSTER, EFFECT, "Maximum time a fetch waits for tiered storage.") \
+    X(REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS, "remote.list.offsets.request.timeout.ms", LONG, "30000", MIN(1), CLUSTER, EFFECT, "Maximum time a ListOffsets request waits for tiered storage.")
 /* clang-format on */
 
 #endif

@@ -19,8 +19,8 @@
     X(TOPIC_INDEX_INTERVAL_BYTES, "index.interval.bytes", INT, "4096", MIN(0), TOPIC, EFFECT, "Bytes of messages between entries of the offset index; a smaller value makes lookups faster and the index larger.") \
     X(TOPIC_INTERNAL_SEGMENT_BYTES, "internal.segment.bytes", INT, NULL, ANY, TOPIC, EFFECT | HIDDEN, "Segment size without the lower limit, for tests.") \
     X(TOPIC_LEADER_REPLICATION_THROTTLED_REPLICAS, "leader.replication.throttled.replicas", LIST, "", THROTTLED, TOPIC, EFFECT, "Replicas whose replication is throttled on the leader side, as partition:broker pairs, or * for all.") \
-    X(TOPIC_LOCAL_RETENTION_BYTES, "local.retention.bytes", LONG, "-2", MIN(-2), TOPIC, NONE(TIERS), "With tiered storage, size to which a partition is retained on local disks before its segments are deleted there; -2 follows retention.bytes.") \
-    X(TOPIC_LOCAL_RETENTION_MS, "local.retention.ms", LONG, "-2", MIN(-2), TOPIC, NONE(TIERS), "With tiered storage, how long segments are retained on local disks before they are deleted there; -2 follows retention.ms.") \
+    X(TOPIC_LOCAL_RETENTION_BYTES, "local.retention.bytes", LONG, "-2", MIN(-2), TOPIC, EFFECT, "With tiered storage, size to which a partition is retained on local disks before its segments are deleted there; -2 follows retention.bytes.") \
+    X(TOPIC_LOCAL_RETENTION_MS, "local.retention.ms", LONG, "-2", MIN(-2), TOPIC, EFFECT, "With tiered storage, how long segments are retained on local disks before they are deleted there; -2 follows retention.ms.") \
     X(TOPIC_MAX_COMPACTION_LAG_MS, "max.compaction.lag.ms", LONG, "9223372036854775807", MIN(1), TOPIC, EFFECT, "Maximum time a message may stay uncompacted; older ones are compacted regardless of min.cleanable.dirty.ratio.") \
     X(TOPIC_MAX_DECOMPRESSED_MESSAGE_BYTES, "max.decompressed.message.bytes", INT, "2147483639", RANGE(1, 2147483639), TOPIC, EFFECT, "Maximum size, after decompression, of one record in a compressed batch from a producer; larger ones are rejected.") \
     X(TOPIC_MAX_MESSAGE_BYTES, "max.message.bytes", INT, "1048588", MIN(0), TOPIC, EFFECT, "Maximum record batch that a producer may send, in bytes as it is on the wire, after compression; larger ones are rejected.") \
@@ -31,11 +31,11 @@
     X(TOPIC_MIN_COMPACTION_LAG_MS, "min.compaction.lag.ms", LONG, "0", MIN(0), TOPIC, EFFECT, "Minimum time a message stays uncompacted.") \
     X(TOPIC_MIN_INSYNC_REPLICAS, "min.insync.replicas", INT, "1", MIN(1), TOPIC, EFFECT, "How many replicas must be in sync (ISR), the leader among them, for a write with acks=all to be accepted.") \
     X(TOPIC_PREALLOCATE, "preallocate", BOOLEAN, "false", ANY, TOPIC, NONE(PREALLOCATION), "Preallocates the file of a new segment on disk, at its full size.") \
-    X(TOPIC_REMOTE_COPY_LAG_BYTES, "remote.copy.lag.bytes", LONG, "-1", MIN(-1), TOPIC, NONE(TIERS), "With tiered storage, bytes of newer data after which a segment is copied; -1 follows the local retention.") \
-    X(TOPIC_REMOTE_COPY_LAG_MS, "remote.copy.lag.ms", LONG, "0", MIN(-1), TOPIC, NONE(TIERS), "With tiered storage, age at which a segment is copied; -1 follows the local retention.") \
-    X(TOPIC_REMOTE_LOG_COPY_DISABLE, "remote.log.copy.disable", BOOLEAN, "false", ANY, TOPIC, NONE(TIERS), "Stops copying segments to remote (tiered) storage; existing remote data stays readable.") \
-    X(TOPIC_REMOTE_LOG_DELETE_ON_DISABLE, "remote.log.delete.on.disable", BOOLEAN, "false", ANY, TOPIC, NONE(TIERS), "When remote (tiered) storage is disabled for the topic, deletes its remote data.") \
-    X(TOPIC_REMOTE_STORAGE_ENABLE, "remote.storage.enable", BOOLEAN, "false", ANY, TOPIC, NONE(TIERS), "Enables remote (tiered) storage: closed segments are copied there.") \
+    X(TOPIC_REMOTE_COPY_LAG_BYTES, "remote.copy.lag.bytes", LONG, "-1", MIN(-1), TOPIC, EFFECT, "With tiered storage, bytes of newer data after which a segment is copied; -1 follows the local retention.") \
+    X(TOPIC_REMOTE_COPY_LAG_MS, "remote.copy.lag.ms", LONG, "0", MIN(-1), TOPIC, EFFECT, "With tiered storage, age at which a segment is copied; -1 follows the local retention.") \
+    X(TOPIC_REMOTE_LOG_COPY_DISABLE, "remote.log.copy.disable", BOOLEAN, "false", ANY, TOPIC, EFFECT, "Stops copying segments to remote (tiered) storage; existing remote data stays readable.") \
+    X(TOPIC_REMOTE_LOG_DELETE_ON_DISABLE, "remote.log.delete.on.disable", BOOLEAN, "false", ANY, TOPIC, EFFECT, "When remote (tiered) storage is disabled for the topic, deletes its remote data.") \
+    X(TOPIC_REMOTE_STORAGE_ENABLE, "remote.storage.enable", BOOLEAN, "false", ANY, TOPIC, EFFECT, "Enables remote (tiered) storage: closed segments are copied there.") \
     X(TOPIC_RETENTION_BYTES, "retention.bytes", LONG, "-1", ANY, TOPIC, EFFECT, "Maximum size retained per partition before the oldest segments are deleted; -1 for no limit.") \
     X(TOPIC_RETENTION_MS, "retention.ms", LONG, "604800000", MIN(-1), TOPIC, EFFECT, "How long messages are retained: older segments are deleted; -1 keeps them forever.") \
     X(TOPIC_SEGMENT_BYTES, "segment.bytes", INT, "1073741824", MIN(1048576), TOPIC, EFFECT, "Size of a segment file at which a partition's log rolls to a new one; retention and compaction operate on whole, closed segments.") \

@@ -148,6 +148,8 @@ void conf_topic_init(struct conf_topic *t, const struct conf *c, const struct co
         .retention_bytes = get_i64(&s, CONF_TOPIC_RETENTION_BYTES),
         .local_retention_ms = get_i64(&s, CONF_TOPIC_LOCAL_RETENTION_MS),
         .local_retention_bytes = get_i64(&s, CONF_TOPIC_LOCAL_RETENTION_BYTES),
+        .remote_copy_lag_ms = get_i64(&s, CONF_TOPIC_REMOTE_COPY_LAG_MS),
+        .remote_copy_lag_bytes = get_i64(&s, CONF_TOPIC_REMOTE_COPY_LAG_BYTES),
         .delete_retention_ms = get_i64(&s, CONF_TOPIC_DELETE_RETENTION_MS),
         .file_delete_delay_ms = get_i64(&s, CONF_TOPIC_FILE_DELETE_DELAY_MS),
         .flush_messages = get_i64(&s, CONF_TOPIC_FLUSH_MESSAGES),
@@ -169,6 +171,8 @@ void conf_topic_init(struct conf_topic *t, const struct conf *c, const struct co
     }
     if (t->local_retention_ms == -2) t->local_retention_ms = t->retention_ms;
     if (t->local_retention_bytes == -2) t->local_retention_bytes = t->retention_bytes;
+    if (t->remote_copy_lag_ms == -1) t->remote_copy_lag_ms = t->local_retention_ms;
+    if (t->remote_copy_lag_bytes == -1) t->remote_copy_lag_bytes = t->local_retention_bytes;
 }
 
 static int one_validate(const struct conf_def *d, const char *what, struct slice name, struct slice value,
@@ -201,6 +205,17 @@ static int local_retention_check(int64_t local, int64_t total, const char *name,
     return ERR_INVALID_CONFIG;
 }
 
+static int copy_lag_check(const struct source *s, enum conf_id id, int64_t local, const char *local_name,
+                          struct strbuf *err)
+{
+    int64_t lag = get_i64(s, id);
+    if (local < 0 || lag <= local) return 0;
+    strbuf_printf(err,
+                  "Invalid value %lld for configuration %s: Value must not exceed %s (effective value: %lld)",
+                  (long long)lag, conf_def(id)->name, local_name, (long long)local);
+    return ERR_INVALID_CONFIG;
+}
+
 static int remote_check(const struct conf *c, const struct source *s, struct strbuf *err)
 {
     if (!get_bool(s, CONF_TOPIC_REMOTE_STORAGE_ENABLE)) return 0;
@@ -211,7 +226,8 @@ static int remote_check(const struct conf *c, const struct source *s, struct str
         return ERR_INVALID_CONFIG;
     }
     if (get_has(s, CONF_TOPIC_CLEANUP_POLICY, "compact")) {
-        strbuf_add_cstr(err, "remote.storage.enable needs a cleanup.policy without compact");
+        strbuf_add_cstr(err, "Remote log storage only supports topics with cleanup.policy=delete or "
+                             "cleanup.policy being an empty list.");
         return ERR_INVALID_CONFIG;
     }
     int64_t retention_ms = get_i64(s, CONF_TOPIC_RETENTION_MS),
@@ -221,6 +237,12 @@ static int remote_check(const struct conf *c, const struct source *s, struct str
     int rc =
         local_retention_check(local_bytes, retention_bytes, "local.retention.bytes", "retention.bytes", err);
     if (!rc) rc = local_retention_check(local_ms, retention_ms, "local.retention.ms", "retention.ms", err);
+    if (!rc)
+        rc = copy_lag_check(s, CONF_TOPIC_REMOTE_COPY_LAG_MS, local_ms == -2 ? retention_ms : local_ms,
+                            "local.retention.ms", err);
+    if (!rc)
+        rc = copy_lag_check(s, CONF_TOPIC_REMOTE_COPY_LAG_BYTES,
+                            local_bytes == -2 ? retention_bytes : local_bytes, "local.retention.bytes", err);
     if (!rc && get_bool(s, CONF_TOPIC_REMOTE_LOG_COPY_DISABLE) &&
         ((local_ms != -2 && local_ms != retention_ms) ||
          (local_bytes != -2 && local_bytes != retention_bytes))) {

@@ -3,6 +3,7 @@
 #include "base/percent.h"
 #include "base/test.h"
 #include "store/store_memory.h"
+#include "tiered/ledger.h"
 #include "tiered/tiered_int.h"
 
 #define SEGMENT "02743729938abe8e45eea14904d226b439fc0000000000ce7819f8b4f8404697f1359caeef4c1000"
@@ -61,6 +62,24 @@ TEST(kafkas_records_are_read_and_written_alike)
     CHECK(update.kind == TIERED_EVENT_UPDATE && update.state == TIERED_COPY_FINISHED);
     CHECK(writes_as(&e, started));
     CHECK(writes_as(&update, finished));
+}
+
+TEST(the_ledger_follows_a_segment_until_it_is_deleted)
+{
+    struct tiered_ledger l = {0};
+    struct tiered_event e = event_of(finished);
+    tiered_ledger_add(&l, unhex(finished));
+    CHECK(!tiered_ledger_find(&l, e.id.segment));
+    tiered_ledger_add(&l, unhex(started));
+    tiered_ledger_add(&l, unhex(finished));
+    tiered_ledger_add(&l, unhex(started));
+    CHECK_INT(tiered_ledger_find(&l, e.id.segment)->state, TIERED_COPY_FINISHED);
+    e.state = TIERED_DELETE_FINISHED;
+    strbuf_reset(&text);
+    tiered_event_write(&e, &text);
+    tiered_ledger_add(&l, strbuf_slice(&text));
+    CHECK(l.segments.n == 0 && l.unreadable == 0);
+    tiered_ledger_fini(&l);
 }
 
 TEST(invalid_records_are_refused)

@@ -1,0 +1,266 @@
+#include "server/tiers.h"
+#include "base/grow.h"
+#include "base/percent.h"
+#include "conf/conf_tiers.h"
+#include "libs/jansson.h"
+#include "tiered/ledger.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#define MARKER ".moldau-tiers"
+#define CATALOG_PREFIX "remote-segments-"
+#define PROBE_MS 2000
+#define READ_BYTES ((size_t)8 << 20) /* more than any batch of the metadata topic */
+
+/* ---- whether the log directories refer to remote segments ---- */
+struct names {
+    struct arena arena;
+    const char *dir;
+    const char **v; /* paths */
+    size_t n, cap;
+};
+
+static void names_add(struct names *x, const char *name)
+{
+    x->v = grown_z(x->v, x->n, &x->cap, sizeof *x->v);
+    x->v[x->n++] = arena_printf(&x->arena, "%s/%s", x->dir, name);
+}
+
+static void names_fini(struct names *x)
+{
+    free(x->v);
+    arena_fini(&x->arena);
+}
+
+static int name_order(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static int segment_file_cb(void *arg, const char *name, bool is_dir)
+{
+    const char *dot = strchr(name, '.');
+    if (!is_dir && dot && strcmp(dot, ".log") == 0) names_add(arg, name);
+    return 0;
+}
+
+static void ledger_add_file(struct os *os, const char *path, uint8_t *buffer, struct tiered_ledger *l)
+{
+    int fd = os_open(os, path, OS_READ);
+    if (fd < 0) return;
+    for (int64_t at = 0, used = 1; used; at += used) {
+        ssize_t n = os_pread(os, fd, buffer, READ_BYTES, at);
+        used = n > 0 ? (int64_t)tiered_ledger_add_batches(l, slice_of(buffer, (size_t)n)) : 0;
+    }
+    os_close(os, fd);
+}
+
+/* dir is a partition of the metadata topic. */
+static bool log_has_segments(struct os *os, const char *dir)
+{
+    struct names files = {.dir = dir};
+    struct tiered_ledger ledger = {0};
+    uint8_t *buffer = xmalloc(READ_BYTES);
+    bool found = false;
+    if (os_list_dir(os, dir, segment_file_cb, &files) == 0 && files.n)
+        qsort(files.v, files.n, sizeof *files.v, name_order);
+    for (size_t i = 0; i < files.n; i++) ledger_add_file(os, files.v[i], buffer, &ledger);
+    MAP_FOREACH(it, struct tiered_event, s, &ledger.segments) found |= s->state == TIERED_COPY_FINISHED;
+    free(buffer);
+    tiered_ledger_fini(&ledger);
+    names_fini(&files);
+    return found;
+}
+
+static int evidence_cb(void *arg, const char *name, bool is_dir)
+{
+    const char *prefix = is_dir ? TIERED_TOPIC "-" : CATALOG_PREFIX;
+    if (strncmp(name, prefix, strlen(prefix)) != 0) return 0;
+    const char *rest = name + strlen(prefix);
+    if (!is_dir || !rest[strspn(rest, "0123456789")]) names_add(arg, name);
+    return 0;
+}
+
+/* Returns a path that refers to remote segments, or NULL. Recovery reports the files that cannot be read. */
+static const char *evidence_find(struct os *os, const struct node *n, struct arena *a)
+{
+    struct names x = {0};
+    const char *found = NULL;
+    for (int i = 0; i < n->dirs_n; i++) {
+        x.dir = n->dirs[i].path;
+        if (n->dirs[i].online) (void)!os_list_dir(os, x.dir, evidence_cb, &x);
+    }
+    for (size_t i = 0; i < x.n && !found; i++)
+        if (strstr(strrchr(x.v[i], '/'), CATALOG_PREFIX) || log_has_segments(os, x.v[i]))
+            found = arena_printf(a, "%s", x.v[i]);
+    names_fini(&x);
+    return found;
+}
+
+static int without_store(struct tiers *t, struct os *os, const struct conf *c, const struct node *n,
+                         struct strbuf *why)
+{
+    const char *evidence = evidence_find(os, n, &t->arena);
+    if (evidence) {
+        strbuf_printf(why,
+                      "%s refers to segments in tiered storage, but no store is configured; set "
+                      "remote.log.storage.system.enable=true and moldau.remote.storage.url",
+                      evidence);
+        return ERR_INVALID_CONFIG;
+    }
+    if (conf_bool(c, CONF_REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
+        logline(LOG_ERROR, "config",
+                "remote.log.storage.system.enable is true, but moldau.remote.storage.url is not set: "
+                "all records stay on the local disks, and local.retention.* is ignored");
+    else if (conf_has(c, CONF_MOLDAU_REMOTE_STORAGE_URL))
+        logline(LOG_WARN, "config",
+                "moldau.remote.storage.url has no effect without remote.log.storage.system.enable=true");
+    return 0;
+}
+
+/* ---- the store ---- */
+char *tiers_directory(const char *url)
+{
+    return strncasecmp(url, "file:", 5) == 0 ? percent_file_path(url)
+           : strstr(url, "://")              ? NULL
+                                             : xstrdup(url);
+}
+
+static int place_open(struct tiers *t, struct os *os, const struct conf *c, struct store **out,
+                      struct strbuf *why)
+{
+    struct conf_store s;
+    struct jansson jansson;
+    conf_store_init(&s, c, &t->arena);
+    t->place = (struct tiered_place){.store = {.url = s.url,
+                                               .dots = true,
+                                               .marker = MARKER,
+                                               .addressing = s.path_style < 0 ? STORE_BUCKET_ANYWHERE
+                                                             : s.path_style   ? STORE_BUCKET_IN_PATH
+                                                                              : STORE_BUCKET_IN_HOST,
+                                               .endpoint = s.endpoint,
+                                               .region = s.region,
+                                               .key_id = s.key_id,
+                                               .secret = s.secret,
+                                               .encryption = s.sse,
+                                               .kms_key = s.sse_kms_key,
+                                               .storage_class = s.storage_class},
+                                     .key_prefix = s.key_prefix,
+                                     .chunk_bytes = s.chunk_bytes,
+                                     .compress = s.compress};
+    int rc = jansson_load(&jansson, why);
+    return rc ? rc : store_open(os, &t->place.store, out, why);
+}
+
+int tiers_check(struct os *os, const struct conf *c, struct strbuf *why)
+{
+    struct tiers t = {0};
+    struct store *s = NULL;
+    int rc = c->is_broker && conf_has_store(c) ? place_open(&t, os, c, &s, why) : 0;
+    store_close(s);
+    tiers_fini(&t);
+    return rc;
+}
+
+static int entry_cb(void *arg, const char *name, bool is_dir)
+{
+    *(bool *)arg |= is_dir && strcmp(name, "lost+found") != 0;
+    return 0;
+}
+
+/* An empty directory where segments should be is most likely a mount point without its disk. */
+static int directory_mark(struct tiers *t, struct os *os, const char *root, const struct node *n,
+                          struct strbuf *why)
+{
+    const char *marker = arena_printf(&t->arena, "%s/" MARKER, root), *evidence;
+    struct os_stat st;
+    bool has_objects = false;
+    if (os_stat(os, marker, &st) == 0) return 0;
+    int rc = os_list_dir(os, root, entry_cb, &has_objects);
+    if (rc == 0 && !has_objects && (evidence = evidence_find(os, n, &t->arena)) != NULL) {
+        strbuf_printf(why,
+                      "%s is empty, but %s refers to segments in it; is its disk mounted? To go on without "
+                      "them, create the file %s",
+                      root, evidence, marker);
+        return ERR_INVALID_CONFIG;
+    }
+    int fd = rc ? rc : os_open(os, marker, OS_WRITE | OS_CREATE);
+    if (fd >= 0) os_close(os, fd);
+    rc = fd < 0 ? fd : os_fsync_dir(os, root);
+    if (rc) strbuf_printf(why, "cannot use the directory %s: %s", root, os_why());
+    return rc;
+}
+
+/* Writes, reads and deletes an object, which needs exactly the permissions that tiering does. */
+static int store_probe(struct tiers *t, struct store *s, int32_t node_id, struct strbuf *why)
+{
+    const char *key = arena_printf(&t->arena, "%smoldau-probe-%d", t->place.key_prefix, node_id);
+    struct strbuf bytes = {0};
+    store_hurry(s, PROBE_MS);
+    /* Some servers create a bucket on the first write, which would hide a misspelt name. */
+    int rc = store_get(s, key, 16, &bytes, why);
+    if (rc != ERR_IO && !strstr(strbuf_cstr(why), "NoSuchBucket")) {
+        strbuf_reset(why);
+        rc = store_put(s, key, slice_cstr("probe"), why);
+    }
+    if (rc == 0) rc = store_get(s, key, 16, &bytes, why);
+    if (rc == ERR_NOENT) rc = 0; /* a node of another cluster has deleted it */
+    if (rc == 0) rc = store_delete(s, key, why);
+    strbuf_fini(&bytes);
+    return rc;
+}
+
+static int store_try(struct tiers *t, struct os *os, const struct conf *c, struct node *n, struct strbuf *why)
+{
+    struct strbuf cause = {0};
+    struct store *s = NULL;
+    int rc = place_open(t, os, c, &s, &cause);
+    char *root = rc ? NULL : tiers_directory(t->place.store.url);
+    if (root) rc = directory_mark(t, os, root, n, &cause);
+    if (rc == 0) {
+        rc = store_probe(t, s, n->id, &cause);
+        bool may_pass = root ? err_passes(rc) : rc == ERR_IO;
+        if (may_pass)
+            logline(LOG_ERROR, "tiers", "the store is not available, so uploads will wait: %s", cause.s);
+        else if (rc == 0) logline(LOG_INFO, "tiers", "remote segments are stored in %s", t->place.store.url);
+        if (may_pass) rc = 0;
+    }
+    if (rc) strbuf_printf(why, "tiered storage: %s", strbuf_cstr(&cause));
+    else n->tiers = &t->place;
+    free(root);
+    store_close(s);
+    strbuf_fini(&cause);
+    return rc;
+}
+
+static int cache_find(struct tiers *t, struct os *os, const struct conf *c, struct node *n,
+                      struct strbuf *why)
+{
+    const char *dir = conf_str(c, CONF_MOLDAU_REMOTE_CACHE_DIR);
+    for (int i = 0; i < n->dirs_n && !dir && !n->tier_cache_dir; i++)
+        if (n->dirs[i].online) n->tier_cache_dir = n->dirs[i].path;
+    if (!dir) return 0;
+    const char *probe = arena_printf(&t->arena, "%s/.probe-%d", dir, n->id);
+    int rc = os_mkdir_p(os, dir);
+    if (rc == 0 && (rc = os_open(os, probe, OS_WRITE | OS_CREATE)) >= 0) {
+        os_close(os, rc);
+        rc = os_unlink(os, probe);
+    }
+    if (rc) strbuf_printf(why, "cannot write to %s (moldau.remote.cache.dir): %s", dir, os_why());
+    else n->tier_cache_dir = arena_printf(&t->arena, "%s", dir);
+    return rc;
+}
+
+int tiers_open(struct tiers *t, struct os *os, const struct conf *c, struct node *n, struct strbuf *why)
+{
+    if (!c->is_broker) return 0;
+    if (!n->tiers && !conf_has_store(c)) return without_store(t, os, c, n, why);
+    int rc = n->tiers ? 0 : store_try(t, os, c, n, why);
+    return rc ? rc : cache_find(t, os, c, n, why);
+}
+
+void tiers_fini(struct tiers *t)
+{
+    arena_fini(&t->arena);
+}

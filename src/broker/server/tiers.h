@@ -1,0 +1,24 @@
+/* Tiered storage at a broker's start: finding the store, trying it, and choosing the cache's directory. */
+#ifndef MOLDAU_SERVER_TIERS_H
+#define MOLDAU_SERVER_TIERS_H
+
+#include "broker/broker.h"
+#include "tiered/objects.h"
+
+/* Owns what node.tiers and node.tier_cache_dir point to. Zero it before the first use. */
+struct tiers {
+    struct tiered_place place;
+    struct arena arena;
+};
+/* Checks the store's settings and loads its libraries, but sends no request. */
+int tiers_check(struct os *os, const struct conf *c, struct strbuf *why) MUST_USE;
+/* Sets n->tiers, unless the simulator has, and n->tier_cache_dir. Call it after storage_check, before
+ * anything in the log directories changes. It blocks for a few seconds at most. An error leaves one sentence
+ * in why. */
+int tiers_open(struct tiers *t, struct os *os, const struct conf *c, struct node *n,
+               struct strbuf *why) MUST_USE;
+void tiers_fini(struct tiers *t);
+/* Returns the store's path on the heap, or NULL if it is not a directory. */
+char *tiers_directory(const char *url);
+
+#endif

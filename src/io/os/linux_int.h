@@ -50,6 +50,11 @@ struct os_pool {
     pthread_mutex_t lock;
     pthread_cond_t more, more_durability; /* the first thread waits for the second */
     struct os_queue durability, rest;
+    /* Threads for lengthy jobs are started when none is free, and stay. */
+    pthread_cond_t more_lengthy;
+    struct os_queue lengthy;
+    pthread_t *extra;
+    int extra_n, extra_cap, extra_free;
     bool first_idle;
     bool stopping;
     atomic_int conns_n; /* connections of all loops */

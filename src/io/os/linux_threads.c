@@ -1,4 +1,5 @@
 /* The pool for calls that may wait for a disk, other threads, and the signals that stop the process. */
+#include "base/grow.h"
 #include "os/blocking.h"
 #include "os/linux_int.h"
 
@@ -48,30 +49,70 @@ static void *pool_main(void *arg)
     }
     return NULL;
 }
+static void *extra_main(void *arg)
+{
+    struct os_pool *p = arg;
+    struct os_job *j;
+    pthread_mutex_lock(&p->lock);
+    while ((j = take_job(&p->lengthy)) != NULL || !p->stopping) {
+        if (!j) {
+            pthread_cond_wait(&p->more_lengthy, &p->lock);
+            continue;
+        }
+        pthread_mutex_unlock(&p->lock);
+        j->run(j);
+        j->msg.run = job_done;
+        pthread_mutex_lock(&p->lock);
+        p->extra_free++;
+        pthread_mutex_unlock(&p->lock);
+        os_post_any(j->home, &j->msg);
+        pthread_mutex_lock(&p->lock);
+    }
+    pthread_mutex_unlock(&p->lock);
+    return NULL;
+}
+static int try_thread(pthread_t *t, void *(*run)(void *), void *arg)
+{
+    pthread_attr_t a;
+    pthread_attr_init(&a);
+    pthread_attr_setstacksize(&a, 512 * 1024);
+    int rc = pthread_create(t, &a, run, arg);
+    pthread_attr_destroy(&a);
+    return rc;
+}
+/* With the lock held. False if the system allows no more threads: the job then shares the ordinary ones. */
+static bool reserve_extra(struct os_pool *p)
+{
+    if (p->extra_free > 0) {
+        p->extra_free--;
+        return true;
+    }
+    p->extra = grown(p->extra, p->extra_n, &p->extra_cap, sizeof *p->extra);
+    if (try_thread(&p->extra[p->extra_n], extra_main, p)) return false;
+    p->extra_n++;
+    return true;
+}
 void os_submit(struct os *os, struct os_job *j)
 {
     struct os_pool *p = os->pool;
-    struct os_queue *q = j->durability ? &p->durability : &p->rest;
     os->jobs_n++;
     j->home = os;
     j->next = NULL;
     pthread_mutex_lock(&p->lock);
+    bool extra = j->lengthy && reserve_extra(p);
+    struct os_queue *q = extra ? &p->lengthy : j->durability ? &p->durability : &p->rest;
     *q->tail = j;
     q->tail = &j->next;
     bool for_first = j->durability && p->first_idle;
     if (for_first) p->first_idle = false; /* the next job must wake another thread */
     pthread_mutex_unlock(&p->lock);
     /* After unlocking, or the woken thread would go to sleep again on the lock. */
-    pthread_cond_signal(for_first ? &p->more_durability : &p->more);
+    pthread_cond_signal(extra ? &p->more_lengthy : for_first ? &p->more_durability : &p->more);
 }
 static pthread_t start_thread(void *(*run)(void *), void *arg)
 {
     pthread_t t;
-    pthread_attr_t a;
-    pthread_attr_init(&a);
-    pthread_attr_setstacksize(&a, 512 * 1024);
-    int rc = pthread_create(&t, &a, run, arg);
-    pthread_attr_destroy(&a);
+    int rc = try_thread(&t, run, arg);
     if (rc) {
         fprintf(stderr, "moldau: cannot start a thread: %s\n", strerror(rc));
         exit(1);
@@ -102,6 +143,8 @@ struct os_pool *os_linux_pool_new(int threads)
     pthread_mutex_init(&p->lock, NULL);
     pthread_cond_init(&p->more, NULL);
     pthread_cond_init(&p->more_durability, NULL);
+    pthread_cond_init(&p->more_lengthy, NULL);
+    p->lengthy.tail = &p->lengthy.head;
     p->durability.tail = &p->durability.head;
     p->rest.tail = &p->rest.head;
     p->threads_n = threads;
@@ -119,8 +162,12 @@ void os_linux_pool_free(struct os_pool *p)
     p->stopping = true;
     pthread_cond_broadcast(&p->more);
     pthread_cond_broadcast(&p->more_durability);
+    pthread_cond_broadcast(&p->more_lengthy);
     pthread_mutex_unlock(&p->lock);
     for (int i = 0; i < p->threads_n; i++) pthread_join(p->threads[i].t, NULL);
+    for (int i = 0; i < p->extra_n; i++) pthread_join(p->extra[i], NULL);
+    free(p->extra);
+    pthread_cond_destroy(&p->more_lengthy);
     pthread_cond_destroy(&p->more);
     pthread_cond_destroy(&p->more_durability);
     pthread_mutex_destroy(&p->lock);

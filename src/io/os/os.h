@@ -127,6 +127,9 @@ struct os_job {
     struct os_job *next;
     /* Somebody's acknowledgement waits for it: it does not stand behind reads, cleaning and copies. */
     bool durability;
+    /* It may wait for a network for minutes, so it gets a thread of its own. The caller bounds their number.
+     */
+    bool lengthy;
     void (*run)(struct os_job *j);               /* on a pool thread */
     void (*done)(struct os_job *j, void *owner); /* back on the loop that submitted */
 };

@@ -1,6 +1,7 @@
 #include "broker/broker.h"
 #include "base/hash.h"
 #include "ctl/imports.h"
+#include "tiered/event.h"
 
 #include <stdlib.h>
 
@@ -23,6 +24,11 @@ void broker_topic_conf(struct broker *b, const struct image_topic *t, struct con
     conf_topic_init(out, &b->conf, o, c ? (size_t)c->n : 0);
     free(o);
     import_configure(&b->image, t->id, out);
+    if (strcmp(t->name, TIERED_TOPIC) != 0) return;
+    /* Local segments are deleted on the word of its records. */
+    out->flush_messages = 1;
+    out->remote_storage_enable = false;
+    out->max_message_bytes = (int32_t)max_i64(out->max_message_bytes, 1 << 20);
 }
 
 const struct image_endpoint *broker_endpoint(const struct broker *b, const struct conn *c, int32_t node_id)

@@ -83,11 +83,15 @@ struct broker {
     struct mirrors *mirrors;     /* NULL: the cluster has had no mirror */
     /* Adds this shard's part to the metrics of mirrors; NULL while `mirrors` is. */
     void (*mirror_gauges)(struct broker *b, struct mirror_gauges *g);
+    struct tiers *tiers;         /* NULL: there is no remote store */
     struct insync *insync;       /* NULL: no other node can follow */
     struct throttle {
         int64_t until_ns;       /* the rate is used up */
         int64_t paid_ns;        /* shard 0: the time that the bytes of all shards have taken up */
     } throttles[THROTTLE_SIDES_N];
+    struct remote_debt {
+        double bytes, at_s;
+    } remote_debts[2];   /* shard 0: of the quotas for downloads and uploads (tier/worker.c) */
     struct tally *tally; /* what went wrong in groups of this shard */
     struct fetch_sessions *sessions;
     struct map queues;                     /* of share groups */

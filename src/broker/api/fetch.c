@@ -238,7 +238,8 @@ static void wait_more(struct fetch *f)
     f->state = WATCHING;
     f->r->cancel = cancel;
     f->r->cancel_arg = f;
-    timer_set(home, &f->timer, f->deadline_ns);
+    timer_set(home, &f->timer,
+              os_mono_ns(home->os) < f->deadline_ns ? f->deadline_ns : f->remote_deadline_ns);
     for (int s = 0; s < home->n; s++) {
         if (!f->shards[s].used) continue;
         f->shards[s].watch.run = fetch_on_watch;
@@ -249,7 +250,8 @@ static void wait_more(struct fetch *f)
 static bool enough(struct fetch *f)
 {
     int64_t total = 0;
-    if (f->max_wait_ms <= 0 || f->r->conn->closing || f->wants_n == 0) return true;
+    bool pending = false;
+    if (f->r->conn->closing || f->wants_n == 0) return true;
     if (f->parts_n < f->wants_n) return true; /* there are errors to tell */
     for (int i = 0; i < f->parts_n; i++) {
         const struct fetch_part *x = &f->parts[i];
@@ -257,9 +259,13 @@ static bool enough(struct fetch *f)
         /* A changed log start or high watermark is news for an incremental session only with data: as Kafka,
          * wait. */
         if (x->err || x->diverging.epoch != -1 || x->nearer >= 0) return true;
+        if (x->remote && x->range.bytes) return true; /* no append would add to it */
+        pending |= x->pending;
     }
     f->share = (f->min_bytes - total + f->parts_n - 1) / f->parts_n;
-    return total >= f->min_bytes || os_mono_ns(f->r->net->shard->os) >= f->deadline_ns;
+    int64_t now = os_mono_ns(f->r->net->shard->os);
+    if (pending && !total && now < f->remote_deadline_ns) return false;
+    return total >= f->min_bytes || now >= f->deadline_ns;
 }
 
 static void all_read(struct fetch *f)
@@ -444,6 +450,8 @@ static void begin(struct req *r, const struct kp_fetch_request *in, struct fetch
     f->min_bytes = (int32_t)min_i64(in->min_bytes, f->max_bytes);
     f->room = REPLY_BYTES_MAX;
     f->deadline_ns = os_mono_ns(b->shard->os) + min_i64(max_i64(in->max_wait_ms, 0), WAIT_MS_MAX) * 1000000;
+    f->remote_deadline_ns =
+        os_mono_ns(b->shard->os) + conf_i64(&b->conf, CONF_REMOTE_FETCH_MAX_WAIT_MS) * 1000000;
     int rc = fetch_session_open(b, r, in, session, &f->session, &f->incremental, &f->wants, &f->wants_n);
     if (rc) {
         fail(r, rc);

@@ -32,6 +32,9 @@ struct fetch_part {
     struct req_file file;
     struct part_watch watch;
     bool watching;
+    bool remote;       /* its offset is in tiered storage */
+    bool pending;      /* and is being downloaded */
+    uint32_t arrivals; /* of the partition, at that READ */
     bool unchanged; /* nothing has come since the last READ, whose results still hold */
     struct os_msg notify;
     bool notify_out; /* on its way home */
@@ -80,6 +83,7 @@ struct fetch {
     enum { READING, WATCHING, DRAINING } state;
     struct timer timer;
     int64_t deadline_ns;
+    int64_t remote_deadline_ns; /* for a fetch that has nothing but downloads under way */
     struct quota_ask quota;
     bool cancelled; /* its connection is gone: READ only takes the watches back */
     void (*fired)(struct os_msg *m, void *owner); /* of notify, at home */

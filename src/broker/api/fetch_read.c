@@ -6,7 +6,7 @@
 #include "api/fetch_int.h"
 #include "replica/throttle.h"
 #include "host/hosted.h"
-#include "part/read.h"
+#include "part/remote.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,6 +60,16 @@ static bool held_back(const struct broker *b, const struct part *p, int32_t repl
     return replica >= 0 && throttle_holds(b, p, THROTTLE_LEADER, &until_ns) && !isr_has(p->isr, replica);
 }
 
+/* Followers copy only local records, and an empty one may skip those that are uploaded (KIP-1023). */
+static bool must_skip(const struct broker *b, struct part *p, const struct fetch_want *want)
+{
+    if (!part_tiered(p) || want->offset < log_start_offset(p->log)) return false;
+    if (part_is_remote(p, want->offset)) return true;
+    bool skips = conf_bool(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) ||
+                 conf_source(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) == CONF_SOURCE_DEFAULT;
+    return skips && want->last_epoch < 0 && p->home->remote->copied_end(p) > want->offset;
+}
+
 static void drop_range(struct fetch_part *x)
 {
     if (x->range.seg) log_seg_put(x->range.seg);
@@ -80,11 +90,14 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
     x->diverging.end_offset = -1;
     x->high_watermark = x->last_stable = x->log_start = -1;
     x->nearer = -1;
+    x->remote = x->pending = false;
     x->err =
         hosted_part(b, x->topic_id, x->want->index, x->want->leader_epoch < 0 ? -1 : x->want->leader_epoch,
                     f->replica >= 0 || f->r->version < FETCH_FROM_FOLLOWERS, &p);
     if (x->err) return;
     x->err = f->replica < 0 && p->cfg.hidden ? ERR_REPLICA_NOT_AVAILABLE : check_last_epoch(x, p);
+    if (x->err == 0 && f->replica >= 0 && x->diverging.epoch == -1 && must_skip(b, p, x->want))
+        x->err = ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     if (x->err) return;
     if (x->diverging.epoch == -1 && !held_back(b, p, f->replica)) {
         int64_t max = min_i64(x->want->max_bytes, fs->budget);
@@ -102,6 +115,10 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
             drop_range(x);
             return;
         }
+        x->remote = part_is_remote(p, read.offset);
+        x->pending = x->err == PART_PENDING;
+        x->arrivals = p->arrivals;
+        if (x->pending) x->err = 0;
         if (x->err && x->err != ERR_OFFSET_OUT_OF_RANGE) x->err = ERR_KAFKA_STORAGE_ERROR;
         if (x->err == 0 && x->range.seg && max < 0)
             x->err = ERR_UNKNOWN_SERVER_ERROR; /* Kafka has no error of its own for it */
@@ -304,7 +321,9 @@ void fetch_on_watch(struct os_msg *m, void *owner)
         if (x->shard != s->id) continue;
         struct part *p = parts_find(&s->broker->parts, x->topic_id, x->want->index);
         x->watch.fire = watch_fired;
-        x->watch.offset = x->seen; /* anything beyond what the read saw */
+        x->watch.offset = x->pending ? INT64_MAX : x->seen; /* anything beyond what the read saw */
+        x->watch.remote = x->pending;
+        x->watch.arrivals = x->arrivals;
         x->watch.follower = f->replica >= 0;
         x->watch.leader_epoch = x->leader_epoch;
         x->watch.place = x->after;

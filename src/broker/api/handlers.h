@@ -109,7 +109,8 @@
     X(IMPORT_RECORDS, api_import_records, 0, 0)                                                              \
     X(ALTER_MIRROR, api_alter_mirror, 0, 0)                                                                  \
     X(DESCRIBE_MIRRORS, api_describe_mirrors, 0, 0)                                                          \
-    X(MIRROR_STATUS, api_mirror_status, 0, 0)
+    X(MIRROR_STATUS, api_mirror_status, 0, 0)                                                                \
+    X(EXCHANGE_TIER_EVENTS, api_exchange_tier_events, 0, 0)
 
 #define X(KEY, fn, min, max) void fn(struct req *r);
 API_HANDLERS(X)

@@ -1,15 +1,17 @@
 /* ListOffsets: by time and by the special times -1 (end) -2 (start) -3 (newest timestamp) -4 (local start) -5
- * (tiered). */
+ * (last uploaded) -6 (next to upload). */
 #include "api/handlers.h"
 #include "api/seen.h"
 #include "host/hosted.h"
 #include "kp/list_offsets.h"
 #include "part/lookup.h"
-#include "part/read.h"
+#include "part/remote.h"
 
 #include <stdlib.h>
 
 #define REPLICA_DEBUG (-2) /* may ask a follower */
+#define LOOK_AGAIN_MS 500
+#define WAIT_MS_MAX 3600000
 
 enum {
     TIME_LATEST = -1,
@@ -24,6 +26,8 @@ struct lo;
 struct lo_part {
     struct os_msg msg;
     struct log_warm warm;
+    struct part_watch watch; /* while the remote store is searched */
+    struct timer timer;
     struct lo *lo;
     struct uuid topic_id;
     const struct kp_list_offsets_request_partition *in;
@@ -34,6 +38,7 @@ struct lo {
     struct kp_list_offsets_request in;
     struct kp_list_offsets_response out;
     int waiting;
+    int64_t deadline_ns; /* of remote lookups */
 };
 
 static void home(struct os_msg *m, void *owner)
@@ -43,13 +48,21 @@ static void home(struct os_msg *m, void *owner)
     if (--lo->waiting == 0) API_REPLY(lo->r, list_offsets, &lo->out);
 }
 
+static void lookup_tiered(struct part *p, int64_t which, struct kp_list_offsets_response_partition *o)
+{
+    struct log *l = p->log;
+    int64_t end = part_tiered(p) ? p->home->remote->copied_end(p) : -1, start = log_start_offset(l);
+    if (end >= 0) o->offset = which == TIME_LATEST_TIERED ? end - 1 : max_i64(end, start);
+    else if (which == TIME_LATEST_TIERED || !part_tiered(p) || part_is_remote(p, start)) o->offset = -1;
+    else o->offset = start;
+    if (o->offset >= 0) o->leader_epoch = log_epoch_of(l, o->offset);
+}
+
 static int lookup(struct part *p, const struct lo_part *x, bool committed)
 {
     struct kp_list_offsets_response_partition *o = x->out;
     struct log *l = p->log;
-    struct log_range range;
     int64_t t = x->in->timestamp, end = committed ? part_last_stable_offset(p) : p->high_watermark;
-    int rc = 0;
     o->timestamp = -1;
     o->leader_epoch = -1;
     switch (t) {
@@ -66,19 +79,14 @@ static int lookup(struct part *p, const struct lo_part *x, bool committed)
         return 0;
     case TIME_LATEST_TIERED:
     case TIME_EARLIEST_PENDING_UPLOAD:
-        o->offset = -1;
-        return 0; /* nothing is tiered */
-    case TIME_MAX:
-        rc = log_find_max_time(l, &t, &range);
-        break;
+        lookup_tiered(p, t, o);
+        return 0;
     default:
-        rc = log_find_time(l, t, &range);
         break;
     }
     o->offset = -1;
-    if (rc || !range.seg) return rc;
-    rc = lookup_time_in_batch(p, &range, t, &o->offset, &o->timestamp);
-    log_seg_put(range.seg);
+    int rc = t == TIME_MAX ? lookup_max_time(p, &o->offset, &o->timestamp)
+                           : lookup_time(p, t, &o->offset, &o->timestamp);
     if (rc == 0 && o->offset >= end) {
         o->offset = -1;
         o->timestamp = -1;
@@ -91,6 +99,32 @@ static void visit(struct os_msg *m, void *owner);
 static void visit_again(struct log_warm *w, void *owner)
 {
     visit(&CONTAINER_OF(w, struct lo_part, warm)->msg, owner);
+}
+
+static void waited(struct timer *t, struct shard *s)
+{
+    struct lo_part *x = CONTAINER_OF(t, struct lo_part, timer);
+    part_unwatch(&x->watch);
+    visit(&x->msg, s);
+}
+
+static void arrived(struct part_watch *w, struct shard *s)
+{
+    timer_set_ms(s, &CONTAINER_OF(w, struct lo_part, watch)->timer, 0);
+}
+
+static void await_download(struct lo_part *x, struct part *p, struct shard *s)
+{
+    x->watch = (struct part_watch){.offset = INT64_MAX,
+                                   .leader_epoch = p->leader_epoch,
+                                   .remote = true,
+                                   .arrivals = p->arrivals,
+                                   .fire = arrived};
+    list_init(&x->watch.link);
+    x->timer.fire = waited;
+    timer_set(s, &x->timer,
+              min_i64(x->lo->deadline_ns, os_mono_ns(s->os) + (int64_t)LOOK_AGAIN_MS * 1000000));
+    (void)!part_watch(p, &x->watch);
 }
 
 static void visit(struct os_msg *m, void *owner)
@@ -112,6 +146,11 @@ static void visit(struct os_msg *m, void *owner)
         log_warm(p->log, &x->warm);
         return;
     }
+    if (rc == PART_PENDING && os_mono_ns(s->os) < x->lo->deadline_ns) {
+        await_download(x, p, s);
+        return;
+    }
+    if (rc == PART_PENDING) rc = ERR_REQUEST_TIMED_OUT;
     if (rc) {
         x->out->offset = x->out->timestamp = -1;
         x->out->error_code = err_kafka(rc);
@@ -159,6 +198,9 @@ void api_list_offsets(struct req *r)
         fail(lo, ERR_UNKNOWN_SERVER_ERROR);
         return;
     }
+    int64_t wait_ms = lo->in.timeout_ms > 0 ? lo->in.timeout_ms
+                                            : conf_i64(&b->conf, CONF_REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS);
+    lo->deadline_ns = os_mono_ns(b->shard->os) + min_i64(wait_ms, WAIT_MS_MAX) * 1000000;
     struct asked q;
     size_t n = 0;
     for (int32_t i = 0; i < lo->in.topics_n; i++) n += (size_t)lo->in.topics[i].partitions_n;

@@ -146,7 +146,8 @@
     X(DESCRIBE_MIRRORS, DESCRIBE, CLUSTER)                                                                   \
     X(DESCRIBE_MIRRORS, ALTER, CLUSTER) /* to have it compared with its source first */                      \
     X(MIRROR_STATUS, DESCRIBE, CLUSTER)                                                                      \
-    X(MIRROR_STATUS, CLUSTER_ACTION, CLUSTER) /* to commit offsets */
+    X(MIRROR_STATUS, CLUSTER_ACTION, CLUSTER) /* to commit offsets */                                        \
+    X(EXCHANGE_TIER_EVENTS, CLUSTER_ACTION, CLUSTER)
 
 /* Whether who sent r may do this. A refusal is told to the log of access. */
 bool api_authorize(struct req *r, enum acl_operation operation, enum acl_resource type, struct slice name);

@@ -52,7 +52,8 @@ static bool cp_add(struct broker *b, struct strbuf *text, int *lines)
     bool cuts = false;
     MAP_FOREACH(it, struct part, p, &b->parts.map)
     {
-        bool files_say = log_segment(p->log, 0)->base_offset == log_start_offset(p->log),
+        bool files_say = log_segment(p->log, 0)->base_offset == log_start_offset(p->log) &&
+                         !log_config(p->log)->tiered,
              cut = p->cut_offset >= 0;
         p->claiming = log_recovery_point(p->log);
         if (cut) p->claiming = min_i64(p->claiming, p->cut_offset);

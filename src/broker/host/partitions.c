@@ -238,7 +238,8 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
     if (before) unopened_free(before);
     /* What is committed of a log with replicas only they know; this node remembers how far it was. */
     if (t->parts[index].replicas_n > 1)
-        p->high_watermark = max_i64(log_start_offset(p->log), min_i64(u.high_watermark, p->high_watermark));
+        p->high_watermark =
+            max_i64(log_local_start_offset(p->log), min_i64(u.high_watermark, p->high_watermark));
     struct uuid told = image_dir(&t->parts[index], b->node->id);
     bool moved = t->parts[index].dirs && !uuid_eq(told, b->node->dirs[u.dir].id) && !uuid_eq(told, DIR_LOST);
     if (moved && !conf_alone(&b->conf)) moves_tell(b, t->id, index, u.dir, NULL);

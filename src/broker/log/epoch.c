@@ -52,11 +52,24 @@ void log_trim_epochs(struct log *l, int64_t start_offset)
     l->epochs_dirty = true;
 }
 
+const struct log_epoch *log_epochs(const struct log *l, int *n)
+{
+    *n = l->epochs_n;
+    return l->epochs;
+}
+
+void log_epochs_below(const struct log *l, int64_t offset, struct strbuf *out)
+{
+    int n = l->epochs_n;
+    while (n > 0 && l->epochs[n - 1].start_offset >= offset) n--;
+    strbuf_printf(out, "0\n%d\n", n);
+    for (int i = 0; i < n; i++)
+        strbuf_printf(out, "%d %lld\n", l->epochs[i].epoch, (long long)l->epochs[i].start_offset);
+}
+
 void log_epochs_take(struct log *l, struct strbuf *out)
 {
-    strbuf_printf(out, "0\n%d\n", l->epochs_n);
-    for (int i = 0; i < l->epochs_n; i++)
-        strbuf_printf(out, "%d %lld\n", l->epochs[i].epoch, (long long)l->epochs[i].start_offset);
+    log_epochs_below(l, INT64_MAX, out);
     l->epochs_dirty = false;
 }
 

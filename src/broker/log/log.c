@@ -242,6 +242,20 @@ struct log_seg *log_replace(struct log *l, int at, int n)
     return l->segs[at] = log_seg_alloc(l, base);
 }
 
+int log_drop_below(struct log *l, int64_t offset)
+{
+    int n = 0;
+    if (l->faulted) return ERR_IO;
+    while (n + 1 < l->segs_n && l->segs[n + 1]->base_offset <= offset) n++;
+    return n ? drop_segs(l, n) : 0;
+}
+
+void log_lower_start(struct log *l, int64_t offset)
+{
+    ASSERT(l->cfg.tiered && offset >= 0);
+    l->start_offset = min_i64(l->start_offset, offset);
+}
+
 int log_advance_start(struct log *l, int64_t offset, int64_t now_ms)
 {
     ASSERT(offset <= l->end_offset);
@@ -249,10 +263,8 @@ int log_advance_start(struct log *l, int64_t offset, int64_t now_ms)
     if (rc || offset <= l->start_offset) return rc;
     if (offset == l->end_offset && (rc = log_roll(l, now_ms)) != 0) return rc;
     l->start_offset = offset;
-    int n = 0;
-    while (n + 1 < l->segs_n && l->segs[n + 1]->base_offset <= offset) n++;
     log_trim_epochs(l, offset);
-    return n ? drop_segs(l, n) : 0;
+    return l->cfg.tiered ? 0 : log_drop_below(l, offset);
 }
 
 int log_skip_to(struct log *l, int64_t offset, int64_t now_ms)
@@ -267,6 +279,7 @@ int log_skip_to(struct log *l, int64_t offset, int64_t now_ms)
         return rc;
     }
     rc = log_advance_start(l, offset, now_ms);
+    if (rc == 0 && l->cfg.tiered) rc = log_drop_below(l, offset);
     log_cut_epochs(l, offset);
     return rc;
 }
@@ -278,20 +291,20 @@ int64_t log_bytes(const struct log *l)
     return n;
 }
 
-/* The time of the newest record of a segment, the file's own where it is not known. */
-static int64_t newest_time(struct log *l, const struct log_seg *s, int64_t now_ms)
+int64_t log_seg_newest_time(struct log_seg *s, int64_t now_ms, bool past)
 {
     struct os_stat st;
     char path[LOG_PATH_MAX];
-    if (s->max_time_ms >= 0) return s->max_time_ms;
-    log_path(l, s->base_offset, "log", path, sizeof path);
-    return os_stat(l->os, path, &st) == 0 ? st.mtime_ms : now_ms;
+    if (s->max_time_ms >= 0 && !(past && s->max_time_ms > now_ms)) return s->max_time_ms;
+    log_path(s->log, s->base_offset, "log", path, sizeof path);
+    return os_stat(s->os, path, &st) == 0 ? st.mtime_ms : now_ms;
 }
 
 static bool is_old(struct log *l, struct log_seg *s, int64_t now_ms)
 {
-    if (l->cfg.retention_ms < 0 || now_ms - newest_time(l, s, now_ms) <= l->cfg.retention_ms) return false;
-    return log_check_max_time(l, s) && now_ms - newest_time(l, s, now_ms) > l->cfg.retention_ms;
+    if (l->cfg.retention_ms < 0 || now_ms - log_seg_newest_time(s, now_ms, false) <= l->cfg.retention_ms)
+        return false;
+    return log_check_max_time(l, s) && now_ms - log_seg_newest_time(s, now_ms, false) > l->cfg.retention_ms;
 }
 
 int log_retain(struct log *l, int64_t now_ms, int64_t high_watermark)
@@ -381,7 +394,8 @@ void log_check(const struct log *l)
     if (l->faulted) return;
     ASSERT((l->pending_bytes > 0) == (l->flushed_offset < l->end_offset) &&
            (l->pending_bytes > 0) == (l->iov_n > 0));
-    ASSERT(l->segs[0]->base_offset <= l->start_offset && log_active(l)->base_offset <= l->end_offset);
+    ASSERT(l->cfg.tiered || l->segs[0]->base_offset <= l->start_offset);
+    ASSERT(log_active(l)->base_offset <= l->end_offset);
     for (int i = 0; i < l->segs_n; i++) {
         const struct log_seg *s = l->segs[i];
         ASSERT(!s->doomed && s->log == l && s->refs >= 0 && (s->fd >= 0) == list_linked(&s->lru));

@@ -17,6 +17,9 @@ struct log_cfg {
     int64_t retention_ms, retention_bytes;
     bool clean_delete, clean_compact;
     int64_t file_delete_delay_ms;
+    /* Its first records may be in a remote store only, so the start offset can lie below the first segment.
+     * Segments are then removed by log_drop_below alone. */
+    bool tiered;
     bool owner_syncs_cuts; /* see log_cut_unsynced; otherwise the log syncs such a cut itself, blocking */
 };
 
@@ -55,6 +58,7 @@ struct log_seg {
     struct os *os;
     struct log_files *files;
     bool doomed; /* deleted: freed when refs drop to 0 */
+    bool cached; /* a piece of a remote segment, in a file without a name (part/remote.h) */
 };
 
 /* A transaction and how far records are decided once its marker, at last_offset, is there. */
@@ -99,6 +103,8 @@ struct log_peek_bad {
 typedef int log_peek_cb(void *arg, const uint8_t *batch, const struct batch_head *h);
 int log_peek(struct os *os, const char *dir, int64_t from, log_peek_cb *cb, void *arg, int64_t *start_offset,
              int64_t *end_offset, struct log_peek_bad *bad) MUST_USE;
+/* After log_wipe: makes log_open find an empty log at offset, whose earlier records had these epochs. */
+int log_plant(struct os *os, const char *dir, int64_t offset, struct slice epochs_file) MUST_USE;
 /* Removes the segments and epochs of a directory, so that log_open begins at start_offset. Blocking. */
 int log_wipe(struct os *os, const char *dir) MUST_USE;
 /* Writes the index entries of the active segment, without syncing: a start after a crash begins there. The
@@ -143,7 +149,8 @@ int32_t log_last_epoch(const struct log *l);
 /* Returns the log's directory, <log.dir>/<topic>-<partition>. The text lives as long as the log. */
 const char *log_directory(const struct log *l);
 const struct log_cfg *log_config(const struct log *l);
-/* Replaces the settings with a copy of cfg. They apply from the next append or retention check. */
+/* Replaces the settings with a copy of cfg. They apply from the next append or retention check. A log that
+ * is no longer tiered starts at its first segment. */
 void log_configure(struct log *l, const struct log_cfg *cfg);
 /* Returns the number of segments, which is at least 1. */
 int log_segments_n(const struct log *l);
@@ -240,6 +247,7 @@ struct log_warm {
     struct os_job job;
     struct os *os;
     char *path;
+    struct log_seg *seg; /* instead of a path; referenced */
     int64_t pos, n;
     int tries;
     void (*again)(struct log_warm *w, void *owner);
@@ -260,11 +268,20 @@ void log_seg_put(struct log_seg *s);
 /* The batch with the first record at or after time; *out range covers that one batch. Empty if there is none.
  * What is not flushed is not looked at. */
 int log_find_time(struct log *l, int64_t time_ms, struct log_range *out) MUST_USE;
-/* The largest timestamp and the batch that holds it. */
+/* Returns the largest timestamp, or -1. */
+int64_t log_max_time(const struct log *l);
+/* The same with the batch that holds it. */
 int log_find_max_time(struct log *l, int64_t *time_ms, struct log_range *out) MUST_USE;
 
 /* New log start; whole segments below it are removed (the active one rolls if all of it is below). */
 int log_advance_start(struct log *l, int64_t offset, int64_t now_ms) MUST_USE;
+/* Of a tiered log: removes the sealed segments that end at or below offset. The start offset stays. */
+int log_drop_below(struct log *l, int64_t offset) MUST_USE;
+/* Of a tiered log: makes earlier records, which the remote store has, part of it again. */
+void log_lower_start(struct log *l, int64_t offset);
+/* Returns the time of a segment's newest record. It is the file's own if the records have none, or with
+ * `past`, if theirs lies in the future. */
+int64_t log_seg_newest_time(struct log_seg *s, int64_t now_ms, bool past);
 /* Empties the log, and restarts it at an offset beyond its end. That is durable after the next sync. After an
  * error, log_end_offset tells whether it has happened. */
 int log_skip_to(struct log *l, int64_t offset, int64_t now_ms) MUST_USE;
@@ -280,5 +297,13 @@ int64_t log_recovery_point(const struct log *l);
 /* End offset of an epoch (KIP-101/279): *epoch_out is the largest known epoch <= epoch, -1/-1 if unknown. */
 void log_end_of_epoch(const struct log *l, int32_t epoch, int32_t *epoch_out, int64_t *end_offset);
 int32_t log_epoch_of(const struct log *l, int64_t offset);
+struct log_epoch {
+    int32_t epoch;
+    int64_t start_offset;
+};
+/* Returns the epochs, oldest first. They are valid until the log changes. */
+const struct log_epoch *log_epochs(const struct log *l, int *n);
+/* Adds the text of an epoch checkpoint with the epochs that begin below offset. */
+void log_epochs_below(const struct log *l, int64_t offset, struct strbuf *out);
 
 #endif

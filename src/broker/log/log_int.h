@@ -3,11 +3,6 @@
 
 #include "log/log.h"
 
-struct log_epoch {
-    int32_t epoch;
-    int64_t start_offset;
-};
-
 struct log {
     struct os *os;
     struct log_files *files;
@@ -52,6 +47,7 @@ struct log {
     struct {
         int64_t base_offset;
         const char *suffix;
+        struct log_seg *cached; /* instead of those two */
         int64_t pos, n;
     } cold;
 };

@@ -233,11 +233,16 @@ int log_find_time(struct log *l, int64_t time_ms, struct log_range *out)
     return rc;
 }
 
-int log_find_max_time(struct log *l, int64_t *time_ms, struct log_range *out)
+int64_t log_max_time(const struct log *l)
 {
     int64_t best = -1;
     for (int i = 0; i < l->segs_n; i++) best = max_i64(best, l->segs[i]->size ? l->segs[i]->max_time_ms : -1);
-    *time_ms = best;
+    return best;
+}
+
+int log_find_max_time(struct log *l, int64_t *time_ms, struct log_range *out)
+{
+    int64_t best = *time_ms = log_max_time(l);
     *out = (struct log_range){0};
     return best < 0 ? 0 : log_find_time(l, best, out);
 }

@@ -433,7 +433,8 @@ static int open_listed(struct log *l, struct listing *x, struct log_open_opts *o
     if (l->epochs_missed < (o->clean ? next : o->recovery_point) && (rc = rebuild_epochs(l)) != 0) return rc;
     settle_tails(l);
     l->end_offset = next;
-    l->start_offset = max_i64(x->logs.v[0], min_i64(o->start_offset, next));
+    /* Where a tiered log starts is for its leader to find out, if no checkpoint says it. */
+    l->start_offset = max_i64(l->cfg.tiered ? 0 : x->logs.v[0], min_i64(o->start_offset, next));
     /* An epoch without a record here would have the leader cut what it does not have, over and over. */
     log_cut_epochs(l, next);
     return 0;
@@ -550,6 +551,21 @@ int log_peek(struct os *os, const char *dir, int64_t from, log_peek_cb *cb, void
     i64s_fini(&x.txns);
     log_free(l);
     return rc ? rc : peek.rc;
+}
+
+int log_plant(struct os *os, const char *dir, int64_t offset, struct slice epochs_file)
+{
+    static const char *const suffixes[] = {"index", "timeindex", "log"};
+    char path[LOG_PATH_MAX];
+    snprintf(path, sizeof path, "%s/" LOG_EPOCHS_FILE, dir);
+    int rc = os_write_file_atomic(os, path, epochs_file.p, epochs_file.n);
+    for (size_t i = 0; i < NELEMS(suffixes) && rc == 0; i++) {
+        snprintf(path, sizeof path, "%s/%020lld.%s", dir, (long long)offset, suffixes[i]);
+        rc = os_open(os, path, OS_WRITE | OS_CREATE);
+        if (rc >= 0) os_close(os, rc);
+        rc = rc < 0 ? rc : 0;
+    }
+    return rc;
 }
 
 static int wipe_file(void *arg, const char *name, bool is_dir)

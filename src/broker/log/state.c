@@ -40,6 +40,9 @@ const struct log_cfg *log_config(const struct log *l)
 void log_configure(struct log *l, const struct log_cfg *cfg)
 {
     l->cfg = *cfg;
+    if (cfg->tiered || l->start_offset >= l->segs[0]->base_offset) return;
+    l->start_offset = l->segs[0]->base_offset;
+    log_trim_epochs(l, l->start_offset);
 }
 int log_segments_n(const struct log *l)
 {

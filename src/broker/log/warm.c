@@ -17,6 +17,7 @@ ssize_t log_pread(struct log_seg *s, const char *suffix, int fd, void *p, size_t
         if (r == ERR_BUSY) {
             l->cold.base_offset = s->base_offset;
             l->cold.suffix = suffix;
+            l->cold.cached = s->cached ? s : NULL;
             l->cold.pos = pos + (int64_t)got;
             l->cold.n = (int64_t)(n - got);
         }
@@ -40,7 +41,7 @@ void log_warm_instead(struct log *l, int64_t pos, int64_t bytes)
 static void warm_run(struct os_job *j)
 {
     struct log_warm *w = CONTAINER_OF(j, struct log_warm, job);
-    int fd = os_open(w->os, w->path, OS_READ);
+    int fd = w->seg ? w->seg->fd : os_open(w->os, w->path, OS_READ);
     if (fd < 0) return; /* removed meanwhile, or out of files: the next try says so */
     void *scratch = xmalloc(WARM_BYTES);
     ssize_t r = 1;
@@ -48,7 +49,7 @@ static void warm_run(struct os_job *j)
         r = os_pread(w->os, fd, scratch, WARM_BYTES, w->pos + at);
     if (r < 0) w->tries = INT16_MAX; /* the look-up meets the error itself */
     free(scratch);
-    os_close(w->os, fd);
+    if (!w->seg) os_close(w->os, fd);
 }
 
 static void warm_done(struct os_job *j, void *owner)
@@ -56,6 +57,7 @@ static void warm_done(struct os_job *j, void *owner)
     struct log_warm *w = CONTAINER_OF(j, struct log_warm, job);
     free(w->path);
     w->path = NULL;
+    if (w->seg) log_seg_put(w->seg);
     w->again(w, owner);
 }
 
@@ -65,6 +67,8 @@ void log_warm(struct log *l, struct log_warm *w)
     log_path(l, l->cold.base_offset, l->cold.suffix, path, sizeof path);
     w->os = l->os;
     w->path = xstrdup(path);
+    w->seg = l->cold.cached;
+    if (w->seg) log_seg_get(w->seg);
     w->pos = l->cold.pos;
     w->n = l->cold.n;
     w->tries++;

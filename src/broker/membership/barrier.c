@@ -91,6 +91,11 @@ struct barrier *barrier_pass(struct broker *b, void (*done)(void *arg, bool pass
     return x;
 }
 
+bool barrier_is_sure(const struct barrier *x)
+{
+    return x->passed && x->offset > 0;
+}
+
 void barrier_free(struct barrier *x)
 {
     if (!x) return;

@@ -11,6 +11,8 @@ struct barrier;
 /* From any shard of a node in a cluster. done runs on the same shard; `passed` is false after a few seconds
  * without success. */
 struct barrier *barrier_pass(struct broker *b, void (*done)(void *arg, bool passed), void *arg);
+/* In done: false if the controller would not tell this node its offset, so that nothing was waited for. */
+bool barrier_is_sure(const struct barrier *x);
 /* In done or later, or after all loops have ended. */
 void barrier_free(struct barrier *x);
 

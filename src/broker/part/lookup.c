@@ -1,4 +1,5 @@
 #include "part/lookup.h"
+#include "part/remote.h"
 
 #include <stdlib.h>
 
@@ -25,7 +26,8 @@ void lookup_batch_fini(struct lookup_batch *b)
     free(b->bytes);
 }
 
-int lookup_time_in_batch(const struct part *p, const struct log_range *range, int64_t time_ms,
+/* Releases the range. */
+static int time_in_batch(const struct part *p, const struct log_range *range, int64_t time_ms,
                          int64_t *offset, int64_t *found_ms)
 {
     struct lookup_batch b;
@@ -39,5 +41,26 @@ int lookup_time_in_batch(const struct part *p, const struct log_range *range, in
     }
     if (rc == 0) rc = b.records.err;
     lookup_batch_fini(&b);
+    log_seg_put(range->seg);
     return rc;
+}
+
+int lookup_time(struct part *p, int64_t time_ms, int64_t *offset, int64_t *found_ms)
+{
+    struct log_range range;
+    int64_t remote = -1;
+    int rc = part_is_remote(p, log_start_offset(p->log))
+                 ? p->home->remote->find_time(p, time_ms, &remote, found_ms)
+                 : 0;
+    if (remote >= 0) *offset = remote;
+    if (rc || remote >= 0) return rc;
+    rc = log_find_time(p->log, time_ms, &range);
+    return rc || !range.seg ? rc : time_in_batch(p, &range, time_ms, offset, found_ms);
+}
+
+int lookup_max_time(struct part *p, int64_t *offset, int64_t *found_ms)
+{
+    int64_t time_ms = part_is_remote(p, log_start_offset(p->log)) ? p->home->remote->max_time(p) : -1;
+    time_ms = max_i64(time_ms, log_max_time(p->log));
+    return time_ms < 0 && !part_tiered(p) ? 0 : lookup_time(p, max_i64(time_ms, 0), offset, found_ms);
 }

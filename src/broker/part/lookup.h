@@ -13,8 +13,9 @@ struct lookup_batch {
 /* Reads and decompresses the batch that range covers. lookup_batch_fini is due after an error, too. */
 int lookup_batch_init(struct lookup_batch *b, const struct part *p, const struct log_range *range) MUST_USE;
 void lookup_batch_fini(struct lookup_batch *b);
-/* The first record of that batch at or after a time. Without one, offset and found_ms stay unchanged. */
-int lookup_time_in_batch(const struct part *p, const struct log_range *range, int64_t time_ms,
-                         int64_t *offset, int64_t *found_ms) MUST_USE;
+/* The first record at or after a time, local or remote. Without one, offset and found_ms stay unchanged. */
+int lookup_time(struct part *p, int64_t time_ms, int64_t *offset, int64_t *found_ms) MUST_USE;
+/* The same for the largest timestamp. */
+int lookup_max_time(struct part *p, int64_t *offset, int64_t *found_ms) MUST_USE;
 
 #endif

@@ -18,6 +18,7 @@
 #include "log/txn_index.h"
 #include "part/dir.h"
 #include "part/import.h"
+#include "part/remote.h"
 #include "part/snapshot.h"
 #include "part/validate.h"
 
@@ -68,8 +69,9 @@ bool parts_idle(const struct parts *ps)
     return list_empty(&ps->dirty);
 }
 
-static void log_cfg_of(const struct conf_topic *t, struct log_cfg *c)
+static void log_cfg_of(const struct part *p, struct log_cfg *c)
 {
+    const struct conf_topic *t = &p->cfg;
     *c = (struct log_cfg){
         .segment_bytes = t->segment_bytes,
         /* What max.compaction.lag.ms makes due must not stay in the active segment. */
@@ -84,6 +86,7 @@ static void log_cfg_of(const struct conf_topic *t, struct log_cfg *c)
         .clean_delete = t->cleanup_delete,
         .clean_compact = t->cleanup_compact,
         .file_delete_delay_ms = t->file_delete_delay_ms,
+        .tiered = part_tiered(p),
         .owner_syncs_cuts = true,
     };
 }
@@ -106,7 +109,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     p->leader_epoch = leader_epoch;
     p->leader = -1;
     p->role = PART_LEADER;
-    p->clean_offset = p->cut_offset = p->reopen_offset = -1;
+    p->clean_offset = p->cut_offset = p->reopen_offset = p->leader_start_offset = -1;
     p->claimed = p->claiming = o->recovery_point;
     producers_init(&p->producers);
     list_init(&p->in_dirty);
@@ -122,7 +125,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     list_init(&p->watches);
     list_init(&p->held);
     snprintf(path, sizeof path, "%s/%s-%d", root, topic, index);
-    log_cfg_of(cfg, &lc);
+    log_cfg_of(p, &lc);
     bool marked;
     int rc = part_dir_claim(ps->shard->os, path, topic_id, &marked);
     if (rc == 0) rc = part_open_log(p, path, &lc, o);
@@ -153,8 +156,13 @@ void part_configure(struct part *p, const struct conf_topic *cfg)
     p->cfg = *cfg;
     producers_set_own_epoch(&p->producers, part_own_epoch(p));
     struct log_cfg log_cfg = *log_config(p->log);
-    log_cfg_of(cfg, &log_cfg);
+    log_cfg_of(p, &log_cfg);
+    bool was_tiered = log_config(p->log)->tiered;
     log_configure(p->log, &log_cfg);
+    if (was_tiered && !log_cfg.tiered && !log_faulted(p->log)) {
+        (void)part_failed(p, log_drop_below(p->log, log_start_offset(p->log)), "retention");
+        part_remote_arrived(p);
+    }
     part_flush_schedule(p);
 }
 
@@ -206,6 +214,7 @@ static bool is_due(const struct part *p, const struct part_watch *w)
 {
     int64_t now = w->follower ? log_flushed_offset(p->log) : p->high_watermark;
     if (w->leader_epoch != p->leader_epoch || p->doomed || log_faulted(p->log)) return true;
+    if (w->remote && w->arrivals != p->arrivals) return true;
     return w->offset < now && log_bytes_after(p->log, w->place) >= w->least_bytes;
 }
 void part_fire_watches(struct part *p)
@@ -217,6 +226,12 @@ void part_fire_watches(struct part *p)
         list_remove(l);
         w->fire(w, p->home->shard);
     }
+}
+
+void part_remote_arrived(struct part *p)
+{
+    p->arrivals++;
+    part_fire_watches(p);
 }
 
 int part_settle(struct part *p)
@@ -493,6 +508,7 @@ void part_tick(struct part *p, int64_t now_ms, bool retain)
     if (part_abort_imported(p) && log_faulted(p->log)) return;
     part_look_at_replicas(p);
     producers_expire(&p->producers, now_ms, p->home->producer_expire_ms);
+    retain &= !part_tiered(p); /* tier/step.c sees to it */
     int n = retain && !p->cleaning && !p->move ? log_retain(p->log, now_ms, p->high_watermark) : 0;
     if (n > 0)
         logline(LOG_INFO, log_directory(p->log),

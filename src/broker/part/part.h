@@ -96,6 +96,10 @@ struct part {
     bool committing; /* a round has it */
     int64_t gap_end; /* offsets were skipped below this one; the journal cannot restore across a gap */
 
+    /* ---- tiered storage (remote.h) ---- */
+    uint32_t arrivals;           /* counts the downloads that have ended */
+    int64_t leader_start_offset; /* of a follower: as of the last fetch in this epoch, or -1 */
+
     /* ---- compaction, moves, scrub (cleaner.h, mover.h, scrub.h) ---- */
     int64_t clean_offset; /* compacted below; -1: not known */
     bool cleaning;        /* the cleaner works on it: retention waits */
@@ -133,6 +137,7 @@ struct parts {
     /* p cannot be written, for good or until there is room, or it can be again: other replicas may go on
      * meanwhile. Called as often as that is seen. NULL: there are none. */
     void (*writable_changed)(struct part *p);
+    const struct part_remote *remote; /* NULL: the broker has no remote store */
     /* Syncs under way, and partitions that wait for one: first those whose answers need it. */
     int syncs_n, syncs_max;
     struct list syncs_asked, syncs_idle;
@@ -210,6 +215,8 @@ struct part_watch {
     int64_t least_bytes;
     int32_t leader_epoch;
     bool follower; /* it waits for everything that is written */
+    bool remote;   /* it also fires when part.arrivals is no longer this: */
+    uint32_t arrivals;
     void (*fire)(struct part_watch *w, struct shard *s);
 };
 

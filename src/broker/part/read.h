@@ -38,8 +38,11 @@ struct part_read {
  * log_seg_put; it is NULL if there is nothing to read, and after an error. While the shard is short of file
  * descriptors, only a read with at_least_one returns batches.
  *
- * Returns ERR_OFFSET_OUT_OF_RANGE, ERR_CORRUPT_MESSAGE for damaged data, ERR_BUSY, or an I/O error. */
+ * Returns ERR_OFFSET_OUT_OF_RANGE, ERR_CORRUPT_MESSAGE for damaged data, ERR_BUSY, an I/O error, or one of
+ * part/remote.h. */
 int part_read(struct part *p, const struct part_read *r, struct log_range *out) MUST_USE;
+/* As log_aborted, for local and remote records. */
+int part_aborted(struct part *p, int64_t from, int64_t to, struct aborted_txns *out) MUST_USE;
 
 /* Ends a read whose result is rc. Fences any damage that it met, and logs the first failure of a series and
  * the recovery from it. */

@@ -11,6 +11,7 @@
 #include "base/grow.h"
 #include "base/logline.h"
 #include "log/txn_index.h"
+#include "part/remote.h"
 #include "part/snapshot.h"
 
 #include <stdlib.h>
@@ -152,6 +153,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         free(p->isr);
         p->isr = NULL;
     }
+    if (new_epoch) p->leader_start_offset = -1;
     p->leader = d->leader;
     p->leader_epoch = d->leader_epoch;
     p->cut_offset = -1; /* another leader may want another cut, or none */
@@ -332,7 +334,8 @@ int part_truncate(struct part *p, int64_t offset)
     ASSERT(!part_leads(p) || part_own_epoch(p));
     if (is_claimed(p, offset) || files_busy(p)) return ERR_BUSY;
     int64_t from = log_end_offset(l);
-    if (offset < log_local_start_offset(l)) return part_restart_at(p, offset);
+    /* An empty log at a remote offset would have lost its start, its epochs and its producers. */
+    if (offset < log_local_start_offset(l)) return part_restart_at(p, min_i64(offset, log_start_offset(l)));
     /* Only an import cuts committed records. Compaction may have dropped older values in their favor. */
     if (p->cfg.importing && offset < p->clean_offset) return part_restart_at(p, log_local_start_offset(l));
     int rc = log_close(l, false);
@@ -345,7 +348,7 @@ int part_truncate(struct part *p, int64_t offset)
     return rc;
 }
 
-int part_restart_at(struct part *p, int64_t offset)
+static int wipe(struct part *p, int64_t offset)
 {
     ASSERT(!part_leads(p) || part_own_epoch(p));
     if (is_claimed(p, offset) || files_busy(p)) return ERR_BUSY;
@@ -354,11 +357,35 @@ int part_restart_at(struct part *p, int64_t offset)
     log_reset_offsets(p->log, offset);
     if (part_own_epoch(p)) p->clean_offset = -1;
     p->high_watermark = offset;
-    if ((rc = log_wipe(p->home->shard->os, log_directory(p->log))) != 0)
-        return interrupted(p, offset, true, rc);
-    if ((rc = reopen(p, offset)) != 0) return rc;
+    rc = log_wipe(p->home->shard->os, log_directory(p->log));
+    return rc ? interrupted(p, offset, true, rc) : 0;
+}
+
+int part_restart_at(struct part *p, int64_t offset)
+{
+    int rc = wipe(p, offset);
+    if (rc || (rc = reopen(p, offset)) != 0) return rc;
     p->high_watermark = offset;
     logline(LOG_INFO, log_directory(p->log),
             "restarting the log at offset %lld, the leader's log start offset", (long long)offset);
+    return 0;
+}
+
+int part_restart_tiered(struct part *p, int64_t offset, struct slice epochs, struct slice producers)
+{
+    struct os *os = p->home->shard->os;
+    int64_t start = log_start_offset(p->log);
+    char path[4200];
+    ASSERT(offset > log_end_offset(p->log));
+    int rc = wipe(p, start);
+    if (rc) return rc;
+    part_snapshot_path(log_directory(p->log), offset, path, sizeof path);
+    rc = os_write_file_atomic(os, path, producers.p, producers.n);
+    if (rc == 0) rc = log_plant(os, log_directory(p->log), offset, epochs);
+    if (rc) return interrupted(p, start, true, rc);
+    if ((rc = reopen(p, offset)) != 0) return rc;
+    p->high_watermark = offset;
+    logline(LOG_INFO, log_directory(p->log), "restarting the log at offset %lld; earlier records are remote",
+            (long long)offset);
     return 0;
 }

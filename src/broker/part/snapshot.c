@@ -59,6 +59,56 @@ int part_snapshot(struct part *p, int64_t at)
     return rc == ERR_NOENT ? 0 : rc;
 }
 
+/* ---- for tiered storage ---- */
+#define SNAPSHOT_BYTES_MAX (256 << 20)
+
+struct rebuild {
+    struct producers producers;
+    int64_t to;
+};
+static int rebuild_batch(void *arg, const uint8_t *batch, const struct batch_head *h)
+{
+    struct rebuild *x = arg;
+    struct aborted_txn aborted;
+    if (h->base_offset >= x->to) return ERR_EOF;
+    (void)!producers_note(&x->producers, batch, h, &aborted);
+    producers_committed(&x->producers, INT64_MAX);
+    return h->last_offset + 1 >= x->to ? ERR_EOF : 0;
+}
+
+int part_snapshot_get(struct os *os, const char *dir, const struct i64s *bases, int32_t own_epoch,
+                      struct strbuf *out, bool *rebuilt)
+{
+    struct rebuild x = {.to = bases->v[bases->n - 1]};
+    int i = bases->n, rc = 0;
+    bool sound = false;
+    producers_init(&x.producers);
+    while (rc == 0 && !sound && i > 0) {
+        char path[4200];
+        part_snapshot_path(dir, bases->v[--i], path, sizeof path);
+        strbuf_reset(out);
+        rc = os_read_file(os, path, SNAPSHOT_BYTES_MAX, out);
+        sound = rc == 0 && producers_load(&x.producers, strbuf_slice(out)) == 0;
+        if (rc == ERR_NOENT || rc == ERR_FORMAT) rc = 0;
+        if (sound) break;
+        producers_fini(&x.producers);
+        producers_init(&x.producers);
+    }
+    *rebuilt = !sound || i < bases->n - 1;
+    if (rc == 0 && *rebuilt) {
+        struct log_peek_bad bad;
+        int64_t start, end;
+        producers_set_own_epoch(&x.producers, own_epoch);
+        rc = log_peek(os, dir, bases->v[i], rebuild_batch, &x, &start, &end, &bad);
+        if (rc == 0 && (bad.why || end < x.to)) rc = ERR_FORMAT;
+        if (rc == ERR_EOF) rc = 0;
+        strbuf_reset(out);
+        producers_save(&x.producers, out);
+    }
+    producers_fini(&x.producers);
+    return rc;
+}
+
 /* ---- opening ---- */
 static bool replay(void *arg, const uint8_t *batch, const struct batch_head *h, struct aborted_txn *aborted)
 {
@@ -71,6 +121,24 @@ static int note_file(void *arg, const char *name, bool is_dir)
     if (!is_dir && strspn(name, "0123456789") == 20 && strcmp(name + 20, ".snapshot") == 0)
         i64s_add(arg, strtoll(name, NULL, 10));
     return 0;
+}
+static int note_segment(void *arg, const char *name, bool is_dir)
+{
+    int64_t *first = arg;
+    if (!is_dir && strspn(name, "0123456789") == 20 && strcmp(name + 20, ".log") == 0)
+        *first = min_i64(*first, strtoll(name, NULL, 10));
+    return 0;
+}
+/* The snapshot where a tiered log's files begin was synced before the earlier ones went, and it may be all
+ * that knows of an open transaction. */
+static int64_t trusted_to(const struct log_cfg *cfg, const struct log_open_opts *o,
+                          const struct log_listing *listing)
+{
+    int64_t first = INT64_MAX;
+    if (o->clean) return INT64_MAX;
+    if (!cfg->tiered || log_listing_visit(listing, note_segment, &first) || first == INT64_MAX)
+        return o->recovery_point;
+    return max_i64(first, o->recovery_point);
 }
 static int list_snapshots(struct os *os, const char *dir, struct log_listing *listing, struct i64s *out)
 {
@@ -102,7 +170,7 @@ static int load_producers(struct part *p, const char *dir, const struct i64s *fi
         if (files->v[i] > latest) continue;
         strbuf_init(&b);
         part_snapshot_path(dir, files->v[i], path, sizeof path);
-        rc = os_read_file(p->home->shard->os, path, 256 << 20, &b);
+        rc = os_read_file(p->home->shard->os, path, SNAPSHOT_BYTES_MAX, &b);
         if (rc == ERR_FORMAT) rc = 0; /* too large to be one */
         else if (rc == 0 && producers_load(&p->producers, strbuf_slice(&b)) == 0) {
             *replay_from = p->snapshot_offset = files->v[i];
@@ -145,7 +213,7 @@ int part_open_log(struct part *p, const char *dir, const struct log_cfg *cfg, st
         struct log_listing listing = {0};
         int rc = list_snapshots(os, dir, &listing, &files);
         if (rc == 0)
-            rc = load_producers(p, dir, &files, o->clean ? latest : min_i64(latest, o->recovery_point),
+            rc = load_producers(p, dir, &files, min_i64(latest, trusted_to(cfg, o, &listing)),
                                 &o->replay_from);
         o->listing = &listing;
         producers_set_own_epoch(&p->producers, part_own_epoch(p));

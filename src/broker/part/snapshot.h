@@ -13,6 +13,11 @@ int part_open_log(struct part *p, const char *dir, const struct log_cfg *cfg,
 /* Writes the producers as they are now, which must be as of offset `at`. Not synced: its checksum tells when
  * a crash spoiled it, and the one before will do then. */
 int part_snapshot(struct part *p, int64_t at) MUST_USE;
+/* Replaces out with the snapshot at the last of these base offsets, which are those of a log's first
+ * segments. If its file is missing or damaged, it is rebuilt from the records, and *rebuilt is set. Any
+ * thread. */
+int part_snapshot_get(struct os *os, const char *dir, const struct i64s *bases, int32_t own_epoch,
+                      struct strbuf *out, bool *rebuilt) MUST_USE;
 void part_snapshot_path(const char *dir, int64_t offset, char *out, size_t n);
 /* The one to remove when the next is written; 0: none. */
 int64_t part_obsolete_snapshot(const struct part *p);

@@ -23,6 +23,7 @@
 #define LETTERS_MAX 1000
 #define LETTER_BYTES 512 /* at most, besides key, value and the group's name */
 #define RETRY_MS 1000
+#define DOWNLOAD_MS 50
 #define WRITE_MS 10000
 
 struct dead_letters {
@@ -266,6 +267,7 @@ static void letters_write(struct log_warm *warm, void *owner)
     part_read_end(p, rc);
     int32_t leader = t->parts[d->partition].leader;
     if (rc == ERR_BUSY) log_warm(p->log, warm);
+    else if (rc == PART_PENDING) letters_close(d, DOWNLOAD_MS);
     else if (rc || leader < 0) letters_end(d, rc ? rc : ERR_LEADER_NOT_AVAILABLE);
     else if (leader == b->node->id) shard_send(owner, broker_part_shard(b, t->id, d->partition), &d->msg);
     else letters_call(d, leader);

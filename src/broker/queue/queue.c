@@ -197,7 +197,7 @@ static void queue_reset(struct queue *q, int err)
 {
     q->state = QUEUE_IDLE;
     q->doubted = q->start_stored = q->passed_barrier = false;
-    q->lease_ms = 0;
+    q->lease_ms = q->placed_ms = 0;
     q->generation++;
     if (q->asking == QUEUE_ASK_HELD) q->asking = QUEUE_ASK_NONE;
     window_clear(&q->window);
@@ -334,6 +334,10 @@ static void queue_free(struct queue *q)
 static int64_t queue_work(struct queue *q, struct part *p)
 {
     int64_t now_ms = os_mono_ms(q->b->shard->os), next_ms = INT64_MAX;
+    if (q->watch.remote && q->watch.arrivals != p->arrivals) {
+        q->watch.remote = false;
+        holders_wake_all(q);
+    }
     if (q->state == QUEUE_ACTIVE) {
         window_start_at(&q->window, log_start_offset(p->log));
         window_release(&q->window, 0, now_ms);
@@ -453,6 +457,11 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     else if (q->state == QUEUE_PLACING) rc = queue_place(q, p);
     else if (q->state == QUEUE_ACTIVE && !q->doubted && queue_leased(q, p)) rc = queue_read(q, p, f);
     part_read_end(p, rc);
+    if (rc == PART_PENDING) {
+        q->watch.remote = true;
+        q->watch.arrivals = p->arrivals;
+        rc = ERR_EOF;
+    }
     h->seen = rc == ERR_EOF ? queue_limit(q, p) : -1;
     if (rc == ERR_EOF) rc = 0;
     if (rc || f->range.seg) list_remove(&h->waiting);

@@ -2,7 +2,7 @@
 #ifndef MOLDAU_QUEUE_INT_H
 #define MOLDAU_QUEUE_INT_H
 
-#include "part/read.h"
+#include "part/remote.h"
 #include "coord/share_ask.h"
 #include "queue/queue.h"
 
@@ -27,6 +27,7 @@ struct queue {
     struct timer timer;
 
     int64_t latest; /* the high watermark when it was found to have no start offset */
+    int64_t placed_ms; /* the time from which a remote lookup of that offset counts, while it is pending */
 
     /* The one operation under way, at the coordinator or the barrier. */
     struct barrier *barrier;
@@ -61,7 +62,7 @@ static inline int64_t queue_limit(const struct queue *q, const struct part *p)
 /* Acquires records for f. ERR_EOF: there are some, but fewer than f->bytes_min. */
 int queue_read(struct queue *q, struct part *p, struct queue_fetch *f) MUST_USE;
 /* Where share.auto.offset.reset says that the group starts. */
-int queue_first_offset(const struct queue *q, struct part *p, int64_t *offset) MUST_USE;
+int queue_first_offset(struct queue *q, struct part *p, int64_t *offset) MUST_USE;
 
 /* dead_letters.c */
 /* The group's dead-letter topic; empty if it has none. Borrowed from the image. */

@@ -50,7 +50,7 @@ static int walk_head(struct walk *w)
 }
 
 /* 1 if the batch has no records for consumers, 0 if it has, or an error. */
-static int walk_is_hollow(struct walk *w, bool committed)
+static int walk_is_hollow(struct walk *w, struct part *p, bool committed)
 {
     const struct batch_head *h = &w->head;
     if (h->attributes & BATCH_CONTROL || h->count == 0) return 1;
@@ -58,7 +58,7 @@ static int walk_is_hollow(struct walk *w, bool committed)
     if (h->last_offset >= w->aborted_end) {
         w->aborted.n = 0;
         w->aborted_end = h->last_offset + ABORTED_STRETCH;
-        int rc = log_aborted(w->seg->log, h->last_offset, w->aborted_end, &w->aborted);
+        int rc = part_aborted(p, h->last_offset, w->aborted_end, &w->aborted);
         if (rc) return rc;
     }
     for (size_t i = 0; i < w->aborted.n; i++) {
@@ -89,7 +89,7 @@ static int walk_acquire(struct queue *q, struct walk *w, int64_t next, int64_t l
         int64_t bytes = w->pos + h->bytes - out->pos, before = f->taking.records;
         if (bytes > f->bytes_max && (out->bytes || !f->first)) break;
         if (h->last_offset < next) continue;
-        int hollow = walk_is_hollow(w, q->committed);
+        int hollow = walk_is_hollow(w, queue_part(q), q->committed);
         if (hollow < 0) return hollow;
         int64_t last = min_i64(h->last_offset, limit - 1);
         window_skip(&q->window, next, hollow ? last : h->base_offset - 1);
@@ -135,18 +135,15 @@ int queue_read(struct queue *q, struct part *p, struct queue_fetch *f)
     return 0; /* the next attempt meets any error again */
 }
 
-int queue_first_offset(const struct queue *q, struct part *p, int64_t *offset)
+int queue_first_offset(struct queue *q, struct part *p, int64_t *offset)
 {
     struct conf_group g;
-    struct log_range range;
     groups_conf(q->b, q->key.group, &g);
     *offset = g.share_auto_offset_reset == CONF_RESET_EARLIEST ? log_start_offset(p->log) : q->latest;
     if (g.share_auto_offset_reset != CONF_RESET_BY_DURATION) return 0;
-    int64_t time_ms = max_i64(os_wall_ms(q->b->shard->os) - g.share_auto_offset_reset_ms, 0), found_ms;
-    int rc = log_find_time(p->log, time_ms, &range);
-    if (rc || !range.seg) return rc;
-    rc = lookup_time_in_batch(p, &range, time_ms, offset, &found_ms);
-    log_seg_put(range.seg);
-    *offset = min_i64(*offset, p->high_watermark);
+    int64_t now_ms = q->placed_ms ? q->placed_ms : os_wall_ms(q->b->shard->os), found = -1, found_ms;
+    int rc = lookup_time(p, max_i64(now_ms - g.share_auto_offset_reset_ms, 0), &found, &found_ms);
+    q->placed_ms = rc == PART_PENDING ? now_ms : 0;
+    if (found >= 0) *offset = min_i64(found, p->high_watermark);
     return rc;
 }

@@ -1,5 +1,6 @@
 /*   fetcher_follow -> ask -> answered -> part_copy | part_truncate -> ask ...
  *                              \-> its log begins above our end: ListOffsets -> part_restart_at
+ *                              \-> what we lack is remote: ListOffsets -> part_remote.seed
  *                              \-> refused: the partition backs off
  *
  * Invariant: a response counts for a partition only if the partition still belongs to the fetcher that asked,
@@ -7,6 +8,7 @@
 #include "replica/fetcher.h"
 #include "host/checkpoint_write.h"
 #include "kp/list_offsets.h"
+#include "part/remote.h"
 
 #include <stdlib.h>
 
@@ -14,7 +16,11 @@
 #define BUSY_MS 20 /* work on its files is under way */
 #define SYNC_MS 1  /* so is a sync of what was copied */
 
-/* Where the leader's log begins. */
+#define SEED_MS 50 /* so is a download */
+#define TIME_EARLIEST (-2)
+#define TIME_LATEST_TIERED (-5)
+
+/* Where the leader's log begins, or where its uploaded part ends. */
 struct offset_ask {
     struct client_call call;
     struct follow *follow;
@@ -142,6 +148,27 @@ static bool starts_too_late(const struct part *p, int64_t leader_start)
     return part_own_epoch(p) && is_empty(p) && leader_start >= 0 && leader_start < log_start_offset(p->log);
 }
 
+static void skip_uploaded(struct follow *x, const struct kp_list_offsets_response_partition *last)
+{
+    struct part *p = x->part;
+    if (!part_tiered(p)) {
+        rest_after(x, 0,
+                   p->home->remote ? "the topic is not tiered here yet"
+                                   : "its first records are in tiered storage, and this broker has no store");
+        return;
+    }
+    int rc = last->offset >= log_end_offset(p->log) && last->offset < INT64_MAX
+                 ? p->home->remote->seed(p, last->offset, last->leader_epoch)
+                 : PART_PENDING;
+    if (p->cut_offset >= 0) broker_ask_checkpoints(x->fetcher->b);
+    if (rc == PART_PENDING || rc == ERR_BUSY) rest(x, SEED_MS);
+    else if (rc == ERR_KAFKA_STORAGE_ERROR) rest_after(x, rc, "the remote store cannot be read");
+    else if (rc) {
+        (void)part_failed(p, rc, "restarting the log");
+        rest_after(x, rc, os_why());
+    }
+}
+
 static void begins(struct client_call *call, int rc)
 {
     struct offset_ask *a = call->arg;
@@ -150,7 +177,9 @@ static void begins(struct client_call *call, int rc)
     const struct kp_list_offsets_response_partition *o =
         rc == 0 && a->resp.topics_n == 1 && a->resp.topics[0].partitions_n == 1 ? a->resp.topics[0].partitions
                                                                                 : NULL;
-    if (!o || o->error_code || o->offset < 0) rest_after(x, rc, rc ? strbuf_cstr(&call->why) : NULL);
+    if (o && !o->error_code && a->partition.timestamp == TIME_LATEST_TIERED) {
+        if (a->partition.current_leader_epoch == p->leader_epoch && !log_faulted(p->log)) skip_uploaded(x, o);
+    } else if (!o || o->error_code || o->offset < 0) rest_after(x, rc, rc ? strbuf_cstr(&call->why) : NULL);
     else if (o->offset > log_end_offset(p->log) || starts_too_late(p, o->offset)) {
         rc = part_restart_at(p, o->offset);
         if (rc == ERR_BUSY) rest(x, BUSY_MS);
@@ -164,7 +193,7 @@ static void begins(struct client_call *call, int rc)
     ask(f);
 }
 
-static void ask_begin(struct follow *x)
+static void ask_offset(struct follow *x, int64_t which)
 {
     struct offset_ask *a = x->offsets = xcalloc(1, sizeof *a);
     struct part *p = x->part;
@@ -177,7 +206,7 @@ static void ask_begin(struct follow *x)
     kp_list_offsets_request_partition_init(&a->partition);
     a->partition.partition_index = p->index;
     a->partition.current_leader_epoch = p->leader_epoch;
-    a->partition.timestamp = -2; /* earliest */
+    a->partition.timestamp = which;
     client_call_init(&a->call);
     a->call.to = CLIENT_NODE;
     a->call.node = x->fetcher->node;
@@ -220,6 +249,7 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     x->behind = !x->caught_up;
     if (x->behind && p->throttled[THROTTLE_FOLLOWER])
         fetcher_adopt(x->fetcher, x); /* to the end of the queue */
+    p->leader_start_offset = d->log_start_offset;
     int64_t start = min_i64(d->log_start_offset, p->high_watermark);
     return start > log_start_offset(p->log) ? log_advance_start(p->log, start, os_wall_ms(p->home->shard->os))
                                             : 0;
@@ -235,7 +265,10 @@ static void take_answer(struct fetcher *f, struct uuid topic_id,
     case 0:
         break;
     case KERR_OFFSET_OUT_OF_RANGE:
-        ask_begin(x);
+        ask_offset(x, TIME_EARLIEST);
+        return;
+    case KERR_OFFSET_MOVED_TO_TIERED_STORAGE:
+        ask_offset(x, TIME_LATEST_TIERED);
         return;
     case KERR_FENCED_LEADER_EPOCH: /* one of us has not heard of the newest leader yet */
     case KERR_UNKNOWN_LEADER_EPOCH:

@@ -1,5 +1,6 @@
 /* The life of a broker between its threads' start and end. */
 #include "server/life.h"
+#include "tier/tier.h"
 #include "heal/healer.h"
 #include "mirror/mirror.h"
 #include "kp/broker_heartbeat.h"
@@ -415,6 +416,7 @@ void server_end_shard(struct server *sv, int i)
         if (b->ctl) controller_leave(b->ctl);
     }
     mirrors_stop(b);
+    tiering_stop(b);
     nodes_free(b);
 }
 

@@ -18,6 +18,7 @@
 #include "queue/queue.h"
 #include "metrics/telemetry.h"
 #include "host/unopened.h"
+#include "tier/tier.h"
 #include "base/hash.h"
 #include "ctl/feature.h"
 #include "ctl/mirrors.h"
@@ -36,6 +37,7 @@ static void checkpoint_now(struct timer *t, struct shard *s)
 static void configure(struct broker *b, struct part *p, const struct conf_topic *cfg)
 {
     part_configure(p, cfg);
+    tiering_partition_changed(b, p);
     throttle_configure(b, p);
 }
 
@@ -214,6 +216,7 @@ static void partition_role_changed(struct broker *b, struct part *p, bool led)
     if (conf_i64(&b->conf, CONF_MOLDAU_REASSIGNMENT_RATE)) throttle_configure(b, p);
     followers_changed(b, p);
     insync_check(b, p);
+    tiering_partition_changed(b, p);
     if (p->cfg.importing) mirrors_changed(b);
     if (b->parts.writable_changed) b->parts.writable_changed(p);
 }
@@ -222,12 +225,14 @@ static void partition_closing(struct broker *b, struct part *p)
 {
     coords_partition_closing(b->coords, p);
     followers_gone(p);
+    tiering_partition_changed(b, p);
 }
 
 static void topic_removed(struct broker *b, struct image_topic *t)
 {
     traffic_topic_removed(b->traffic, t->id);
     if (b->serving) groups_topic_removed(b, t);
+    tiering_topic_removed(b, t);
 }
 
 static void image_changed(struct broker *b)
@@ -301,6 +306,7 @@ int broker_open_partitions(struct broker *b, const struct checkpoints *cp)
     tally_init(b->tally, b->hash_seed);
     b->coords = coords_new(b);
     if (!b->conf.solo) insync_start(b);
+    tiering_open(b);
     int failed = broker_open_all(b, cp);
     b->serving = true;
     timer_set_ms(b->shard, &b->tick, 1000);
@@ -364,6 +370,7 @@ void broker_fini(struct broker *b)
     queues_free(b);
     quotas_free(b->quotas);
     telemetry_free(b->telemetry);
+    tiering_free(b);
     b->serving = false;
     mover_fini(&b->mover);
     parts_fini(&b->parts);

@@ -1,0 +1,157 @@
+#include "tier/plan.h"
+
+/* ---- which records are the log's own ---- */
+/* Returns how many of the log's epochs begin at or below offset. */
+static int32_t epochs_to(const struct tier_view *v, int64_t offset)
+{
+    int32_t low = 0, high = v->epochs_n;
+    while (low < high) {
+        int32_t middle = low + (high - low) / 2;
+        if (v->epochs[middle].start_offset <= offset) low = middle + 1;
+        else high = middle;
+    }
+    return low;
+}
+
+/* Returns the first offset in [from, to) at which the log has another epoch, or `to`. */
+static int64_t agrees_to(const struct tier_view *v, int32_t epoch, int64_t from, int64_t to)
+{
+    if (!v->epochs_n || from >= to) return to;
+    if (from < v->epochs[0].start_offset) {
+        if (epoch > v->epochs[0].epoch) return from;
+        from = v->epochs[0].start_offset;
+        if (from >= to) return to;
+    }
+    int32_t next = epochs_to(v, from);
+    if (v->epochs[next - 1].epoch != epoch) return from;
+    return next < v->epochs_n ? min_i64(to, v->epochs[next].start_offset) : to;
+}
+
+int64_t tier_usable_end(const struct tier_view *v, const struct tier_segment *s)
+{
+    int64_t end = min_i64(s->end_offset + 1, v->end_offset);
+    if (s->state != TIERED_COPY_FINISHED || end <= s->start_offset) return s->start_offset;
+    int32_t n = tier_segment_epochs_n(s);
+    for (int32_t i = 0; i < n; i++) {
+        struct tiered_epoch e = tier_segment_epoch(s, i);
+        int64_t to = i + 1 < n ? min_i64(tier_segment_epoch(s, i + 1).start_offset, end) : end;
+        int64_t agreed = agrees_to(v, e.epoch, e.start_offset, to);
+        if (agreed < to) return agreed;
+    }
+    return end;
+}
+
+struct tier_segment *tier_segment_at(const struct tier_view *v, int64_t offset, int64_t *end)
+{
+    const struct tier_catalog *c = v->catalog;
+    for (size_t i = tier_catalog_rank(c, offset); i-- > 0 && offset - c->v[i].start_offset < c->span_max;)
+        if (c->v[i].end_offset >= offset && (*end = tier_usable_end(v, &c->v[i])) > offset) return &c->v[i];
+    return NULL;
+}
+
+int64_t tier_covered_to(const struct tier_view *v, int64_t from)
+{
+    int64_t end;
+    while (tier_segment_at(v, from, &end)) from = end;
+    return from;
+}
+
+/* ---- the start offset ---- */
+/* A foreign segment counts here: if the log's epochs were wrong, a raised start would destroy it. */
+int64_t tier_recovered_start(const struct tier_view *v)
+{
+    const struct tier_catalog *c = v->catalog;
+    for (size_t i = 0; i < c->n && c->v[i].start_offset < v->local_start_offset; i++)
+        if (c->v[i].state == TIERED_COPY_FINISHED && c->v[i].end_offset >= v->start_offset)
+            return max_i64(c->v[i].start_offset, v->start_offset);
+    return v->local_start_offset;
+}
+
+static bool is_expired(const struct tier_view *v, const struct tier_segment *s)
+{
+    int64_t newest_ms = s->max_time_ms >= 0 ? s->max_time_ms : s->copied_ms;
+    return v->retention_ms >= 0 && newest_ms < v->now_ms - v->retention_ms;
+}
+
+/* The usable segments below the local start offset, each of which adds records to those before it. */
+struct chain {
+    size_t next;
+    const struct tier_segment *segment;
+    int64_t end;   /* of the records so far */
+    int64_t bytes; /* of the segment; 0 if it shares records with another, so that none count twice */
+};
+
+static bool chain_next(const struct tier_view *v, struct chain *x)
+{
+    const struct tier_catalog *c = v->catalog;
+    while (x->next < c->n && c->v[x->next].start_offset < v->local_start_offset) {
+        const struct tier_segment *s = &c->v[x->next++];
+        int64_t end = min_i64(tier_usable_end(v, s), v->local_start_offset);
+        if (end <= max_i64(x->end, s->start_offset)) continue;
+        x->bytes = s->start_offset >= x->end && end == s->end_offset + 1 ? s->bytes : 0;
+        x->segment = s;
+        x->end = end;
+        return true;
+    }
+    return false;
+}
+
+int64_t tier_retained_start(const struct tier_view *v)
+{
+    int64_t start = v->start_offset, bytes = v->local_bytes;
+    bool limited = v->retention_bytes >= 0;
+    if (limited && bytes >= v->retention_bytes) return v->local_start_offset;
+    for (struct chain x = {.end = v->start_offset}; limited && chain_next(v, &x);) bytes += x.bytes;
+    for (struct chain x = {.end = v->start_offset}; chain_next(v, &x); start = x.end) {
+        bytes -= x.bytes;
+        if (!is_expired(v, x.segment) && !(limited && bytes >= v->retention_bytes)) break;
+    }
+    return start;
+}
+
+/* ---- deleting ---- */
+bool tier_is_due(const struct tier_view *v, const struct tier_segment *s, const struct uuid *own)
+{
+    if (s->state == TIERED_COPY_STARTED) return !own || !uuid_eq(*own, s->id);
+    if (s->state != TIERED_COPY_FINISHED) return false;
+    if (s->end_offset < v->start_offset) return true;
+    return is_expired(v, s) && tier_usable_end(v, s) <= max_i64(s->start_offset, v->start_offset);
+}
+
+bool tier_start_pending(const struct tier_view *v)
+{
+    const struct tier_catalog *c = v->catalog;
+    for (size_t i = 0; i < c->n && c->v[i].start_offset < v->start_offset; i++)
+        if (c->v[i].state == TIERED_COPY_FINISHED && c->v[i].end_offset < v->start_offset) return true;
+    return false;
+}
+
+bool tier_is_settled(const struct tier_segment *s, int64_t now_ms)
+{
+    return s->copied_ms < now_ms - TIER_LATE_MS;
+}
+
+/* ---- a new replica ---- */
+static bool may_precede(const struct tier_segment *base, const struct tier_segment *last, int64_t offset)
+{
+    if (base->end_offset >= offset || base->end_offset + 1 < last->start_offset) return false;
+    int32_t epoch = tier_segment_epoch_at(last, base->end_offset);
+    return base->end_offset < last->start_offset ? base->epoch <= epoch : base->epoch == epoch;
+}
+
+struct tier_seed tier_seed_for(const struct tier_catalog *c, int64_t offset, int32_t epoch)
+{
+    struct tier_seed seed = {0};
+    size_t n = tier_catalog_rank(c, offset);
+    for (size_t i = n; i-- > 0 && offset - c->v[i].start_offset < c->span_max;) {
+        const struct tier_segment *s = &c->v[i];
+        if (s->state != TIERED_COPY_FINISHED || s->end_offset < offset) continue;
+        if (tier_segment_epoch_at(s, offset) != epoch) continue;
+        if (s->end_offset == offset) return (struct tier_seed){s, s};
+        seed.last = s;
+    }
+    for (size_t i = n; seed.last && !seed.base && i-- > 0;)
+        if (c->v[i].state == TIERED_COPY_FINISHED && may_precede(&c->v[i], seed.last, offset))
+            seed.base = &c->v[i];
+    return seed;
+}

@@ -1,0 +1,27 @@
+/* Tiered storage (docs/TIERED-STORAGE.md): what the rest of a broker calls. Partitions reach it through
+ * part/remote.h. Every function does nothing on a broker without a store.
+ *
+ * Each shard keeps the catalogs of all partitions that hash to it, whether or not this node hosts them.
+ *
+ *   catalog.h, plan.h   the pure core
+ *   feed.c              reads and appends to __remote_log_metadata, through exchange.h
+ *   checkpoint.c        saves the catalogs, so that a start reads only the end of that topic
+ *   step.c              what a partition does next: retention, upload.c, removal.c
+ *   reader.c, cache.c   remote reads; seed.c begins a new replica
+ *   worker.c, scan.c    calls to the store, on threads */
+#ifndef MOLDAU_TIER_H
+#define MOLDAU_TIER_H
+
+#include "broker/broker.h"
+
+/* Before the shard's partitions are opened. Blocking: it reads the checkpoint. */
+void tiering_open(struct broker *b);
+/* p was opened, or its role or settings have changed. */
+void tiering_partition_changed(struct broker *b, struct part *p);
+void tiering_topic_removed(struct broker *b, const struct image_topic *t);
+/* Ends the calls to the store that are under way, so that the pool can stop. */
+void tiering_stop(struct broker *b);
+/* After the pool has stopped, and before the partitions and the clients of other nodes are freed. */
+void tiering_free(struct broker *b);
+
+#endif

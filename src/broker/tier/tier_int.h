@@ -1,0 +1,143 @@
+/* What the sources of tiered storage share. Everything runs on one shard, except for a job's `run`. */
+#ifndef MOLDAU_TIER_INT_H
+#define MOLDAU_TIER_INT_H
+
+#include "part/remote.h"
+#include "tier/checkpoint.h"
+#include "tier/plan.h"
+#include "tier/status.h"
+#include "tier/tier.h"
+#include "tier/worker.h"
+
+#define TIER_TRAILS 4
+
+/* A partition of this shard that has remote segments, or is tiered and hosted here. */
+struct tier_part {
+    struct tiers *tiers;
+    struct tier_catalog catalog;
+    bool known; /* the catalog has been current at some time since the start */
+
+    /* ---- its next step (feed.c) ---- */
+    struct list in_due; /* tiers.poked, or the list of its lane */
+    uint64_t due_sync;  /* the first sync of the lane that began after it was poked */
+    bool stepped_stale; /* it has had a step since, although the lane failed */
+    struct timer again;
+
+    /* ---- step.c ---- */
+    struct tier_block copy, local_delete, remote_delete;
+    bool was_off;           /* its topic was seen with remote segments but without tiering */
+    int64_t hold_until_ns;  /* local segments stay until then */
+    int64_t below_start_ns; /* since when local segments lie below the start offset; 0: none do */
+    struct tier_anchor *anchor;
+
+    struct tier_upload *upload;
+    int64_t unreadable_offset; /* after the local segment that could not be prepared, as the log says */
+    struct list in_uploaders;  /* linked while it waits for its turn */
+    struct tier_removal *removal;
+    struct tier_total unremoved; /* segments that are being deleted, and whose objects are still there */
+    struct tier_purge *purge;
+    struct tier_seeding *seeding;
+
+    /* ---- reader.c ---- */
+    struct tier_trail {
+        int64_t next_offset; /* where a read has ended */
+        int reads;           /* each of which began where the one before ended */
+    } trails[TIER_TRAILS];
+    int64_t missed_ns; /* when a read last found no segment, and asked for a step */
+    int64_t tell_missed_ns;
+    bool missing; /* that step has not come yet */
+};
+
+struct tiers {
+    struct broker *b;
+    struct map parts;
+    struct tier_counts counts;
+    struct timer round;
+    struct tier_workers workers;
+    struct tier_feed *feed;
+    struct tier_cache *cache;
+    struct tier_checkpoint *checkpoint;
+    struct list uploaders;
+    int uploads_n;
+    struct tiered_epoch *epochs; /* of the last tier_view */
+    int epochs_cap;
+};
+
+/* ---- tiering.c ---- */
+struct tier_part *tier_part_find(const struct tiers *t, struct uuid topic_id, int32_t index);
+/* The same, but it is made if it is missing. */
+struct tier_part *tier_part_of(struct tiers *t, struct uuid topic_id, int32_t index);
+/* Frees it if it has no segments and no work. */
+void tier_part_release(struct tier_part *tp);
+/* Returns its partition if that is open, tiered and not faulted. */
+struct part *tier_hosted(const struct tier_part *tp);
+/* Valid until the next call, or a change of the log. */
+struct tier_view tier_view(struct tier_part *tp, const struct part *p);
+/* Returns the key of the segment's objects, on the heap. */
+char *tier_key(const struct tier_part *tp, const struct tier_segment *s);
+/* Asks for a step after a delay, unless one comes earlier. */
+void tier_poke_in(struct tier_part *tp, int64_t ms);
+/* Returns the time of the next attempt after so many failures, on the monotonic clock, and asks for a step
+ * then. */
+int64_t tier_back_off(struct tier_part *tp, int failures);
+static inline int64_t tier_now_ns(const struct tiers *t)
+{
+    return os_mono_ns(t->b->shard->os);
+}
+
+/* ---- feed.c ---- */
+struct tier_feed *tier_feed_new(struct tiers *t, struct tier_positions take);
+void tier_feed_free(struct tier_feed *f);
+/* Asks for a step of tp, once its catalog has everything that was committed before this call. */
+void tier_poke(struct tier_part *tp);
+/* Reads all partitions of the metadata topic to their ends. */
+void tier_feed_sync_all(struct tier_feed *f);
+/* During a current step: proposes an event. Another step follows, and sees in the catalog whether it counted.
+ */
+void tier_emit(struct tier_part *tp, const struct tiered_event *e);
+void tier_emit_state(struct tier_part *tp, struct uuid segment, enum tiered_state state);
+/* Whether this node leads the partition of the metadata topic that has the events of tp. */
+bool tier_feed_leads(const struct tier_part *tp);
+/* Returns why the events of tp cannot be read or written, if that has been so for a while; otherwise NULL. */
+const char *tier_feed_why(const struct tier_part *tp);
+/* Returns how many events were applied since the last pause. */
+int64_t tier_feed_news(const struct tier_feed *f);
+/* Keeps all catalogs as they are until tier_feed_resume, and returns a copy of the positions. */
+struct tier_positions tier_feed_pause(struct tier_feed *f);
+void tier_feed_resume(struct tier_feed *f);
+
+/* ---- checkpoint.c ---- */
+/* Fills the catalogs, and returns the positions that they stand for; none if there is no usable file. */
+struct tier_positions tier_checkpoint_load(struct tiers *t);
+/* Begins to write one, if enough has changed. */
+void tier_checkpoint_consider(struct tiers *t);
+void tier_checkpoint_free(struct tier_checkpoint *c);
+
+/* ---- step.c, and the kinds of work that a step advances ----
+ *
+ * A step derives everything from the catalog, the log and the outcome of jobs, so it may run at any time. It
+ * is *current* if the catalog was read to its end after the poke. Only a current step emits or deletes. */
+void tier_step(struct tier_part *tp, bool current);
+void tier_anchor_free(struct tier_anchor *a);
+/* p is NULL unless this node may upload for it. */
+void tier_upload_step(struct tier_part *tp, struct part *p);
+/* Returns the id of the upload under way, or NULL. */
+const struct uuid *tier_upload_id(const struct tier_part *tp);
+void tier_upload_free(struct tier_upload *u);
+/* Deletes what a leader no longer needs. */
+void tier_removal_step(struct tier_part *tp, const struct tier_view *v);
+/* Deletes all segments of a topic that is gone, or no longer tiered. */
+void tier_purge_step(struct tier_part *tp);
+/* Forgets finished work that this node may not go on with. */
+void tier_removal_rest(struct tier_part *tp);
+void tier_removal_free(struct tier_removal *r);
+void tier_purge_free(struct tier_purge *x);
+
+/* ---- reader.c, seed.c ---- */
+extern const struct part_remote tier_remote;
+int tier_seed(struct part *p, int64_t offset, int32_t epoch);
+/* Forgets a download that nobody has asked for lately. */
+void tier_seeding_rest(struct tier_part *tp);
+void tier_seeding_free(struct tier_seeding *x);
+
+#endif

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #define ALIGN 16u
-#define CHUNK_MIN 2048u
+#define CHUNK_MIN 1008u /* with its header, it still comes from malloc's thread cache */
 
 struct arena_chunk {
     struct arena_chunk *next;

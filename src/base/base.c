@@ -91,8 +91,18 @@ void *xmalloc(size_t n)
     return p;
 }
 
+/* glibc's malloc serves blocks up to this size from a cache of the thread, without a lock. Its calloc does
+ * not before version 2.41. */
+#define THREAD_CACHE_BYTES_MAX 1024
+
 void *xcalloc(size_t n, size_t size)
 {
+    size_t bytes;
+    if (!__builtin_mul_overflow(n, size, &bytes) && bytes <= THREAD_CACHE_BYTES_MAX) {
+        void *small = xmalloc(bytes);
+        explicit_bzero(small, bytes); /* the compiler would turn malloc and memset into calloc */
+        return small;
+    }
     void *p = calloc(n ? n : 1, size ? size : 1);
     if (!p) out_of_memory(n * size);
     return p;

@@ -110,7 +110,7 @@ static int64_t topic_hash(void *arg, struct slice name)
             const struct image_broker *b = image_broker(im, t->parts[p].replicas[r]);
             if (b && b->rack.p) racks[n++] = b->rack;
         }
-        qsort(racks, n, sizeof *racks, by_rack);
+        if (n > 1) qsort(racks, n, sizeof *racks, by_rack);
         hash_i32(&w, p);
         for (size_t i = 0; i < n; i++) {
             if (i && slice_eq(racks[i], racks[i - 1])) continue;
@@ -123,12 +123,19 @@ static int64_t topic_hash(void *arg, struct slice name)
     kp_writer_fini(&w);
     return hash;
 }
-void groups_conf(const struct broker *b, struct slice group, struct conf_group *out)
+/* The caller frees the result. */
+static struct conf_override *overrides_of(const struct broker *b, struct slice group, size_t *n)
 {
     const struct image_configs *c = image_configs(&b->image, CONFIG_GROUP, group);
-    size_t n = c ? (size_t)c->n : 0;
-    struct conf_override *o = xcalloc(n, sizeof *o);
-    for (size_t i = 0; i < n; i++) o[i] = (struct conf_override){c->v[i].name, c->v[i].value};
+    *n = c ? (size_t)c->n : 0;
+    struct conf_override *o = xcalloc(*n, sizeof *o);
+    for (size_t i = 0; i < *n; i++) o[i] = (struct conf_override){c->v[i].name, c->v[i].value};
+    return o;
+}
+void groups_conf(const struct broker *b, struct slice group, struct conf_group *out)
+{
+    size_t n;
+    struct conf_override *o = overrides_of(b, group, &n);
     conf_group_init(out, &b->conf, o, n);
     free(o);
 }
@@ -138,9 +145,13 @@ static void group_conf_of(void *arg, struct slice group, struct conf_group *out)
 }
 static void settings_of(void *arg, struct slice group, struct grp_settings *out)
 {
-    struct conf_group g;
-    groups_conf(arg, group, &g);
-    *out = (struct grp_settings){g.consumer_session_timeout_ms, g.consumer_heartbeat_interval_ms};
+    const struct broker *b = arg;
+    size_t n;
+    struct conf_override *o = overrides_of(b, group, &n);
+    *out = (struct grp_settings){
+        conf_group_bounded(&b->conf, o, n, CONF_PERGROUP_CONSUMER_SESSION_TIMEOUT_MS),
+        conf_group_bounded(&b->conf, o, n, CONF_PERGROUP_CONSUMER_HEARTBEAT_INTERVAL_MS)};
+    free(o);
 }
 
 static int group_step(struct coord *c, struct grp_event *ev);

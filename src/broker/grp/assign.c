@@ -2,9 +2,14 @@
 
 #include <stdlib.h>
 
+/* A test for equality is inlined, unlike a comparison, and most members read one topic. */
+static int id_cmp(const struct uuid *a, const struct uuid *b)
+{
+    return uuid_eq(*a, *b) ? 0 : memcmp(a->b, b->b, sizeof a->b);
+}
 int grp_tp_cmp(const struct grp_tp *a, const struct grp_tp *b)
 {
-    int c = memcmp(a->topic.b, b->topic.b, sizeof a->topic.b);
+    int c = id_cmp(&a->topic, &b->topic);
     return c ? c : (a->partition > b->partition) - (a->partition < b->partition);
 }
 static int by_tp(const void *a, const void *b)
@@ -14,6 +19,13 @@ static int by_tp(const void *a, const void *b)
 struct grp_tp *grp_tps_find(const struct grp_tps *s, const struct grp_tp *key)
 {
     return s->n ? bsearch(key, s->v, s->n, sizeof *s->v, by_tp) : NULL;
+}
+void grp_tps_set(struct grp_tps *s, const struct grp_tps *from)
+{
+    struct grp_tps copy = {xcalloc(from->n + 1, sizeof *copy.v), from->n};
+    if (from->n) memcpy(copy.v, from->v, from->n * sizeof *copy.v);
+    grp_tps_free(s);
+    *s = copy;
 }
 
 /* Every partition of every topic in one line. */
@@ -37,10 +49,13 @@ static void board_init(struct board *b, struct assign_member *m, size_t n, const
     b->load = xcalloc(n + 1, sizeof *b->load);
 }
 /* What was found becomes the members'. */
-static void board_end(struct board *b)
+static void board_end(struct board *b, struct arena *a)
 {
-    for (size_t i = 0; i < b->members_n; i++)
-        b->m[i].gets = (struct grp_tps){xcalloc(b->load[i] + 1, sizeof(struct grp_tp)), 0};
+    struct grp_tp *room = arena_zalloc(a, b->base[b->topics_n] + 1, sizeof *room);
+    for (size_t i = 0; i < b->members_n; i++) {
+        b->m[i].gets = (struct grp_tps){room, 0};
+        room += b->load[i];
+    }
     for (size_t t = 0; t < b->topics_n; t++)
         for (size_t at = b->base[t]; at < b->base[t + 1]; at++) {
             if (b->owner[at] < 0) continue;
@@ -69,14 +84,14 @@ static bool subscribes(const struct assign_member *m, uint32_t topic)
 }
 static int topic_by_id(const void *key, const void *t)
 {
-    return memcmp(key, ((const struct assign_topic *)t)->id.b, sizeof(struct uuid));
+    return id_cmp(key, &((const struct assign_topic *)t)->id);
 }
 /* Where a partition stands; SIZE_MAX: the topic, or so many partitions, are no more, or the member does not
  * subscribe to it. */
 static size_t place(const struct board *b, const struct assign_member *m, const struct grp_tp *tp)
 {
     const struct assign_topic *t =
-        b->topics_n ? bsearch(tp->topic.b, b->t, b->topics_n, sizeof *b->t, topic_by_id) : NULL;
+        b->topics_n ? bsearch(&tp->topic, b->t, b->topics_n, sizeof *b->t, topic_by_id) : NULL;
     if (!t || tp->partition < 0 || tp->partition >= t->partitions) return SIZE_MAX;
     uint32_t topic = (uint32_t)(t - b->t);
     return subscribes(m, topic) ? b->base[topic] + (size_t)tp->partition : SIZE_MAX;
@@ -85,7 +100,8 @@ static bool all_alike(const struct assign_member *m, size_t n)
 {
     for (size_t i = 1; i < n; i++)
         if (m[i].topics_n != m[0].topics_n ||
-            (m[0].topics_n && memcmp(m[i].topics, m[0].topics, m[0].topics_n * sizeof *m[0].topics) != 0))
+            (m[0].topics_n && m[i].topics != m[0].topics &&
+             memcmp(m[i].topics, m[0].topics, m[0].topics_n * sizeof *m[0].topics) != 0))
             return false;
     return true;
 }
@@ -160,14 +176,15 @@ static void uniform_mixed(struct board *b)
     }
     free(readers);
 }
-void grp_assign_uniform(struct assign_member *m, size_t n, const struct assign_topic *t, size_t topics_n)
+void grp_assign_uniform(struct arena *a, struct assign_member *m, size_t n, const struct assign_topic *t,
+                        size_t topics_n)
 {
     struct board b;
     if (!n) return;
     board_init(&b, m, n, t, topics_n);
     if (all_alike(m, n)) uniform_alike(&b);
     else uniform_mixed(&b);
-    board_end(&b);
+    board_end(&b, a);
 }
 
 /* ---- range ---- */
@@ -179,7 +196,8 @@ static int by_name(const void *a, const void *b)
     if (x->instance_id.p || y->instance_id.p) return x->instance_id.p ? -1 : 1;
     return slice_cmp(x->id, y->id);
 }
-void grp_assign_range(struct assign_member *m, size_t n, const struct assign_topic *t, size_t topics_n)
+void grp_assign_range(struct arena *a, struct assign_member *m, size_t n, const struct assign_topic *t,
+                      size_t topics_n)
 {
     struct board b;
     if (!n) return;
@@ -200,5 +218,5 @@ void grp_assign_range(struct assign_member *m, size_t n, const struct assign_top
         }
     }
     free(order);
-    board_end(&b);
+    board_end(&b, a);
 }

@@ -5,7 +5,7 @@
 #ifndef MOLDAU_ASSIGN_H
 #define MOLDAU_ASSIGN_H
 
-#include "base/base.h"
+#include "base/arena.h"
 
 #include <stdlib.h>
 
@@ -26,6 +26,8 @@ static inline void grp_tps_free(struct grp_tps *s)
     free(s->v);
     *s = (struct grp_tps){0};
 }
+/* Replaces a set on the heap with a copy of another. */
+void grp_tps_set(struct grp_tps *s, const struct grp_tps *from);
 
 struct assign_topic {
     struct uuid id;
@@ -36,10 +38,12 @@ struct assign_member {
     const uint32_t *topics;       /* it subscribes to, as numbers of struct assign_topic, ascending */
     size_t topics_n;
     const struct grp_tps *has; /* from the assignment before */
-    struct grp_tps gets;       /* the answer, on the heap */
+    struct grp_tps gets;       /* the result, in the arena */
 };
 /* Topics are in the order of their ids. */
-void grp_assign_uniform(struct assign_member *m, size_t n, const struct assign_topic *t, size_t topics_n);
-void grp_assign_range(struct assign_member *m, size_t n, const struct assign_topic *t, size_t topics_n);
+void grp_assign_uniform(struct arena *a, struct assign_member *m, size_t n, const struct assign_topic *t,
+                        size_t topics_n);
+void grp_assign_range(struct arena *a, struct assign_member *m, size_t n, const struct assign_topic *t,
+                      size_t topics_n);
 
 #endif

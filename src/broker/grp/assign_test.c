@@ -19,6 +19,7 @@ static struct {
     uint32_t subscribed[MEMBERS][TOPICS];
     struct grp_tps has[MEMBERS];
     size_t n;
+    struct arena arena;
 } g;
 
 static void make(struct prng *r, bool alike)
@@ -72,10 +73,10 @@ static void check(bool alike, bool uniform)
 static void take(void)
 {
     for (size_t i = 0; i < g.n; i++) {
-        grp_tps_free(&g.has[i]);
-        g.has[i] = g.m[i].gets;
+        grp_tps_set(&g.has[i], &g.m[i].gets);
         g.m[i].gets = (struct grp_tps){0};
     }
+    arena_reset(&g.arena);
 }
 
 TEST(assignments_are_whole_and_even)
@@ -85,12 +86,12 @@ TEST(assignments_are_whole_and_even)
     for (int i = 0; i < 3000; i++) {
         bool alike = i % 2;
         make(&r, alike);
-        grp_assign_uniform(g.m, g.n, g.topics, g.topics_n);
+        grp_assign_uniform(&g.arena, g.m, g.n, g.topics, g.topics_n);
         check(alike, true);
         take();
-        grp_assign_range(g.m, g.n, g.topics, g.topics_n);
+        grp_assign_range(&g.arena, g.m, g.n, g.topics, g.topics_n);
         check(alike, false);
-        for (size_t k = 0; k < g.n; k++) grp_tps_free(&g.m[k].gets);
+        arena_reset(&g.arena);
     }
     for (size_t i = 0; i < MEMBERS; i++) grp_tps_free(&g.has[i]);
 }
@@ -102,15 +103,15 @@ TEST(uniform_moves_as_little_as_it_can)
     for (size_t i = 0; i < 4; i++)
         g.m[i] = (struct assign_member){.topics = all, .topics_n = 1, .has = &g.has[i]};
     g.n = 3;
-    grp_assign_uniform(g.m, 3, g.topics, 1);
+    grp_assign_uniform(&g.arena, g.m, 3, g.topics, 1);
     take();
     g.n = 4; /* one more comes: three partitions move */
-    grp_assign_uniform(g.m, 4, g.topics, 1);
+    grp_assign_uniform(&g.arena, g.m, 4, g.topics, 1);
     for (size_t i = 0; i < 4; i++) CHECK_INT(g.m[i].gets.n, 3);
     for (size_t i = 0; i < 3; i++)
         for (size_t k = 0; k < 3; k++) CHECK(grp_tps_find(&g.has[i], &g.m[i].gets.v[k]));
     take();
-    grp_assign_uniform(g.m, 4, g.topics, 1); /* and then nothing */
+    grp_assign_uniform(&g.arena, g.m, 4, g.topics, 1); /* and then nothing */
     for (size_t i = 0; i < 4; i++)
         for (size_t k = 0; k < 3; k++) CHECK(grp_tps_find(&g.has[i], &g.m[i].gets.v[k]));
     take();
@@ -129,7 +130,7 @@ TEST(range_is_apache_kafkas)
                                         .topics = both,
                                         .topics_n = 2,
                                         .has = &g.has[i]};
-    grp_assign_range(g.m, 3, g.topics, 2);
+    grp_assign_range(&g.arena, g.m, 3, g.topics, 2);
     /* the static one first, then a, then b: 2 2 1 and 1 1 1 */
     CHECK_INT(g.m[1].gets.n, 3);
     CHECK_INT(g.m[1].gets.v[0].partition, 0);
@@ -138,5 +139,5 @@ TEST(range_is_apache_kafkas)
     CHECK_INT(g.m[0].gets.n, 2);
     CHECK_INT(g.m[0].gets.v[0].partition, 4);
     CHECK_INT(g.m[0].gets.v[1].partition, 2);
-    for (size_t i = 0; i < 3; i++) grp_tps_free(&g.m[i].gets);
+    arena_fini(&g.arena);
 }

@@ -97,17 +97,25 @@ void grp_write_end(struct grp_ctx *c, struct grp_waiter *w, void *response)
                                                      .producer_epoch = op->producer_epoch};
 }
 
+/* Searches from the newest op, since they are in the order of their tokens. */
+static struct grp_op *op_find_recent(struct grp_shard *s, uint64_t token)
+{
+    for (struct list *l = s->ops.prev; l != &s->ops; l = l->prev) {
+        struct grp_op *op = LIST_ENTRY(l, struct grp_op, link);
+        if (op->token <= token) return op->token == token ? op : NULL;
+    }
+    return NULL;
+}
+
 void grp_answer(struct grp_ctx *c, struct grp_group *g, void *response)
 {
-    if (!c->op && (g->consumer || g->kind)) LIST_FOREACH(l, &c->s->ops)
-        {
-            struct grp_op *op = LIST_ENTRY(l, struct grp_op, link);
-            if (op->token != g->members_token) continue;
-            op->held = grown_z(op->held, op->held_n, &op->held_cap, sizeof *op->held);
-            op->held[op->held_n++] = (struct grp_held){c->ev->waiter, response, c->ev->type};
-            return;
-        }
-    grp_write_end(c, c->ev->waiter, response);
+    struct grp_op *op = !c->op && (g->consumer || g->kind) ? op_find_recent(c->s, g->members_token) : NULL;
+    if (!op) {
+        grp_write_end(c, c->ev->waiter, response);
+        return;
+    }
+    op->held = grown_z(op->held, op->held_n, &op->held_cap, sizeof *op->held);
+    op->held[op->held_n++] = (struct grp_held){c->ev->waiter, response, c->ev->type};
 }
 
 static void op_free(struct grp_shard *s, struct grp_op *op)

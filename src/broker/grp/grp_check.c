@@ -6,12 +6,13 @@
 
 static void check_members(const struct grp_shard *s, const struct grp_group *g)
 {
-    size_t members = 0, joins = 0, pending = 0;
+    size_t members = 0, joins = 0, syncs = 0, pending = 0;
     LIST_FOREACH(l, &g->members)
     {
         const struct grp_member *m = LIST_ENTRY(l, struct grp_member, in_group);
         members++;
         joins += m->join != NULL;
+        syncs += m->pending_sync;
         ASSERT(grp_member_find(g, m->id) == m); /* grp_group.c 2, 5 */
         ASSERT(!m->instance_id.p || grp_static_find(g, m->instance_id) == m);
         ASSERT(!grp_pending_find(g, m->id));
@@ -25,6 +26,7 @@ static void check_members(const struct grp_shard *s, const struct grp_group *g)
         ASSERT(grp_pending_find(g, p->id) == p);
     }
     ASSERT(joins == g->joins); /* grp_group.c 1 */
+    ASSERT(syncs == g->syncs_pending);
     ASSERT(members == g->members_n);
     ASSERT(members == g->by_id.n);
     ASSERT(pending == g->pending_n);

@@ -156,6 +156,7 @@ struct grp_reader *grp_reader_new(struct grp_group *g, struct slice id, struct s
     m->client_host = grp_own(slice_cstr(""));
     m->session = (struct grp_timer){.kind = GRP_TIMER_SESSION, .group = g, .owner = m};
     m->rebalance = (struct grp_timer){.kind = GRP_TIMER_REBALANCE, .group = g, .owner = m};
+    list_init(&m->in_changed);
     list_push_back(&k->members, &m->in_group);
     k->members_n++;
     map_put(&k->by_id, id_hash(g, m->id), m);
@@ -164,6 +165,7 @@ struct grp_reader *grp_reader_new(struct grp_group *g, struct slice id, struct s
 }
 static void reader_free(struct grp_shard *s, struct grp_reader *m)
 {
+    list_remove(&m->in_changed);
     grp_timer_cancel(s, &m->session);
     grp_timer_cancel(s, &m->rebalance);
     grp_disown(&m->id);
@@ -258,6 +260,7 @@ struct grp_consumer *grp_consumer_new(struct grp_group *g)
     k->assignment_epoch = -1;
     list_init(&k->members);
     list_init(&k->regexes);
+    list_init(&k->changed);
     map_init(&k->by_id);
     map_init(&k->by_instance);
     map_init(&k->owners);
@@ -281,12 +284,20 @@ void grp_consumer_free(struct grp_shard *s, struct grp_group *g)
     grp_names_clear(&g->topics);
 }
 
+bool grp_reads_alike(const struct grp_reader *a, const struct grp_reader *b)
+{
+    return a && !a->regex.p == !b->regex.p && slice_eq(a->regex, b->regex) &&
+           grp_names_equal(a->topics, a->topics_n, b->topics, b->topics_n);
+}
 void grp_consumer_subscriptions(struct grp_group *g)
 {
+    const struct grp_reader *counted = NULL;
     grp_names_clear(&g->topics);
     LIST_FOREACH(l, &g->consumer->members)
     {
         const struct grp_reader *m = LIST_ENTRY(l, struct grp_reader, in_group);
+        if (grp_reads_alike(counted, m)) continue;
+        counted = m;
         const struct grp_regex *x = m->regex.p ? grp_regex_find(g, m->regex) : NULL;
         g->topics.stamp++;
         for (size_t i = 0; i < m->topics_n; i++) grp_names_count(&g->topics, m->topics[i]);

@@ -27,14 +27,7 @@
 enum grp_place { GRP_PLACE_STABLE, GRP_PLACE_REVOKING, GRP_PLACE_WAITING }; /* as the records have them */
 enum { GRP_LEFT = -1, GRP_LEFT_STATIC = -2 };                               /* member epochs */
 
-enum {
-    DIRTY_MEMBER = 1,
-    DIRTY_TARGET = 2,
-    DIRTY_CURRENT = 4,
-    DIRTY_EPOCH = 8,
-    DIRTY_ASSIGNMENT = 16,
-    DIRTY_REGEX = 32
-};
+enum { DIRTY_MEMBER = 1, DIRTY_TARGET = 2, DIRTY_CURRENT = 4, DIRTY_EPOCH = 8, DIRTY_ASSIGNMENT = 16 };
 
 struct grp_reader {
     struct list in_group;
@@ -52,6 +45,7 @@ struct grp_reader {
     size_t protocols_n;
     struct grp_timer session, rebalance;
     unsigned dirty;
+    struct list in_changed;
     bool described; /* its metadata record was there: while loading */
 };
 struct grp_owner {
@@ -76,7 +70,8 @@ struct grp_consumer {
     size_t members_n;
     struct map by_id, by_instance, owners;
     struct list regexes;
-    unsigned dirty;          /* also what any member is */
+    struct list changed;     /* the members that are dirty */
+    unsigned dirty;          /* DIRTY_EPOCH, DIRTY_ASSIGNMENT */
     bool all_dirty;          /* an append failed */
     bool classic_goes;       /* the record of the classic group that it was must go */
     bool partition_metadata; /* an older broker's record is there, and goes with the group */
@@ -85,8 +80,8 @@ struct grp_consumer {
 /* The next write has these records of m. */
 static inline void grp_dirty(struct grp_group *g, struct grp_reader *m, unsigned what)
 {
+    if (!m->dirty) list_push_back(&g->consumer->changed, &m->in_changed);
     m->dirty |= what;
-    g->consumer->dirty |= what;
 }
 
 /* grp_consumer.c: the group as data */
@@ -120,6 +115,8 @@ const struct grp_reader *grp_owner_of(const struct grp_group *g, const struct gr
 void grp_reader_hold(struct grp_group *g, struct grp_reader *m, struct grp_tps assigned,
                      struct grp_tps revoking);
 void grp_consumer_own_all(struct grp_group *g); /* after loading */
+/* Whether two members have the same subscription, as most members of a group do. a may be NULL. */
+bool grp_reads_alike(const struct grp_reader *a, const struct grp_reader *b);
 /* The topics of all members, in g->topics. */
 void grp_consumer_subscriptions(struct grp_group *g);
 

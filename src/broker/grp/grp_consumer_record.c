@@ -11,9 +11,6 @@
 
 #include <stdlib.h>
 
-#define DIRTY_ANY_MEMBER (DIRTY_MEMBER | DIRTY_TARGET | DIRTY_CURRENT)
-static struct list nothing = {&nothing, &nothing}; /* most heartbeats change nobody, and groups are large */
-
 /* ---- writing ---- */
 static void log_epoch(struct grp_ctx *c, struct grp_group *g)
 {
@@ -137,36 +134,49 @@ static void log_gone_members(struct grp_ctx *c, struct grp_group *g, bool again)
     }
 }
 
+/* In their own order, which a load restores from the order of the records. */
+static void list_all_as_changed(struct grp_consumer *k)
+{
+    LIST_FOREACH(l, &k->members)
+    {
+        struct grp_reader *m = LIST_ENTRY(l, struct grp_reader, in_group);
+        list_remove(&m->in_changed);
+        list_push_back(&k->changed, &m->in_changed);
+    }
+}
+
 void grp_consumer_log(struct grp_ctx *c, struct grp_group *g)
 {
     struct grp_consumer *k = g->consumer;
     bool all = k->all_dirty;
+    if (all) list_all_as_changed(k);
     unsigned what = all ? ~0u : k->dirty;
     if (all || k->classic_goes) grp_record_classic_tombstone(c, g);
     log_gone_members(c, g, all);
-    LIST_FOREACH(l, what & DIRTY_MEMBER ? &k->members : &nothing)
+    LIST_FOREACH(l, &k->changed)
     {
-        struct grp_reader *m = LIST_ENTRY(l, struct grp_reader, in_group);
+        struct grp_reader *m = LIST_ENTRY(l, struct grp_reader, in_changed);
         if (all || m->dirty & DIRTY_MEMBER) log_member(c, g, m);
     }
-    LIST_FOREACH(l, what & DIRTY_REGEX ? &k->regexes : &nothing)
+    LIST_FOREACH(l, &k->regexes)
     {
         struct grp_regex *x = LIST_ENTRY(l, struct grp_regex, in_group);
         if (all || x->dirty) log_regex(c, g, x);
         x->dirty = false;
     }
     if (what & DIRTY_EPOCH) log_epoch(c, g);
-    LIST_FOREACH(l, what & DIRTY_TARGET ? &k->members : &nothing)
+    LIST_FOREACH(l, &k->changed)
     {
-        struct grp_reader *m = LIST_ENTRY(l, struct grp_reader, in_group);
+        struct grp_reader *m = LIST_ENTRY(l, struct grp_reader, in_changed);
         if (all || m->dirty & DIRTY_TARGET) log_target(c, g, m);
     }
     if (what & DIRTY_ASSIGNMENT && k->assignment_epoch >= 0) log_assignment_epoch(c, g);
-    LIST_FOREACH(l, what & DIRTY_ANY_MEMBER ? &k->members : &nothing)
+    LIST_FOREACH(l, &k->changed)
     {
-        struct grp_reader *m = LIST_ENTRY(l, struct grp_reader, in_group);
+        struct grp_reader *m = LIST_ENTRY(l, struct grp_reader, in_changed);
         if (all || m->dirty & DIRTY_CURRENT) log_current(c, g, m);
         m->dirty = 0;
+        list_remove(l);
     }
     k->dirty = 0;
     k->all_dirty = k->classic_goes = false;

@@ -1,7 +1,7 @@
 /* Groups and members as data: finding, adding, removing, what the members have in common. Nothing here
  * answers a waiter or writes a record.
  *
- * 1. g->joins is the number of members whose join waits.
+ * 1. g->joins is the number of members whose join waits, g->syncs_pending of those that have yet to sync.
  * 2. No two members have the same id or the same instance id; an id is a member's or pending, not both.
  * 3. g->leader is a member's id, or NULL without members (a loaded record may name a leader that is gone).
  * 4. State changes go through grp_move.
@@ -152,7 +152,7 @@ void grp_clear_members(struct grp_shard *s, struct grp_group *g)
     map_init(&g->by_id);
     map_init(&g->by_instance);
     grp_names_clear(&g->protocols);
-    g->members_n = g->joins = 0;
+    g->members_n = g->joins = g->syncs_pending = 0;
     while (g->pending_n)
         grp_member_remove(s, g, LIST_ENTRY(g->pending.next, struct grp_pending, in_group)->id);
     grp_timer_cancel(s, &g->join_timer);
@@ -356,6 +356,7 @@ void grp_member_remove(struct grp_shard *s, struct grp_group *g, struct slice id
         map_del(&g->by_instance, hash_of(g, m->instance_id), &m->instance_id, instance_eq);
     list_remove(&m->in_group);
     g->members_n--;
+    g->syncs_pending -= m->pending_sync;
     grp_member_free(s, m);
     if (led) grp_replace(&g->leader, g->members_n ? grp_member_first(g)->id : (struct slice){0});
 }

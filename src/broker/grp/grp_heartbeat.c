@@ -294,10 +294,7 @@ void grp_on_consumer_regex(struct grp_ctx *c)
     x->version = c->ev->world ? c->ev->world->version : 0;
     x->at_ms = c->now_ms;
     x->at_mono_ms = c->mono_ms;
-    if (changed) {
-        x->dirty = true;
-        g->consumer->dirty |= DIRTY_REGEX;
-    }
+    x->dirty |= changed;
     grp_regex_drop_unused(g); /* its member may have gone */
     if (changed) look_at_topics(c, g, true);
     grp_consumer_log(c, g);

@@ -140,6 +140,7 @@ struct grp_group {
     struct map by_id, by_instance, pending_by_id;
     struct grp_names protocols; /* that members offer */
     size_t joins;               /* members that wait for the end of the join phase */
+    size_t syncs_pending;       /* members with pending_sync */
     bool new_member_added;
     bool topics_known; /* topics is what the members subscribe to */
     struct grp_names topics;

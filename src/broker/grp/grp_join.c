@@ -232,6 +232,7 @@ static void complete_join(struct grp_ctx *c, struct grp_group *g)
         m->is_new = false;
         m->pending_sync = true;
     }
+    g->syncs_pending = g->members_n;
     g->sync_generation = g->generation;
     grp_timer_set(c->s, &g->sync_timer, c->mono_ms + grp_rebalance_timeout(g));
 }
@@ -567,10 +568,9 @@ static int sync_error(const struct grp_group *g, const struct kp_sync_group_requ
 
 static void sync_received(struct grp_ctx *c, struct grp_group *g, struct grp_member *m)
 {
-    bool all = true;
+    g->syncs_pending -= m->pending_sync;
     m->pending_sync = false;
-    LIST_FOREACH(l, &g->members) all &= !LIST_ENTRY(l, struct grp_member, in_group)->pending_sync;
-    if (all) grp_timer_cancel(c->s, &g->sync_timer);
+    if (!g->syncs_pending) grp_timer_cancel(c->s, &g->sync_timer);
 }
 
 static void store_assignments(struct grp_ctx *c, struct grp_group *g)

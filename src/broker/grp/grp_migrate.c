@@ -306,8 +306,7 @@ static bool upgrade_member(struct grp_ctx *c, struct grp_group *g, const struct 
     grp_protocols_copy(&m->protocols, from->protocols, from->protocols_n);
     m->protocols_n = from->protocols_n;
     m->epoch = m->previous_epoch = g->generation;
-    m->target = (struct grp_tps){xcalloc(assigned.n + 1, sizeof *assigned.v), assigned.n};
-    if (assigned.n) memcpy(m->target.v, assigned.v, assigned.n * sizeof *assigned.v);
+    grp_tps_set(&m->target, &assigned);
     for (size_t i = 0; i < assigned.n; i++) assigned.v[i].epoch = m->epoch;
     grp_reader_hold(g, m, assigned, (struct grp_tps){0});
     grp_dirty(g, m, DIRTY_MEMBER | DIRTY_TARGET | DIRTY_CURRENT);

@@ -109,12 +109,12 @@ static size_t add_topics(const struct grp_ctx *c, const struct reads *r, const s
     }
     return out;
 }
-/* The numbers of a member's topics; the caller frees them. */
+/* The numbers of a member's topics, in the step's arena. */
 static uint32_t *topics_of(const struct grp_ctx *c, const struct grp_group *g, const struct reads *r,
                            const struct grp_reader *m, size_t *n)
 {
     const struct grp_regex *x = m->regex.p ? grp_regex_find(g, m->regex) : NULL;
-    uint32_t *v = xcalloc(m->topics_n + (x ? x->topics_n : 0) + 1, sizeof *v);
+    uint32_t *v = arena_zalloc(&c->e->arena, m->topics_n + (x ? x->topics_n : 0) + 1, sizeof *v);
     size_t all = add_topics(c, r, m->topics, m->topics_n, v), kept = 0;
     if (x) all += add_topics(c, r, x->topics, x->topics_n, v + all);
     qsort(v, all, sizeof *v, by_number);
@@ -145,21 +145,24 @@ void grp_assign_target(struct grp_ctx *c, struct grp_group *g)
     struct assign_member *v = xcalloc(k->members_n + 1, sizeof *v);
     struct grp_reader **who = xcalloc(k->members_n + 1, sizeof(struct grp_reader *));
     struct reads r = read_topics(c, g);
-    size_t n = 0;
+    const uint32_t *topics = NULL;
+    size_t n = 0, topics_n = 0;
     LIST_FOREACH(l, &k->members)
     {
         struct grp_reader *m = who[n] = LIST_ENTRY(l, struct grp_reader, in_group);
-        struct assign_member *a = &v[n++];
-        *a = (struct assign_member){.id = m->id, .instance_id = m->instance_id, .has = &m->target};
-        a->topics = topics_of(c, g, &r, m, &a->topics_n);
+        if (!grp_reads_alike(n ? who[n - 1] : NULL, m)) topics = topics_of(c, g, &r, m, &topics_n);
+        v[n++] = (struct assign_member){.id = m->id,
+                                        .instance_id = m->instance_id,
+                                        .topics = topics,
+                                        .topics_n = topics_n,
+                                        .has = &m->target};
     }
-    if (grp_assignor_of(c->s, g) == GRP_UNIFORM) grp_assign_uniform(v, n, r.v, r.n);
-    else grp_assign_range(v, n, r.v, r.n);
+    if (grp_assignor_of(c->s, g) == GRP_UNIFORM) grp_assign_uniform(&c->e->arena, v, n, r.v, r.n);
+    else grp_assign_range(&c->e->arena, v, n, r.v, r.n);
     for (size_t i = 0; i < n; i++) {
-        if (!grp_tps_equal(&who[i]->target, &v[i].gets)) grp_dirty(g, who[i], DIRTY_TARGET);
-        grp_tps_free(&who[i]->target);
-        who[i]->target = v[i].gets;
-        free((void *)(uintptr_t)v[i].topics);
+        if (grp_tps_equal(&who[i]->target, &v[i].gets)) continue;
+        grp_tps_set(&who[i]->target, &v[i].gets);
+        grp_dirty(g, who[i], DIRTY_TARGET);
     }
     k->assignment_epoch = k->epoch;
     k->assigned_ms = c->now_ms;

@@ -356,6 +356,9 @@ struct conf_group {
 };
 void conf_group_init(struct conf_group *g, const struct conf *c, const struct conf_override *overrides,
                      size_t n);
+/* One of its 32-bit numbers, for callers that cannot afford to work out all of them. */
+int32_t conf_group_bounded(const struct conf *c, const struct conf_override *overrides, size_t n,
+                           enum conf_id id);
 int conf_group_validate(struct slice name, struct slice value, struct strbuf *err) MUST_USE;
 int conf_group_check(const struct conf *c, const struct conf_override *overrides, size_t n,
                      struct strbuf *err) MUST_USE;

@@ -320,6 +320,12 @@ static int32_t get_bounded(const struct source *s, enum conf_id id)
     return (int32_t)v;
 }
 
+int32_t conf_group_bounded(const struct conf *c, const struct conf_override *overrides, size_t n,
+                           enum conf_id id)
+{
+    return get_bounded(&(struct source){c, overrides, n}, id);
+}
+
 void conf_group_init(struct conf_group *g, const struct conf *c, const struct conf_override *overrides,
                      size_t n)
 {

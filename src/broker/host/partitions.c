@@ -184,9 +184,9 @@ static void recall_bygone(struct broker *b, struct part *p)
     }
 }
 
-static int open_part(struct broker *b, struct image_topic *t, int32_t index, const struct checkpoints *cp)
+static int open_part(struct broker *b, struct image_topic *t, int32_t index, const struct conf_topic *cfg,
+                     const struct checkpoints *cp)
 {
-    struct conf_topic cfg;
     struct part *p;
     struct unopened *before = unopened_find(&b->unopened, t->id, index);
     struct unopened u = {.topic_id = t->id,
@@ -209,7 +209,6 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
                 index);
         return ERR_IO;
     }
-    broker_topic_conf(b, t, &cfg);
     if (anew) cp = NULL, u.recovery_point = 0;
     else recall(&u, cp, before);
     struct log_open_opts o = {.clean = b->node->dirs[u.dir].clean,
@@ -217,7 +216,7 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
                               .start_offset = u.start_offset,
                               .txns = &u.txns};
     judge_gaps(b, &t->parts[index], &u, &o);
-    int rc = part_open(&b->parts, b->node->dirs[u.dir].path, u.dir, t->id, t->name, index, &cfg,
+    int rc = part_open(&b->parts, b->node->dirs[u.dir].path, u.dir, t->id, t->name, index, cfg,
                        t->parts[index].leader_epoch, &o, &p);
     if (rc == 0 && !anew && (cp || before) && (rc = part_restore(p, b->journal)) != 0) part_remove(p, 0, -1);
     if (rc) {
@@ -249,6 +248,14 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
     return 0;
 }
 
+/* A failure is logged, and leaves the partition in unopened. */
+static void open_one_part(struct broker *b, struct image_topic *t, int32_t index)
+{
+    struct conf_topic cfg;
+    broker_topic_conf(b, t, &cfg);
+    (void)!open_part(b, t, index, &cfg, NULL);
+}
+
 static void reopen(struct timer *timer, struct shard *s)
 {
     struct broker *b = s->broker;
@@ -259,7 +266,7 @@ static void reopen(struct timer *timer, struct shard *s)
         struct image_topic *t = u->no_room ? image_topic_by_id(&b->image, u->topic_id) : NULL;
         list_remove(&u->link);
         list_push_back(&b->unopened, &u->link);
-        if (t) (void)!open_part(b, t, u->index, NULL);
+        if (t) open_one_part(b, t, u->index);
     }
     LIST_FOREACH(l, &b->unopened)
     if (LIST_ENTRY(l, struct unopened, link)->no_room) timer_set_ms(s, timer, REOPEN_MS);
@@ -292,7 +299,7 @@ static void follow_change(struct broker *b, struct image_topic *t, int32_t index
     struct unopened *u = unopened_find(&b->unopened, t->id, index);
     if (!is_replica(b, &t->parts[index])) remove_part(b, t->id, index);
     else if (p) take_duty(b, p, &t->parts[index], part_leads(p));
-    else if (!u || u->dir < 0) (void)!open_part(b, t, index, NULL); /* maybe others have its records now */
+    else if (!u || u->dir < 0) open_one_part(b, t, index); /* maybe others have its records now */
 }
 
 static void note_change(struct broker *b, const struct image_topic *t, int32_t index, bool removed)
@@ -391,9 +398,13 @@ int broker_open_all(struct broker *b, const struct checkpoints *cp)
     int n, failed = 0;
     struct image_topic **topics = image_sorted(&b->image, &n);
     if (b->shard->id == 0) strays_set_aside(b);
-    for (int i = 0; i < n; i++)
+    for (int i = 0; i < n; i++) {
+        struct conf_topic cfg;
+        broker_topic_conf(b, topics[i], &cfg);
         for (int32_t k = 0; k < topics[i]->parts_n; k++)
-            if (broker_part_shard(b, topics[i]->id, k) == b->shard->id && open_part(b, topics[i], k, cp))
+            if (broker_part_shard(b, topics[i]->id, k) == b->shard->id &&
+                open_part(b, topics[i], k, &cfg, cp))
                 failed++;
+    }
     return failed;
 }

@@ -236,35 +236,43 @@ static int count_entries(struct os *os, int fd, int entry, int64_t *n, uint8_t *
     return 0;
 }
 
+/* A segment this small normally has empty index files, and one call shows that in place of three. */
+static bool index_is_empty(struct log_seg *s, const char *suffix)
+{
+    char path[LOG_PATH_MAX];
+    struct os_stat st;
+    if (s->size > s->log->cfg.index_interval_bytes) return false;
+    log_path(s->log, s->base_offset, suffix, path, sizeof path);
+    return os_stat(s->log->os, path, &st) == 0 && !st.is_dir && st.size == 0;
+}
+
+/* Counts the entries of an index file and reads the last one. Sets *damaged if records lack the file. */
+static int index_load(struct log_seg *s, const char *suffix, int entry, int32_t *entries_n, uint8_t *last,
+                      bool *damaged)
+{
+    int64_t n = 0;
+    *entries_n = 0;
+    if (index_is_empty(s, suffix)) return 0;
+    int fd = open_index(s, suffix, OS_READ);
+    if (fd == ERR_NOENT) *damaged |= s->size > 0;
+    if (fd < 0) return fd == ERR_NOENT ? 0 : fd;
+    int rc = count_entries(s->log->os, fd, entry, &n, last);
+    os_close(s->log->os, fd);
+    if (rc == 0) *entries_n = (int32_t)n;
+    return rc;
+}
+
 int log_index_load(struct log_seg *s, bool *damaged)
 {
-    struct os *os = s->log->os;
     uint8_t e[12];
-    int64_t n = 0;
     *damaged = false;
-    int fd = open_index(s, "index", OS_READ);
-    if (fd < 0 && fd != ERR_NOENT) return fd;
-    if (fd < 0) *damaged = s->size > 0;
-    else {
-        int rc = count_entries(os, fd, 8, &n, e);
-        os_close(os, fd);
-        if (rc) return rc;
-        s->index_n = (int32_t)n;
-        if (n && load_be32(e + 4) >= s->size) *damaged = true;
-    }
-    fd = open_index(s, "timeindex", OS_READ);
-    if (fd < 0 && fd != ERR_NOENT) return fd;
-    if (fd < 0) *damaged |= s->size > 0;
-    else {
-        int rc = count_entries(os, fd, 12, &n, e);
-        os_close(os, fd);
-        if (rc) return rc;
-        s->time_n = (int32_t)n;
-        if (n) {
-            s->max_time_ms = (int64_t)load_be64(e);
-            s->max_time_offset = s->base_offset + load_be32(e + 8);
-        }
-    }
+    int rc = index_load(s, "index", 8, &s->index_n, e, damaged);
+    if (rc) return rc;
+    if (s->index_n && load_be32(e + 4) >= s->size) *damaged = true;
+    rc = index_load(s, "timeindex", 12, &s->time_n, e, damaged);
+    if (rc || !s->time_n) return rc;
+    s->max_time_ms = (int64_t)load_be64(e);
+    s->max_time_offset = s->base_offset + load_be32(e + 8);
     return 0;
 }
 

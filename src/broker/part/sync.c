@@ -180,8 +180,11 @@ void part_flush_schedule(struct part *p)
     timer_set_ms(p->home->shard, &p->flush_timer, p->cfg.flush_ms);
 }
 
+/* Appends that the journal is taking care of do not wait for a sync of the files. Such a sync must not get
+ * ahead of the journal's rounds in the pool. */
 static bool sync_is_awaited(const struct part *p)
 {
+    if (p->committing || list_linked(&p->in_commit)) return false;
     return p->home->sync == PART_SYNC_ALWAYS || !list_empty(&p->wait_sync) ||
            part_flush_due(p, log_flushed_offset(p->log));
 }

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -104,6 +105,15 @@ int os_pwritev(struct os *os, int fd, struct iovec *iov, int iov_n, int64_t off)
         }
     }
     return 0;
+}
+ssize_t os_copy_range(struct os *os, int from_fd, int to_fd, int64_t off, size_t n)
+{
+    (void)os;
+    off_t from = off, to = off;
+    ssize_t r = copy_file_range(from_fd, &from, to_fd, &to, n, 0);
+    /* Between two file systems, sendfile still saves one of the two copies. */
+    if (r < 0 && lseek(to_fd, off, SEEK_SET) == off) r = sendfile(to_fd, from_fd, &from, n);
+    return r < 0 ? err_of(errno) : r;
 }
 int os_pwrite(struct os *os, int fd, const void *p, size_t n, int64_t off)
 {

@@ -7,6 +7,7 @@
 
 #define TEMPORARY ".part-"
 #define DEPTH_MAX 32
+#define COPY_BYTES (8 << 20) /* between two checks for a cancellation */
 
 struct dir_store {
     struct store store;
@@ -51,7 +52,12 @@ struct contents {
 static int stream_write(struct os *os, int fd, struct store_stream *in, struct strbuf *why)
 {
     struct slice piece;
-    for (int64_t at = 0;; at += (int64_t)piece.n) {
+    /* If the kernel cannot copy, the second loop goes on from there, and reports any real failure. */
+    for (ssize_t n = 1; !in->chunks && n > 0 && in->at < in->file_bytes; in->at += max_i64(n, 0)) {
+        if (store_cancel_check(in->store, why)) return ERR_IO;
+        n = os_copy_range(os, in->fd, fd, in->at, (size_t)min_i64(in->file_bytes - in->at, COPY_BYTES));
+    }
+    for (int64_t at = in->at;; at += (int64_t)piece.n) {
         int rc = store_stream_next(in, &piece, why);
         if (rc || piece.n == 0) return rc;
         rc = failed(os_pwrite(os, fd, piece.p, piece.n, at), why);

@@ -4,6 +4,7 @@
 #include "ctl/feature.h"
 #include "ctl/mirrors.h"
 #include "kp/partition_record.h"
+#include "tiered/event.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -355,12 +356,13 @@ static bool owner_has_ended(const struct deciding *d)
 
 static int begin(struct deciding *d, change *c, struct kp_alter_imports_response_import_result *o)
 {
-    static const char *const internal[] = {"__consumer_offsets", "__transaction_state",
-                                           "__share_group_state"};
+    static const char *const internal[] = {"__consumer_offsets", "__transaction_state", "__share_group_state",
+                                           TIERED_TOPIC};
     const struct image_topic *t = image_topic(d->im, c->name);
     for (size_t i = 0; i < NELEMS(internal); i++)
         if (slice_eq_cstr(c->name, internal[i]))
-            return refuse(d, ERR_INVALID_TOPIC_EXCEPTION, "The topics of coordinators cannot be imported.");
+            return refuse(d, ERR_INVALID_TOPIC_EXCEPTION,
+                          "The topics of coordinators and of tiered storage cannot be imported.");
     if (c->num_partitions < 1) return refuse(d, ERR_INVALID_PARTITIONS, "A topic needs a partition.");
     if (owner_has_ended(d))
         return refuse(d, ERR_POLICY_VIOLATION, "There is no such mirror, or it has ended.");

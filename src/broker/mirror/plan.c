@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "ctl/feature.h"
+#include "tiered/event.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -51,7 +52,8 @@ static bool owns(const struct plan *p, const struct image_topic *t, struct impor
 
 static bool is_wanted(const struct kp_metadata_response_topic *m, const struct pattern *wanted)
 {
-    if (m->is_internal) return false;
+    /* With a copy of the source's remote segments, this cluster would delete their objects. */
+    if (m->is_internal || slice_eq_cstr(m->name, TIERED_TOPIC)) return false;
     return wanted ? pattern_fits(wanted, m->name) : m->name.n < 2 || memcmp(m->name.p, "__", 2) != 0;
 }
 

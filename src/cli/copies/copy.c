@@ -8,6 +8,7 @@
 #include "copies/state.h"
 #include "kp/list_transactions.h"
 #include "os/blocking.h"
+#include "tiered/event.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,7 +59,9 @@ static int topics_choose(struct run *r, const struct kp_metadata_response *m)
     for (const struct kp_metadata_response_topic *x = m->topics; m->topics_n && x < m->topics + m->topics_n;
          x++) {
         bool schemas = slice_eq_cstr(x->name, SCHEMAS_TOPIC) && !selection_excludes(s, x->name);
-        if (x->is_internal || topic_name_is_internal(x->name) || (!schemas && !selection_has(s, x->name)))
+        /* With a copy of the remote segments' metadata, a restored cluster would delete their objects. */
+        if (x->is_internal || topic_name_is_internal(x->name) || slice_eq_cstr(x->name, TIERED_TOPIC) ||
+            (!schemas && !selection_has(s, x->name)))
             continue;
         matched |= selection_has(s, x->name);
         if (x->error_code || x->partitions_n < 1)

@@ -313,30 +313,29 @@ static int resolve(struct altering *al, struct alter_resource *x, const struct c
 }
 
 /* A controller need not have the store's settings, so the metadata topic counts as a sign of a store. */
-static int topic_check(const struct broker *zero, struct slice name, const struct conf_override *o, size_t n,
-                       struct strbuf *why)
+static int topic_check(struct broker *zero, struct arena *a, struct slice name, const struct conf_override *o,
+                       size_t n, struct strbuf *why)
 {
-    const struct slice enable = slice_cstr("remote.storage.enable");
-    bool has_store = conf_has_store(&zero->conf) || image_topic(&zero->image, slice_cstr(TIERED_TOPIC));
+    size_t before_n;
     int rc = conf_topic_check(&zero->conf, o, n, why);
     for (size_t i = 0; i < n && rc == 0 && slice_eq_cstr(name, TIERED_TOPIC); i++)
-        if (slice_eq(o[i].name, enable) && conf_text_is_true(o[i].value))
+        if (slice_eq_cstr(o[i].name, "remote.storage.enable") && conf_text_is_true(o[i].value))
             rc = refuse(why, ERR_INVALID_CONFIG,
                         "%s describes the remote segments, and cannot be tiered itself.", name);
-    if (rc == 0 && has_store &&
-        conf_text_is_true(image_config(image_configs(&zero->image, RESOURCE_TOPIC, name), enable)))
-        rc = conf_topic_check_tiered(&zero->conf, o, n, why);
-    return rc;
+    if (rc || !(conf_has_store(&zero->conf) || image_topic(&zero->image, slice_cstr(TIERED_TOPIC))))
+        return rc;
+    const struct conf_override *before =
+        overrides_of(a, image_configs(&zero->image, RESOURCE_TOPIC, name), &before_n);
+    return conf_topic_check_switch(&zero->conf, before, before_n, o, n, why);
 }
 
 static int check_all(struct broker *zero, struct altering *al, struct alter_resource *x,
                      struct conf_override *o, size_t n, struct strbuf *why)
 {
-    (void)al;
     int rc = 0;
     switch (x->type) {
     case RESOURCE_TOPIC:
-        return topic_check(zero, x->name, o, n, why);
+        return topic_check(zero, &al->r->arena, x->name, o, n, why);
     case RESOURCE_GROUP:
         return conf_group_check(&zero->conf, o, n, why);
     case RESOURCE_CLIENT_METRICS:

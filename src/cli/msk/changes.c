@@ -1,5 +1,6 @@
 /* Changes of clusters, each an operation that one can look at while it goes on. */
 #include "msk/msk_int.h"
+#include "msk/nodes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,6 +172,9 @@ void msk_update_storage(struct msk *m, const struct msk_call *c, struct msk_repl
     json_t *k = change_begin(m, c, out, true);
     if (!k) return;
     set_volume(k, c->body, "volumeSizeGB", out);
+    if (!out->error && msk_is_tiered(k) && strcmp(msk_text(c->body, "storageMode"), "LOCAL") == 0)
+        msk_refuse(out, BAD, "storageMode",
+                   "Tiered storage cannot be disabled for a cluster, only for its topics.");
     msk_take(json_object_get(k, "info"), c->body, "storageMode");
     change_end(c, k, "UPDATE_STORAGE", "UPDATING", out);
 }

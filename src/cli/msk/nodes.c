@@ -154,6 +154,11 @@ static void listeners(const json_t *k, const json_t *node, bool controller, stru
     }
 }
 
+bool msk_is_tiered(const json_t *k)
+{
+    return strcmp(msk_text(k, "info.storageMode"), "TIERED") == 0;
+}
+
 void msk_node_settings(const struct msk *m, const json_t *k, const json_t *node, const char *home,
                        struct strbuf *b)
 {
@@ -203,6 +208,11 @@ void msk_node_settings(const struct msk *m, const json_t *k, const json_t *node,
                       "listener.name.tls.ssl.client.auth=%s\n"
                       "listener.name.tls.ssl.truststore.location=%s/%s/authorities.pem\n",
                       anybody ? "requested" : "required", home, folder);
+    if (msk_is_tiered(k))
+        strbuf_printf(b,
+                      "remote.log.storage.system.enable=true\nmoldau.remote.storage.url=%s/%s/" MSK_TIERS "\n"
+                      "moldau.remote.topic.rules=msk\n",
+                      home, folder);
     const char *level = msk_text(cloud_of(json_object_get(k, "info"), "brokerLogs"), "level");
     if (*level) strbuf_printf(b, "moldau.log.level=%s\n", level);
     if (*msk_log_group(k, "authorizerLogs"))

@@ -36,5 +36,7 @@ void msk_node_settings(const struct msk *m, const json_t *cluster, const json_t 
                        struct strbuf *out);
 /* Java's client properties for who looks after the brokers: it may do everything. */
 void msk_admin_settings(const json_t *cluster, struct strbuf *out);
+#define MSK_TIERS "tiers" /* in a cluster's folder: the store of tiered storage */
+bool msk_is_tiered(const json_t *k);
 
 #endif

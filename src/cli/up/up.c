@@ -43,8 +43,9 @@ static void check(const struct cli_option *o)
     static const char *const msk_only[] = {"name", "region", "account", "max-brokers"},
                              *const cluster_only[] = {"quiet",   "controllers", "status", "stop",
                                                       "restart", "start",       "only"};
-    static const char *const start_only[] = {"brokers",      "controllers", "racks",      "registry-port",
-                                             "console-port", "no-registry", "no-console", "services"};
+    static const char *const start_only[] = {"brokers",       "controllers",  "racks",
+                                             "registry-port", "console-port", "no-registry",
+                                             "no-console",    "services",     "tiered"};
     bool msk = cli_given(o, "msk");
     int asks =
         cli_given(o, "status") + cli_given(o, "start") + cli_given(o, "stop") + cli_given(o, "restart");
@@ -84,6 +85,7 @@ int up_main(int argc, char **argv)
         {.name = "dir",
          .takes_value = true,
          .help = "the cluster's directory (default: ./" UP_DIR ", or ./msk)"},
+        {.name = "tiered", .help = "enable tiered storage, with the directory tiers as its store"},
         {.name = "free-ports", .help = "use any available ports instead of 9092 and up"},
         {.name = "registry-port",
          .takes_value = true,
@@ -126,7 +128,7 @@ int up_main(int argc, char **argv)
     };
     cli_parse(argc, argv,
               "usage: moldau up --brokers N [--controllers N] [--racks A,B,...] [--dir DIR] [--free-ports] "
-              "[--quiet]\n"
+              "[--tiered] [--quiet]\n"
               "       moldau up --status | --restart [--only N,...] | --start | --stop [--dir DIR]\n"
               "       moldau up --msk [OPTION]...\n"
               "       moldau up --services FILE --bootstrap-server HOST:PORT [--dir DIR]\n"

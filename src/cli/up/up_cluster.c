@@ -2,6 +2,7 @@
  *
  *   cluster.id                  the first file: the folder is ours. Locked while the cluster runs
  *   bin/                        Kafka's names for the tools
+ *   tiers/                      with --tiered: the store
  *   node-N/server.properties    written from the last node to the first: with node-1's the folder is whole
  *   node-N/data, node-N/log     made when the node is
  *
@@ -92,7 +93,7 @@ static void put_listeners(const struct up_cluster *c, const struct up_node *n, s
 }
 /* Kafka's session timeout of 9 s is too long to look on, and so long the last broker would wait at a stop for
  * a majority of controllers that has left. */
-static void put_node(const struct up_cluster *c, const struct up_node *n)
+static void put_node(const struct up_cluster *c, const struct up_node *n, bool tiered)
 {
     int replicas = (int)min_i64(count(c, true), REPLICAS_MAX);
     char name[64], path[4200];
@@ -114,6 +115,14 @@ static void put_node(const struct up_cluster *c, const struct up_node *n)
                   "broker.session.timeout.ms=3000\n"
                   "broker.heartbeat.interval.ms=500\n",
                   c->path, n->id, replicas, replicas >= 3 ? 2 : 1, replicas, replicas);
+    snprintf(path, sizeof path, "%s/" UP_TIERS, c->path);
+    if (tiered && os_mkdir_p(NULL, path)) up_fail(path);
+    if (tiered)
+        strbuf_printf(&b,
+                      "remote.log.storage.system.enable=true\nmoldau.remote.storage.url=%s\n"
+                      "# Segments are uploaded and deleted within seconds, instead of minutes.\n"
+                      "remote.log.manager.task.interval.ms=1000\nlog.retention.check.interval.ms=1000\n",
+                      path);
     snprintf(path, sizeof path, "%s/node-%d", c->path, n->id);
     if (os_mkdir_p(NULL, path)) up_fail(path);
     snprintf(name, sizeof name, "node-%d/server.properties", n->id);
@@ -219,6 +228,10 @@ static void refuse_changes(const struct up_cluster *there, const struct up_clust
         cli_die("%s already has a cluster of %d broker%s and %d dedicated controller%s; to create a "
                 "different one, choose another directory with --dir.",
                 there->path, brokers, brokers == 1 ? "" : "s", controllers, controllers == 1 ? "" : "s");
+    if (cli_given(o, "tiered") && !has(there, UP_TIERS))
+        cli_die("%s already has a cluster without tiered storage; to create a different one, choose another "
+                "directory with --dir.",
+                there->path);
     for (int i = 0; cli_given(o, "racks") && i < there->nodes_n && i < asked->nodes_n; i++)
         if (strcmp(there->nodes[i].rack, asked->nodes[i].rack) != 0)
             cli_die("%s/node-%d/server.properties says broker.rack=%s; change it there.", there->path, i + 1,
@@ -325,7 +338,8 @@ void up_cluster_open(struct up_cluster *c, const struct cli_option *o, const cha
     plan_nodes(&asked, (int)tool_number(o, "brokers", 1, 1, UP_BROKERS_MAX),
                (int)tool_number(o, "controllers", 0, 1, UP_CONTROLLERS_MAX));
     if (cli_given(o, "racks")) plan_racks(&asked, cli_value(o, "racks"));
-    if (!cli_given(o, "brokers") && (!realpath(dir, c->path) || !up_cluster_read(c)))
+    if (!cli_given(o, "brokers") && !cli_given(o, "tiered") &&
+        (!realpath(dir, c->path) || !up_cluster_read(c)))
         tool_usage_error("Specify the kind of cluster: moldau up --brokers 3, or moldau up --msk.");
     up_open_folder(dir, c->path);
     refuse_others(c);
@@ -343,7 +357,7 @@ void up_cluster_open(struct up_cluster *c, const struct cli_option *o, const cha
         check_ports(c, "Stop the process that is using it, or use --free-ports.");
         hold(c);
         up_put_tools(c->path, self);
-        for (int i = c->nodes_n; i-- > 0;) put_node(c, &c->nodes[i]);
+        for (int i = c->nodes_n; i-- > 0;) put_node(c, &c->nodes[i], cli_given(o, "tiered"));
     }
     up_cluster_format(c, self);
 }

@@ -123,6 +123,8 @@ void fleet_write_nodes(const struct fleet *f, json_t *k, struct member *x)
     struct strbuf text;
     char path[4400], name[64];
     json_t *nodes = json_object_get(k, "nodes");
+    fleet_path(f, k, MSK_TIERS, path);
+    if (msk_is_tiered(k) && os_mkdir_p(NULL, path)) up_fail(path);
     for (size_t i = json_array_size(nodes); i-- > 0;) { /* with that of the first one the folder is whole */
         const json_t *n = json_array_get(nodes, i);
         long id = msk_number(n, "id");

@@ -28,6 +28,7 @@ int up_msk(const struct cli_option *o);
 #define UP_DIR "cluster"            /* where it is by default */
 #define UP_ADMIN "admin.properties" /* if there is one: how to log in to do everything */
 #define UP_MARK "cluster.id"        /* only a cluster of several nodes has this file */
+#define UP_TIERS "tiers"            /* the store of tiered storage */
 #define UP_BROKERS_MAX 32
 #define UP_CONTROLLERS_MAX 9
 #define UP_NODES_MAX (UP_BROKERS_MAX + UP_CONTROLLERS_MAX)

@@ -25,6 +25,7 @@
 struct up {
     const char *name, *region, *account, *racks; /* racks NULL: the region's zones */
     long brokers;
+    bool tiered;
     char path[4096], password[33];
     uint16_t port; /* of the control plane, which plays the machine's metadata service, too */
 };
@@ -137,12 +138,13 @@ static void first_cluster(struct up *u, struct fleet *f)
         json_array_append_new(zones, json_stringn(p, strcspn(p, ",")));
     fleet_ask(
         f, "/v1/clusters",
-        json_pack("{s:s, s:s, s:i, s:{s:o, s:o, s:s}, s:o, s:{s:{s:{s:b}, s:{s:b}}, s:{s:b}}, s:{s:{s:s}}}",
-                  "clusterName", u->name, "kafkaVersion", "3.7.x", "numberOfBrokerNodes", (int)u->brokers,
-                  "brokerNodeGroupInfo", "clientSubnets", subnets, "zoneIds", zones, "instanceType",
-                  "kafka.t3.small", "configurationInfo", conf, "clientAuthentication", "sasl", "iam",
-                  "enabled", 1, "scram", "enabled", 1, "unauthenticated", "enabled", 1, "encryptionInfo",
-                  "encryptionInTransit", "clientBroker", "TLS_PLAINTEXT"),
+        json_pack(
+            "{s:s, s:s, s:i, s:{s:o, s:o, s:s}, s:o, s:{s:{s:{s:b}, s:{s:b}}, s:{s:b}}, s:{s:{s:s}}, s:s}",
+            "clusterName", u->name, "kafkaVersion", "3.7.x", "numberOfBrokerNodes", (int)u->brokers,
+            "brokerNodeGroupInfo", "clientSubnets", subnets, "zoneIds", zones, "instanceType",
+            "kafka.t3.small", "configurationInfo", conf, "clientAuthentication", "sasl", "iam", "enabled", 1,
+            "scram", "enabled", 1, "unauthenticated", "enabled", 1, "encryptionInfo", "encryptionInTransit",
+            "clientBroker", "TLS_PLAINTEXT", "storageMode", u->tiered ? "TIERED" : "LOCAL"),
         &r);
     if (r.error) tool_usage_error("%s", msk_text(r.body, "message"));
     json_decref(r.body);
@@ -260,8 +262,9 @@ static void refuse_changes(const struct fleet *f, const struct up *u, const stru
         (cli_given(o, "account") && strcmp(u->account, account) != 0))
         cli_die("%s belongs to account %s in %s; for a different one, choose another directory with --dir.",
                 f->home, account, region);
-    if (cli_given(o, "brokers") || cli_given(o, "name") || cli_given(o, "racks"))
-        printf("%s already exists: --brokers, --name and --racks apply only to a new cluster.\n", f->home);
+    if (cli_given(o, "brokers") || cli_given(o, "name") || cli_given(o, "racks") || u->tiered)
+        printf("%s already exists: --brokers, --name, --racks and --tiered apply only to a new cluster.\n",
+               f->home);
 }
 /* One at a time; the handle stays open as long as this process. */
 static void hold(const struct fleet *f)
@@ -332,6 +335,7 @@ int up_msk(const struct cli_option *o)
     if (cli_given(o, "region")) u.region = cli_value(o, "region");
     if (cli_given(o, "racks")) u.racks = cli_value(o, "racks");
     if (cli_given(o, "account")) u.account = cli_value(o, "account");
+    u.tiered = cli_given(o, "tiered");
     up_services_init(&f.services, o);
     umask(077); /* there are keys in it */
     if (os_self_path(f.self, sizeof f.self)) up_fail("this program's path");

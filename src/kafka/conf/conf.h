@@ -305,6 +305,7 @@ struct conf_topic {
     bool cleanup_delete, cleanup_compact;
     bool preallocate, unclean_leader_election_enable;
     bool remote_storage_enable, remote_log_copy_disable, remote_log_delete_on_disable;
+    bool remote_msk_disable_policy;    /* it is set, which implies remote_log_delete_on_disable */
     bool message_timestamp_log_append; /* message.timestamp.type */
     bool errors_deadletterqueue_group_enable;
     /* No settings, but the state of an import (ctl/imports.h). In the first imported_partitions, batches with

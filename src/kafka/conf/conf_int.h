@@ -34,6 +34,9 @@ int conf_strict_check(const struct conf *c, const struct conf_def *d, struct sli
 void conf_check_cross(const struct conf *c, struct strbuf *errors);
 /* Those of them that concern the store of tiered storage. */
 void conf_tiers_check(const struct conf *c, struct strbuf *errors);
+/* Checks a topic against moldau.remote.topic.rules. */
+int conf_msk_check(const struct conf *c, const struct conf_override *overrides, size_t n,
+                   struct strbuf *err) MUST_USE;
 /* The class of a setting of tiered storage's plug-ins, with its reason. Any other name works. */
 enum conf_support conf_plugin_support(const struct conf *c, const char *name, struct slice value,
                                       const char **reason);

@@ -35,6 +35,7 @@
     X(TOPIC_REMOTE_COPY_LAG_MS, "remote.copy.lag.ms", LONG, "0", MIN(-1), TOPIC, EFFECT, "With tiered storage, age at which a segment is copied; -1 follows the local retention.") \
     X(TOPIC_REMOTE_LOG_COPY_DISABLE, "remote.log.copy.disable", BOOLEAN, "false", ANY, TOPIC, EFFECT, "Stops copying segments to remote (tiered) storage; existing remote data stays readable.") \
     X(TOPIC_REMOTE_LOG_DELETE_ON_DISABLE, "remote.log.delete.on.disable", BOOLEAN, "false", ANY, TOPIC, EFFECT, "When remote (tiered) storage is disabled for the topic, deletes its remote data.") \
+    X(TOPIC_REMOTE_LOG_MSK_DISABLE_POLICY, "remote.log.msk.disable.policy", STRING, NULL, ONE_OF("Delete"), TOPIC, EFFECT | HIDDEN, "With moldau.remote.topic.rules=msk, Delete allows disabling remote (tiered) storage for the topic, and deletes its remote data.") \
     X(TOPIC_REMOTE_STORAGE_ENABLE, "remote.storage.enable", BOOLEAN, "false", ANY, TOPIC, EFFECT, "Enables remote (tiered) storage: closed segments are copied there.") \
     X(TOPIC_RETENTION_BYTES, "retention.bytes", LONG, "-1", ANY, TOPIC, EFFECT, "Maximum size retained per partition before the oldest segments are deleted; -1 for no limit.") \
     X(TOPIC_RETENTION_MS, "retention.ms", LONG, "604800000", MIN(-1), TOPIC, EFFECT, "How long messages are retained: older segments are deleted; -1 keeps them forever.") \

@@ -90,7 +90,7 @@ TEST(every_setting_has_a_doc_and_a_default_that_passes_its_own_rule)
         conf_value_fini(&v);
     }
     strbuf_fini(&err);
-    CHECK_INT(CONF_TOPIC_END - CONF_BROKER_COUNT, 38);
+    CHECK_INT(CONF_TOPIC_END - CONF_BROKER_COUNT, 38 + 1); /* Kafka's, and Amazon MSK's one */
     CHECK_INT(CONF_PERGROUP_END - CONF_TOPIC_END, 27);
 }
 

@@ -6,6 +6,9 @@
 
 #define CHUNK_BYTES_DEFAULT (1 << 20) /* a read decompresses whole chunks */
 #define CHUNK_BYTES_MIN 1024          /* when compressing, since the manifest lists every chunk */
+#define MSK_SEGMENT_BYTES_MIN (48 << 20)
+#define MSK_SEGMENT_MS_MIN 600000
+#define MSK_RETENTION_MS_MIN 259200000
 #define PLUGIN_PACKAGE "io.aiven.kafka.tieredstorage."
 #define OF_STORE CONF_REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX
 #define OF_TOPIC CONF_REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX
@@ -239,12 +242,72 @@ enum conf_support conf_plugin_support(const struct conf *c, const char *name, st
     return CONF_WORKS;
 }
 
-int conf_topic_check_tiered(const struct conf *c, const struct conf_override *overrides, size_t n,
-                            struct strbuf *err)
+/* ---- topics ---- */
+static bool follows_msk(const struct conf *c)
 {
+    return strcmp(conf_str(c, CONF_MOLDAU_REMOTE_TOPIC_RULES), "msk") == 0;
+}
+
+static int msk_refuse(const char *rule, struct strbuf *err)
+{
+    strbuf_printf(err, "On Amazon MSK, %s (moldau.remote.topic.rules=msk).", rule);
+    return ERR_INVALID_CONFIG;
+}
+
+static int64_t topic_i64(const struct conf *c, enum conf_id id, const struct conf_override *overrides,
+                         size_t n)
+{
+    struct conf_value v;
+    conf_value_effective(c, conf_def(id), overrides, n, &v);
+    int64_t i = v.i;
+    conf_value_fini(&v);
+    return i;
+}
+
+int conf_msk_check(const struct conf *c, const struct conf_override *overrides, size_t n, struct strbuf *err)
+{
+    const char *policy = conf_def(CONF_TOPIC_REMOTE_LOG_MSK_DISABLE_POLICY)->name;
     struct conf_topic t;
+    for (size_t i = 0; i < n && !follows_msk(c); i++) {
+        if (!slice_eq_cstr(overrides[i].name, policy)) continue;
+        strbuf_printf(err, "Unknown topic config name: %s", policy);
+        return ERR_INVALID_CONFIG;
+    }
+    if (!follows_msk(c)) return 0;
     conf_topic_init(&t, c, overrides, n);
-    if (t.remote_storage_enable || t.remote_log_delete_on_disable) return 0;
+    if (!t.remote_storage_enable) return 0;
+    if (topic_i64(c, CONF_TOPIC_SEGMENT_BYTES, overrides, n) < MSK_SEGMENT_BYTES_MIN)
+        return msk_refuse("segment.bytes of a tiered topic must be at least 50331648 (48 MiB)", err);
+    if (t.segment_ms < MSK_SEGMENT_MS_MIN)
+        return msk_refuse("segment.ms of a tiered topic must be at least 600000 (10 minutes)", err);
+    if (t.retention_ms >= 0 && t.retention_ms < MSK_RETENTION_MS_MIN)
+        return msk_refuse("retention.ms of a tiered topic must be at least 259200000 (3 days)", err);
+    if (t.retention_ms >= 0 && topic_i64(c, CONF_TOPIC_LOCAL_RETENTION_MS, overrides, n) >= t.retention_ms)
+        return msk_refuse("local.retention.ms must be less than retention.ms", err);
+    if (t.retention_bytes >= 0 &&
+        topic_i64(c, CONF_TOPIC_LOCAL_RETENTION_BYTES, overrides, n) >= t.retention_bytes)
+        return msk_refuse("local.retention.bytes must be less than retention.bytes", err);
+    return 0;
+}
+
+int conf_topic_check_switch(const struct conf *c, const struct conf_override *before, size_t before_n,
+                            const struct conf_override *after, size_t after_n, struct strbuf *err)
+{
+    struct conf_topic was, t;
+    conf_topic_init(&was, c, before, before_n);
+    conf_topic_init(&t, c, after, after_n);
+    /* The policy stays, as the record that the topic was once tiered. */
+    if (follows_msk(c) && !was.remote_storage_enable && was.remote_msk_disable_policy &&
+        (t.remote_storage_enable || !t.remote_msk_disable_policy))
+        return msk_refuse(
+            "tiered storage cannot be enabled again for a topic, and its remote.log.msk.disable.policy stays",
+            err);
+    if (!was.remote_storage_enable || t.remote_storage_enable) return 0;
+    if (follows_msk(c) && !t.remote_msk_disable_policy)
+        return msk_refuse("tiered storage is disabled with "
+                          "remote.log.msk.disable.policy=Delete,remote.storage.enable=false",
+                          err);
+    if (t.remote_log_delete_on_disable) return 0;
     strbuf_add_cstr(
         err, "It is invalid to disable remote storage without deleting remote data. If you want to keep the "
              "remote data and turn to read only, please set "

@@ -27,10 +27,10 @@ struct conf_tiers_topic {
 /* The settings with which __remote_log_metadata is created in a cluster of so many brokers. */
 struct conf_tiers_topic conf_tiers_topic(const struct conf *c, int brokers_n);
 
-/* Checks the new overrides of a topic that has had remote.storage.enable=true. Returns 0 or
- * ERR_INVALID_CONFIG. */
-int conf_topic_check_tiered(const struct conf *c, const struct conf_override *overrides, size_t n,
-                            struct strbuf *err) MUST_USE;
+/* Checks that a change of a topic's overrides switches tiered storage off or on only where that is allowed.
+ * Returns 0 or ERR_INVALID_CONFIG. */
+int conf_topic_check_switch(const struct conf *c, const struct conf_override *before, size_t before_n,
+                            const struct conf_override *after, size_t after_n, struct strbuf *err) MUST_USE;
 /* Returns the value of a boolean topic setting that has no default among the broker's. text may be null. */
 bool conf_text_is_true(struct slice text);
 

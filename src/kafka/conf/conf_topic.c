@@ -169,6 +169,10 @@ void conf_topic_init(struct conf_topic *t, const struct conf *c, const struct co
         t->segment_bytes = (int32_t)v.i;
         conf_value_fini(&v);
     }
+    if (conf_value_effective(c, conf_def(CONF_TOPIC_REMOTE_LOG_MSK_DISABLE_POLICY), overrides, n, &v)) {
+        t->remote_log_delete_on_disable = t->remote_msk_disable_policy = true;
+        conf_value_fini(&v);
+    }
     if (t->local_retention_ms == -2) t->local_retention_ms = t->retention_ms;
     if (t->local_retention_bytes == -2) t->local_retention_bytes = t->retention_bytes;
     if (t->remote_copy_lag_ms == -1) t->remote_copy_lag_ms = t->local_retention_ms;
@@ -263,7 +267,8 @@ int conf_topic_check(const struct conf *c, const struct conf_override *overrides
         rc = conf_topic_validate(overrides[i].name, overrides[i].value, err);
     for (size_t i = 0; i < n && !rc; i++)
         rc = conf_strict_check(c, conf_def_topic(overrides[i].name), overrides[i].name, overrides[i].value, err);
-    return rc ? rc : remote_check(c, &s, err);
+    if (!rc) rc = remote_check(c, &s, err);
+    return rc ? rc : conf_msk_check(c, overrides, n, err);
 }
 
 /* ---- groups ---- */

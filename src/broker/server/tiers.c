@@ -10,6 +10,8 @@
 
 #define MARKER ".moldau-tiers"
 #define CATALOG_PREFIX "remote-segments-"
+#define CACHE_PREFIX "remote-cache-"
+#define CACHE_DIGITS 16
 #define PROBE_MS 2000
 #define READ_BYTES ((size_t)8 << 20) /* more than any batch of the metadata topic */
 
@@ -252,12 +254,32 @@ static int cache_find(struct tiers *t, struct os *os, const struct conf *c, stru
     return rc;
 }
 
+static int cache_file_cb(void *arg, const char *name, bool is_dir)
+{
+    size_t n = strlen(CACHE_PREFIX);
+    if (!is_dir && strncmp(name, CACHE_PREFIX, n) == 0 &&
+        strspn(name + n, "0123456789abcdef") == CACHE_DIGITS && !name[n + CACHE_DIGITS])
+        names_add(arg, name);
+    return 0;
+}
+
+/* Removes the files that a crash has left. One that stays only takes up space. */
+static void cache_sweep(struct os *os, const char *dir)
+{
+    struct names files = {.dir = dir};
+    (void)!os_list_dir(os, dir, cache_file_cb, &files);
+    for (size_t i = 0; i < files.n; i++) (void)!os_unlink(os, files.v[i]);
+    names_fini(&files);
+}
+
 int tiers_open(struct tiers *t, struct os *os, const struct conf *c, struct node *n, struct strbuf *why)
 {
     if (!c->is_broker) return 0;
     if (!n->tiers && !conf_has_store(c)) return without_store(t, os, c, n, why);
     int rc = n->tiers ? 0 : store_try(t, os, c, n, why);
-    return rc ? rc : cache_find(t, os, c, n, why);
+    if (rc == 0) rc = cache_find(t, os, c, n, why);
+    if (rc == 0) cache_sweep(os, n->tier_cache_dir);
+    return rc;
 }
 
 void tiers_fini(struct tiers *t)

@@ -15,6 +15,7 @@ from xml.sax.saxutils import escape
 import databases
 from aws4 import mac
 from broker import free_port
+from wire import crc32c
 
 KEY, SECRET = "AKIDTEST", "a-secret-for-tests"
 PAGE = 3  # objects in one page of a listing
@@ -69,7 +70,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         return self.reply(206, data[first:last + 1], Content_Range="bytes %d-%d/%d" % (first, min(last, len(data) - 1), len(data)))
 
     def put(self, key, body):
-        if base64.b64decode(self.headers["Content-MD5"]) != hashlib.md5(body + b"x" * (self.fault == "damage")).digest():
+        arrived, crc = body + b"x" * (self.fault == "damage"), self.headers["x-amz-checksum-crc32c"]
+        if crc and self.server.refuses_crc:
+            return self.refuse(501, "NotImplemented")
+        if base64.b64decode(crc or self.headers["Content-MD5"]) != (crc32c(arrived).to_bytes(4, "big") if crc else hashlib.md5(arrived).digest()):
             return self.refuse(400, "BadDigest")
         if self.headers["If-None-Match"] == "*" and key in self.server.objects:
             return self.refuse(412, "PreconditionFailed")
@@ -113,7 +117,7 @@ class Mock(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects, self.headers, self.lock, self.fault = {}, {}, threading.Lock(), lambda method, key: None
         self.key, self.url = KEY, "http://127.0.0.1:%d" % self.server_port
-        self.env = environment(self.url)
+        self.env, self.refuses_crc = environment(self.url), False
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def handle_error(self, request, address):

@@ -1,6 +1,7 @@
 /* The parts of moldau restore: restore_command.c plans, restore_import.c and restore_produce.c write the
- * records, restore_groups.c sets the positions, and restore_offline.c provides a broker for a log directory.
- * Failures leave their reason in the admin's `why`. */
+ * records, restore_tiers.c reads them from tiered storage, restore_groups.c sets the positions, and
+ * restore_offline.c provides a broker for a log directory. Failures leave their reason in the admin's `why`.
+ */
 #ifndef MOLDAU_COPIES_RESTORE_H
 #define MOLDAU_COPIES_RESTORE_H
 
@@ -27,6 +28,7 @@ struct restore {
     struct admin *admin;
     int32_t brokers;
     struct backup_plan plan;
+    struct restore_tiers *tiers;  /* NULL: the source is a backup. Otherwise the plan has only its topics */
     struct restore_topic *topics; /* sorted by name */
     int32_t topics_n;
     bool with_groups, is_whole;
@@ -47,6 +49,17 @@ struct backup_part *restore_part_of(const struct restore *r, const struct kp_bac
 /* Commits the point's positions, within the restored ranges. It never replaces a position that the cluster
  * has. */
 int restore_groups(struct restore *r) MUST_USE;
+
+/* Reads the manifests in a store of tiered storage, and sets r->tiers and the plan's topics. Close it in any
+ * case. */
+int restore_tiers_open(struct restore *r, struct store *store, const struct selection *selection) MUST_USE;
+/* Returns a line for each gap and each segment that is left out. */
+const char *restore_tiers_warnings(const struct restore_tiers *t);
+/* As backup_plan_replay. */
+int restore_tiers_replay(struct restore_tiers *t, const struct backup_visitor *v,
+                         struct strbuf *why) MUST_USE;
+/* NULL is allowed. */
+void restore_tiers_close(struct restore_tiers *t);
 
 /* A broker that runs on the directories of a server.properties, and that only this process can log in to. */
 struct restore_broker {

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #define RETENTION_MS (7 * 86400000ll) /* Kafka's default */
+#define TOPICS_TABLE TABLE("TOPIC", "PARTITIONS", "REPLICAS", "OFFSETS", "SIZE", "ACTION")
 
 struct restore_tool {
     const struct cli_option *o;
@@ -59,6 +60,7 @@ static void options_read(struct restore_tool *t)
     USAGE_EXACTLY_ONE(t->o, "bootstrap-server", "config");
     USAGE_AT_MOST_ONE(t->o, "config", "command-config");
     USAGE_AT_MOST_ONE(t->o, "config", "produce");
+    USAGE_AT_MOST_ONE(t->o, "from-tiers", "from", "at", "point", "skip", "produce");
     usage_number(t->o, "replication-factor", 1, 1, INT16_MAX);
 }
 
@@ -265,7 +267,7 @@ static void plan_print(const struct restore_tool *t)
 {
     const struct restore *r = &t->restore;
     const struct backup_plan *p = &r->plan;
-    struct table table = TABLE("TOPIC", "PARTITIONS", "REPLICAS", "OFFSETS", "SIZE", "ACTION");
+    struct table table = TOPICS_TABLE;
     if (p->by_time)
         printf("The records up to %s, and the rest from point %lld of %s.\n", text_of_time(p->time_ms).text,
                (long long)p->step, text_of_time(p->point.time_ms).text);
@@ -338,10 +340,41 @@ static int plan_and_run(struct restore_tool *t, struct store *store, struct back
     return rc;
 }
 
+static int tiers_plan_and_run(struct restore_tool *t, struct store *store)
+{
+    struct restore *r = &t->restore;
+    struct selection selection = selection_of(t->o);
+    bool executes = cli_given(t->o, "execute"), connects = executes || !cli_given(t->o, "config");
+    r->with_groups = t->with_acls = t->with_quotas = false;
+    int rc = restore_tiers_open(r, store, &selection);
+    selection_fini(&selection);
+    if (rc == 0) rc = topics_choose(t);
+    if (rc == 0 && connects) rc = cluster_open(t);
+    if (rc == 0 && t->method != &restore_by_import) {
+        strbuf_add_cstr(&t->admin.why, "--from-tiers needs a moldau cluster, because it keeps the offsets");
+        rc = ERR_UNSUPPORTED_VERSION;
+    }
+    for (int32_t i = 0; rc == 0 && i < r->topics_n; i++) settings_choose(t, &r->topics[i]);
+    if (rc == 0 && connects) rc = t->method->check(r);
+    if (rc) return rc;
+    struct table table = TOPICS_TABLE;
+    puts("The records in tiered storage. Offsets stay the same.\n");
+    for (int32_t i = 0; i < r->topics_n; i++) topic_row(&table, &r->topics[i]);
+    table_print(&table);
+    printf("\nNot in tiered storage: the newest records, partitions without an uploaded segment, settings, "
+           "groups and ACLs.\n%s",
+           restore_tiers_warnings(r->tiers));
+    for (int32_t i = 0; i < r->topics_n; i++) retention_warn(&r->topics[i]);
+    if (!executes) puts("Nothing was changed; add --execute to restore.");
+    fflush(stdout);
+    return executes ? t->method->run(r) : 0;
+}
+
 int restore_main(int argc, char **argv)
 {
     struct cli_option o[] = {
-        USAGE_VALUE("from", "REQUIRED: the backup: a directory, or s3://BUCKET/PREFIX"),
+        USAGE_VALUE("from", "the backup: a directory, or s3://BUCKET/PREFIX"),
+        USAGE_VALUE("from-tiers", "instead of a backup: the store of a lost cluster's tiered storage"),
         USAGE_VALUE("bootstrap-server", "the cluster to restore into: host:port,host:port"),
         USAGE_VALUE("command-config", "a file of client properties"),
         USAGE_VALUE("config",
@@ -366,20 +399,25 @@ int restore_main(int argc, char **argv)
     usage_parse(argc, argv,
                 "usage: moldau restore --from DIR|s3://BUCKET/PREFIX --bootstrap-server HOST:PORT|--config "
                 "FILE [OPTION]...\n"
+                "       moldau restore --from-tiers DIR|s3://BUCKET/PREFIX --bootstrap-server "
+                "HOST:PORT|--config FILE [OPTION]...\n"
                 "Restores a backup. It never overwrites a topic that has records, and can be run again after "
                 "an interruption.",
                 o, NULL, NULL);
-    const struct store_conf conf = store_tool_conf(o, "from", false);
+    struct store_conf conf = store_tool_conf(o, cli_given(o, "from-tiers") ? "from-tiers" : "from", false);
+    conf.dots = cli_given(o, "from-tiers");
     const struct backup_moment moment = moment_of(o);
     options_read(&t);
     os_share_heap();
     int rc = store_open(NULL, &conf, &store, &t.admin.why);
-    if (rc == 0) rc = plan_and_run(&t, store, moment);
+    if (rc == 0)
+        rc = cli_given(o, "from-tiers") ? tiers_plan_and_run(&t, store) : plan_and_run(&t, store, moment);
     int stopped = restore_broker_stop(&t.broker, rc ? NULL : &t.admin.why);
     if (rc == 0) rc = stopped;
     if (rc) say_as("restore", "%s", strbuf_cstr(&t.admin.why));
     else if (cli_given(o, "execute"))
         printf("Restored %s.\n", text_of_count(t.restore.topics_n, "topic").text);
+    restore_tiers_close(t.restore.tiers);
     backup_plan_close(&t.restore.plan);
     arena_fini(&t.restore.arena);
     store_close(store);

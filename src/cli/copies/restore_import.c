@@ -27,10 +27,12 @@ static struct importing importing_of(struct restore *r)
         .restore = r,
         .importer = {.caller = &r->admin->c,
                      .timeout_ms = 2 * (int64_t)r->admin->timeout_ms,
-                     .owner = arena_printf(&r->arena, "restore of backup %s at %s", id,
-                                           text_of_time(p->time_ms).text),
+                     .owner = r->tiers ? "restore from tiered storage"
+                                       : arena_printf(&r->arena, "restore of backup %s at %s", id,
+                                                      text_of_time(p->time_ms).text),
                      .source_cluster_id =
-                         arena_strndup(&r->arena, p->point.cluster_id.p, p->point.cluster_id.n)},
+                         r->tiers ? NULL
+                                  : arena_strndup(&r->arena, p->point.cluster_id.p, p->point.cluster_id.n)},
         .topics = arena_zalloc(&r->arena, (size_t)r->topics_n, sizeof(struct importer_topic))};
 }
 
@@ -129,8 +131,10 @@ static int import_run(struct restore *r)
     int rc = importer_begin(&x.importer, x.topics, r->topics_n, why);
     x.importer.unsynced = true;
     if (rc == 0) rc = ends_learn(&x);
+    const struct backup_visitor visitor = {append_add, appends_send, &x};
     if (rc == 0)
-        rc = backup_plan_replay(&r->plan, &(struct backup_visitor){append_add, appends_send, &x}, why);
+        rc = r->tiers ? restore_tiers_replay(r->tiers, &visitor, why)
+                      : backup_plan_replay(&r->plan, &visitor, why);
     x.importer.unsynced = false;
     /* This syncs the logs. Compaction may also have left a partition without a batch. */
     if (rc == 0) rc = ends_learn(&x);

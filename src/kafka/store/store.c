@@ -164,7 +164,7 @@ int store_stream_next(struct store_stream *in, struct slice *piece, struct strbu
     int rc = store_cancel_check(in->store, why);
     *piece = (struct slice){0};
     if (rc || n == 0) return rc;
-    if (!in->buffer) in->buffer = xmalloc(n); /* the first piece is the largest */
+    if (!in->buffer) in->buffer = xmalloc((size_t)min_i64(in->file_bytes, (int64_t)in->piece_bytes));
     ssize_t got = os_pread(in->store->os, in->fd, in->buffer, n, in->at);
     if (got != (ssize_t)n) {
         strbuf_printf(why, "the local file cannot be read: %s", got < 0 ? os_why() : "it is too short");
@@ -296,6 +296,11 @@ int store_list(struct store *s, const char *prefix, struct store_listing *out, s
     if (out->n) qsort(out->v, out->n, sizeof *out->v, entry_order);
     strbuf_fini(&cursor);
     return rc;
+}
+
+const struct store_entry *store_listing_find(const struct store_listing *l, const char *key)
+{
+    return l->n ? bsearch(&(struct store_entry){.key = key}, l->v, l->n, sizeof *l->v, entry_order) : NULL;
 }
 
 void store_listing_fini(struct store_listing *l)

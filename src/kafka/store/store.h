@@ -93,6 +93,8 @@ struct store_listing {
 };
 /* Replaces the contents of out with all objects below a prefix, which is empty or ends with a slash. */
 int store_list(struct store *s, const char *prefix, struct store_listing *out, struct strbuf *why) MUST_USE;
+/* Returns NULL if the listing has no such key. */
+const struct store_entry *store_listing_find(const struct store_listing *l, const char *key);
 void store_listing_fini(struct store_listing *l);
 /* Removes what interrupted puts have left below a prefix. A put that is still running there fails. */
 void store_sweep(struct store *s, const char *prefix);

@@ -215,6 +215,11 @@ int64_t tiered_manifest_log_bytes(const struct tiered_manifest *m)
     return m->log_bytes;
 }
 
+int64_t tiered_manifest_stored_bytes(const struct tiered_manifest *m)
+{
+    return m->positions ? m->positions[tiered_chunks_n(m)] : m->log_bytes;
+}
+
 const struct tiered_event *tiered_manifest_event(const struct tiered_manifest *m)
 {
     return m->event;

@@ -67,6 +67,8 @@ int tiered_log_get(struct store *s, const char *key, const struct tiered_manifes
 /* Returns the TIERED_EVENT_NEW that the manifest repeats, or NULL if it has no valid one. It lives as long as
  * m. */
 const struct tiered_event *tiered_manifest_event(const struct tiered_manifest *m);
+/* Returns the size that .log must have. */
+int64_t tiered_manifest_stored_bytes(const struct tiered_manifest *m);
 /* Undoes tiered_key for an object's name without the prefix. The topic borrows from name, and *suffix points
  * into it. Returns false if the name is not that of a segment's object. */
 bool tiered_key_parse(const char *name, struct tiered_id *id, int64_t *start_offset,

@@ -4,6 +4,7 @@
 #include "base/test.h"
 #include "store/store_memory.h"
 #include "tiered/ledger.h"
+#include "tiered/lineage.h"
 #include "tiered/tiered_int.h"
 
 #define SEGMENT "02743729938abe8e45eea14904d226b439fc0000000000ce7819f8b4f8404697f1359caeef4c1000"
@@ -101,6 +102,29 @@ TEST(invalid_records_are_refused)
         CHECK_INT(tiered_event_read(strbuf_slice(&text), &arena, &e), ERR_FORMAT);
     }
     while (whole.n--) CHECK_INT(tiered_event_read(whole, &arena, &e), ERR_FORMAT);
+}
+
+/* The leader of epoch 2 was elected uncleanly: it continued epoch 0 at offset 150, and had never seen
+ * epoch 1. */
+TEST(the_newest_leaders_epochs_choose_among_overlapping_segments)
+{
+    static const struct tiered_epoch zero[] = {{0, 0}}, one[] = {{0, 50}, {1, 100}}, late[] = {{0, 90}},
+                                     two[] = {{2, 150}}, last[] = {{2, 300}};
+    const struct tiered_event v[] = {{.start_offset = 50, .end_offset = 399, .epochs = one, .epochs_n = 2},
+                                     {.start_offset = 0, .end_offset = 59, .epochs = zero, .epochs_n = 1},
+                                     {.start_offset = 90, .end_offset = 169, .epochs = late, .epochs_n = 1},
+                                     {.start_offset = 150, .end_offset = 199, .epochs = two, .epochs_n = 1},
+                                     {.start_offset = 300, .end_offset = 349, .epochs = last, .epochs_n = 1}};
+    const struct tiered_piece wanted[] = {
+        {&v[1], 10, 60}, {&v[0], 60, 100}, {&v[2], 100, 150}, {&v[3], 150, 200}, {&v[4], 300, 350}};
+    struct tiered_piece pieces[NELEMS(v)];
+    struct tiered_history h;
+    for (size_t i = 0; i < NELEMS(v); i++) pieces[i].segment = &v[i];
+    CHECK(tiered_is_newer(&v[4], &v[0]) && tiered_is_newer(&v[4], &v[3]));
+    CHECK_INT(tiered_history_read(slice_cstr("0\n2\n2 10\n0 150\n"), &v[4], &arena, &h), ERR_FORMAT);
+    CHECK_INT(tiered_history_read(slice_cstr("0\n2\n0 10\n2 150\n"), &v[4], &arena, &h), 0);
+    CHECK_INT(tiered_pieces_choose(&h, pieces, NELEMS(v)), NELEMS(wanted));
+    CHECK(memcmp(pieces, wanted, sizeof wanted) == 0);
 }
 
 static const char *key_of(const char *prefix, const char *custom)

@@ -1,0 +1,311 @@
+/* A restore from the objects of tiered storage alone. Each manifest repeats its segment's metadata, and is
+ * written last and deleted first, so the manifests are the catalog. They are turned into the topics of a
+ * backup's plan. */
+#include "copies/restore.h"
+#include "base/grow.h"
+#include "base/text.h"
+#include "tiered/lineage.h"
+#include "tiered/objects.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define PARTITIONS_MAX 100000
+#define READ_BYTES ((size_t)16 << 20)
+#define APPEND_BYTES ((size_t)2 << 20)
+#define REPLICAS 3
+
+struct segment {
+    struct tiered_event event;
+    const char *key;
+};
+struct partition {
+    struct backup_part *part;
+    struct tiered_piece *pieces;
+    size_t pieces_n;
+};
+struct restore_tiers {
+    struct store *store;
+    struct arena *arena;
+    struct segment *segments; /* by topic name, topic id and partition, and then the newest first */
+    size_t segments_n, segments_cap;
+    struct partition *partitions;
+    size_t partitions_n, partitions_cap;
+    struct strbuf warnings; /* a line for each */
+};
+
+static PRINTF_LIKE(2, 3) void warn(struct restore_tiers *t, const char *fmt, ...)
+{
+    struct strbuf text = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    strbuf_vprintf(&text, fmt, ap);
+    va_end(ap);
+    strbuf_add_cstr(&t->warnings, "Warning: ");
+    text_add_printable(&t->warnings, strbuf_slice(&text));
+    strbuf_add_cstr(&t->warnings, ".\n");
+    strbuf_fini(&text);
+}
+
+/* A damaged object costs only its own segment. Returns any other error. */
+static int damage_skip(struct restore_tiers *t, int rc, struct strbuf *why)
+{
+    if (rc != ERR_NOENT && rc != ERR_FORMAT) return rc;
+    warn(t, "%s", strbuf_cstr(why));
+    strbuf_reset(why);
+    return 0;
+}
+
+/* ---- the catalog ---- */
+static void segment_add(struct restore_tiers *t, const char *key, const struct tiered_event *e)
+{
+    struct tiered_epoch *epochs = arena_zalloc(t->arena, (size_t)e->epochs_n, sizeof *epochs);
+    memcpy(epochs, e->epochs, (size_t)e->epochs_n * sizeof *epochs);
+    t->segments = grown_z(t->segments, t->segments_n, &t->segments_cap, sizeof *t->segments);
+    struct segment *s = &t->segments[t->segments_n++];
+    *s = (struct segment){*e, key};
+    s->event.id.topic = arena_slice_dup(t->arena, e->id.topic);
+    s->event.epochs = epochs;
+}
+
+/* *wanted is cleared if the segment's topic is not selected. */
+static int manifest_add(struct restore_tiers *t, const struct store_listing *all, const char *key,
+                        const struct selection *selection, bool *wanted, struct strbuf *why)
+{
+    struct tiered_manifest *m;
+    int rc = tiered_manifest_get(t->store, key, &m, why);
+    if (rc) return damage_skip(t, rc, why);
+    const struct tiered_event *e = tiered_manifest_event(m);
+    const struct store_entry *log =
+        store_listing_find(all, arena_printf(t->arena, "%s" TIERED_SUFFIX_LOG, key));
+    if (!e || e->id.partition >= PARTITIONS_MAX)
+        warn(t, "%s" TIERED_SUFFIX_MANIFEST " does not describe its segment", key);
+    else if (!selection_has(selection, e->id.topic)) *wanted = false;
+    else if (!log || log->bytes < tiered_manifest_stored_bytes(m))
+        warn(t, "%s" TIERED_SUFFIX_LOG " is %s", key, log ? "truncated" : "missing");
+    else segment_add(t, key, e);
+    tiered_manifest_free(m);
+    return 0;
+}
+
+static int segment_order(const void *a, const void *b)
+{
+    const struct tiered_event *x = &((const struct segment *)a)->event,
+                              *y = &((const struct segment *)b)->event;
+    int order = slice_cmp(x->id.topic, y->id.topic);
+    if (!order) order = memcmp(&x->id.topic_id, &y->id.topic_id, sizeof x->id.topic_id);
+    if (!order) order = x->id.partition - y->id.partition;
+    return order ? order : tiered_is_newer(y, x) - tiered_is_newer(x, y);
+}
+
+static int catalog_read(struct restore_tiers *t, const struct selection *selection, struct strbuf *why)
+{
+    const size_t suffix_n = strlen(TIERED_SUFFIX_MANIFEST);
+    struct store_listing all = {0};
+    struct slice unwanted = {0}; /* a partition's folder */
+    int rc = store_list(t->store, "", &all, why);
+    for (size_t i = 0; i < all.n && rc == 0; i++) {
+        const char *name = all.v[i].key, *slash = strrchr(name, '/');
+        size_t n = strlen(name);
+        bool wanted = true;
+        if (!slash || n <= suffix_n || strcmp(name + n - suffix_n, TIERED_SUFFIX_MANIFEST) != 0) continue;
+        if (slice_eq(unwanted, slice_of(name, (size_t)(slash - name)))) continue;
+        rc = manifest_add(t, &all, arena_strndup(t->arena, name, n - suffix_n), selection, &wanted, why);
+        if (!wanted) unwanted = slice_of(name, (size_t)(slash - name));
+    }
+    store_listing_fini(&all);
+    if (t->segments_n) qsort(t->segments, t->segments_n, sizeof *t->segments, segment_order);
+    return rc;
+}
+
+/* ---- the plan ---- */
+static int history_get(struct restore_tiers *t, const struct segment *s, struct tiered_history *out,
+                       struct strbuf *why)
+{
+    struct tiered_manifest *m = NULL;
+    struct tiered_indexes indexes = {0};
+    int rc = tiered_manifest_get(t->store, s->key, &m, why);
+    if (rc == 0) rc = tiered_indexes_get(t->store, s->key, m, &indexes, why);
+    if (rc == 0 && (rc = tiered_history_read(indexes.v[TIERED_INDEX_EPOCHS], &s->event, t->arena, out)) != 0)
+        strbuf_printf(why, "the leader epochs in %s" TIERED_SUFFIX_INDEXES " are damaged", s->key);
+    strbuf_fini(&indexes.bytes);
+    tiered_manifest_free(m);
+    return rc;
+}
+
+static void gap_warn(struct restore_tiers *t, const struct backup_part *part, int64_t start, int64_t end)
+{
+    if (start < end)
+        warn(t, "%.*s-%d has a gap: no segment holds the offsets %lld to %lld",
+             SLICE_ARGS(part->topic->stored->name), part->index, (long long)start, (long long)end - 1);
+}
+
+static int partition_plan(struct restore_tiers *t, struct backup_part *part, const struct segment *v,
+                          size_t n, struct strbuf *why)
+{
+    struct partition p = {part, arena_zalloc(t->arena, n, sizeof *p.pieces), 0};
+    struct tiered_history history = {0};
+    int64_t end = v->event.end_offset + 1;
+    int rc = 0;
+    for (size_t i = 0; i < n && rc == 0 && !history.n; i++)
+        rc = damage_skip(t, history_get(t, &v[i], &history, why), why);
+    if (rc) return rc;
+    for (size_t i = 0; i < n; i++) p.pieces[i].segment = &v[i].event;
+    if (history.n) p.pieces_n = tiered_pieces_choose(&history, p.pieces, n);
+    for (const struct tiered_piece *x = p.pieces; x < p.pieces + p.pieces_n; x++) {
+        if (x == p.pieces) part->start = part->next = x->start;
+        else gap_warn(t, part, part->end, x->start);
+        if (x == p.pieces) part->oldest_ms = x->segment->max_time_ms;
+        part->end = x->end;
+        part->bytes += x->segment->bytes;
+    }
+    gap_warn(t, part, part->end, end);
+    t->partitions = grown_z(t->partitions, t->partitions_n, &t->partitions_cap, sizeof p);
+    t->partitions[t->partitions_n++] = p;
+    return 0;
+}
+
+/* v has the segments of one topic id. */
+static int topic_plan(struct restore_tiers *t, struct backup_topic *topic, const struct segment *v, size_t n,
+                      struct strbuf *why)
+{
+    struct kp_backup_point_topic *stored = arena_zalloc(t->arena, 1, sizeof *stored);
+    *stored = (struct kp_backup_point_topic){.name = v->event.id.topic,
+                                             .id = v->event.id.topic_id,
+                                             .replication_factor = REPLICAS,
+                                             .settings_n = 1,
+                                             .settings = arena_alloc(t->arena, sizeof *stored->settings)};
+    /* The store does not know the topic's retention, and the default might delete all that was restored. */
+    *stored->settings = (struct kp_backup_point_setting){slice_cstr("retention.ms"), slice_cstr("-1"), false};
+    *topic = (struct backup_topic){.stored = stored, .parts_n = v[n - 1].event.id.partition + 1};
+    topic->parts = arena_zalloc(t->arena, (size_t)topic->parts_n, sizeof *topic->parts);
+    for (int32_t i = 0; i < topic->parts_n; i++)
+        topic->parts[i] = (struct backup_part){.topic = topic, .index = i, .oldest_ms = -1};
+    int rc = 0;
+    for (size_t i = 0, k = 0; i < n && rc == 0; i = k) {
+        while (k < n && v[k].event.id.partition == v[i].event.id.partition) k++;
+        rc = partition_plan(t, &topic->parts[v[i].event.id.partition], v + i, k - i, why);
+    }
+    return rc;
+}
+
+/* v has the segments of one name. If the topic was created again, the id with the latest upload is chosen. */
+static int name_plan(struct restore_tiers *t, struct backup_topic *topic, const struct segment *v, size_t n,
+                     struct strbuf *why)
+{
+    size_t first = 0;
+    for (size_t i = 0; i < n; i++)
+        if (v[i].event.time_ms > v[first].event.time_ms) first = i;
+    struct uuid id = v[first].event.id.topic_id;
+    size_t end = first;
+    while (first > 0 && uuid_eq(v[first - 1].event.id.topic_id, id)) first--;
+    while (end < n && uuid_eq(v[end].event.id.topic_id, id)) end++;
+    if (end - first < n)
+        warn(t, "an earlier topic named %.*s has %s, which will not be restored",
+             SLICE_ARGS(v->event.id.topic), text_of_count((int64_t)(n - (end - first)), "segment").text);
+    return topic_plan(t, topic, v + first, end - first, why);
+}
+
+int restore_tiers_open(struct restore *r, struct store *store, const struct selection *selection)
+{
+    struct restore_tiers *t = r->tiers = arena_zalloc(&r->arena, 1, sizeof *t);
+    struct strbuf *why = &r->admin->why;
+    *t = (struct restore_tiers){.store = store, .arena = &r->arena};
+    int rc = catalog_read(t, selection, why);
+    const struct segment *v = t->segments;
+    size_t names = 0;
+    for (size_t i = 0; i < t->segments_n; i++)
+        names += !i || !slice_eq(v[i].event.id.topic, v[i - 1].event.id.topic);
+    r->plan.topics = arena_zalloc(t->arena, names, sizeof *r->plan.topics);
+    for (size_t i = 0, k = 0; i < t->segments_n && rc == 0; i = k) {
+        while (k < t->segments_n && slice_eq(v[k].event.id.topic, v[i].event.id.topic)) k++;
+        rc = name_plan(t, &r->plan.topics[r->plan.topics_n++], v + i, k - i, why);
+    }
+    if (rc || names) return rc;
+    fputs(strbuf_cstr(&t->warnings), stdout);
+    strbuf_printf(why, "%s has no readable segment%s", store_url(store),
+                  selection->topics ? " of such a topic" : "");
+    return ERR_NOENT;
+}
+
+const char *restore_tiers_warnings(const struct restore_tiers *t)
+{
+    return strbuf_cstr(&t->warnings);
+}
+
+void restore_tiers_close(struct restore_tiers *t)
+{
+    if (!t) return;
+    free(t->segments);
+    free(t->partitions);
+    strbuf_fini(&t->warnings);
+}
+
+/* ---- the batches ---- */
+struct replay {
+    const struct backup_visitor *visitor;
+    struct backup_part *part;
+    const struct tiered_piece *piece;
+    int64_t position; /* in the segment */
+    size_t needed;    /* by the batch at that position, if it is known */
+};
+
+/* Visits the piece's whole batches in a range of its segment. Returns ERR_FORMAT without a sentence for a
+ * damaged one. */
+static int range_replay(struct replay *x, struct slice range, struct strbuf *why)
+{
+    const struct backup_visitor *v = x->visitor;
+    struct slice run = slice_of(range.p, 0);
+    struct batch_head h = {.bytes = 0};
+    int rc = 0, parsed = 0;
+    while (rc == 0 && x->part->next < x->piece->end && (parsed = batch_head_parse(range, &h)) == 0) {
+        if (!batch_crc_ok(range.p, h.bytes)) return ERR_FORMAT;
+        bool wanted = h.last_offset >= x->part->next && h.base_offset < x->piece->end;
+        if (run.n && (!wanted || run.n + (size_t)h.bytes > APPEND_BYTES)) {
+            rc = v->batches(v->arg, x->part, run, why);
+            run.n = 0;
+        }
+        if (wanted) run = slice_of(run.n ? run.p : range.p, run.n + (size_t)h.bytes);
+        x->part->next = max_i64(x->part->next, min_i64(h.last_offset + 1, x->piece->end));
+        x->position += h.bytes;
+        range = slice_of(range.p + h.bytes, range.n - (size_t)h.bytes);
+    }
+    x->needed = range.n < BATCH_HEAD_BYTES ? range.n + !!range.n : (size_t)h.bytes;
+    if (rc == 0 && run.n) rc = v->batches(v->arg, x->part, run, why);
+    if (rc == 0) rc = v->release(v->arg, why);
+    return rc == 0 && parsed == ERR_FORMAT ? ERR_FORMAT : rc;
+}
+
+static int piece_replay(struct restore_tiers *t, struct replay *x, struct strbuf *range, struct strbuf *why)
+{
+    const char *key = CONTAINER_OF(x->piece->segment, struct segment, event)->key;
+    struct tiered_manifest *m = NULL;
+    int rc = tiered_manifest_get(t->store, key, &m, why);
+    x->part->next = max_i64(x->part->next, x->piece->start);
+    while (rc == 0 && x->part->next < x->piece->end && x->position < tiered_manifest_log_bytes(m)) {
+        size_t left = (size_t)(tiered_manifest_log_bytes(m) - x->position);
+        rc = x->needed > left ? ERR_FORMAT
+                              : tiered_log_get(t->store, key, m, x->position,
+                                               min_size(left, max_size(x->needed, READ_BYTES)), range, why);
+        if (rc == 0) rc = range_replay(x, strbuf_slice(range), why);
+    }
+    if (rc == ERR_FORMAT && !why->n)
+        strbuf_printf(why, "%s" TIERED_SUFFIX_LOG " is damaged at byte %lld", key, (long long)x->position);
+    if (rc == ERR_FORMAT)
+        strbuf_add_cstr(why, "; to go on without that segment, move its manifest away and run this again");
+    tiered_manifest_free(m);
+    return rc;
+}
+
+int restore_tiers_replay(struct restore_tiers *t, const struct backup_visitor *v, struct strbuf *why)
+{
+    struct strbuf range = {0};
+    int rc = 0;
+    for (const struct partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
+        for (size_t i = 0; i < p->pieces_n && rc == 0; i++)
+            if (p->part->next < p->pieces[i].end)
+                rc = piece_replay(t, &(struct replay){.visitor = v, .part = p->part, .piece = &p->pieces[i]},
+                                  &range, why);
+    strbuf_fini(&range);
+    return rc;
+}

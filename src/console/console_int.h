@@ -230,6 +230,8 @@ void sizes_free(struct sizes *s);
 bool sizes_refresh(struct sizes *s);
 /* -1: unknown. */
 int64_t sizes_of(const struct sizes *s, const char *topic);
+/* The same for its bytes in tiered storage, and -1 if it is not tiered. */
+int64_t sizes_remote_of(const struct sizes *s, const char *topic);
 struct moving *moving_new(struct cluster *c);
 void moving_free(struct moving *m);
 void moving_upkeep(struct moving *m);

@@ -103,10 +103,11 @@ static json_t *topic_row(struct ask *a, const void *item)
 {
     const struct watched_topic *t = item;
     struct topic_facts f = topic_facts(a->cluster, t);
-    return json_pack("{s:o, s:i, s:i, s:o, s:f, s:i, s:i, s:o}", "name", json_of_text(t->name), "partitions",
-                     t->partitions_n, "replicas", t->replicas_n, "records", json_of_count(f.records), "rate",
-                     f.rate, "under_replicated", t->under_replicated, "offline", f.offline, "bytes",
-                     json_of_count(sizes_of(a->cluster->sizes, topic_name(t))));
+    return json_pack("{s:o, s:i, s:i, s:o, s:f, s:i, s:i, s:o, s:o}", "name", json_of_text(t->name),
+                     "partitions", t->partitions_n, "replicas", t->replicas_n, "records",
+                     json_of_count(f.records), "rate", f.rate, "under_replicated", t->under_replicated,
+                     "offline", f.offline, "bytes", json_of_count(sizes_of(a->cluster->sizes, topic_name(t))),
+                     "remote_bytes", json_of_count(sizes_remote_of(a->cluster->sizes, topic_name(t))));
 }
 
 static double topic_rank(const struct cluster *c, const struct watched_topic *t, const char *column)

@@ -1,5 +1,5 @@
-/* The bytes of each topic on the running brokers, all replicas together. A pool thread asks for them while
- * somebody looks at the topics, and hands a new list to the loop. */
+/* The bytes of each topic on the running brokers, all replicas together, and in tiered storage. A pool thread
+ * asks for them while somebody looks at the topics, and hands a new list to the loop. */
 #include "console/console_int.h"
 #include "base/grow.h"
 #include "kp/describe_log_dirs.h"
@@ -11,6 +11,7 @@
 struct topic_size {
     const char *name;
     int64_t bytes;
+    int64_t remote_bytes; /* -1: it is not tiered */
 };
 struct size_list {
     struct arena arena;
@@ -52,7 +53,7 @@ static void dir_add(struct size_list *l, const struct kp_describe_log_dirs_respo
         if (!s) {
             l->v = grown_z(l->v, l->n, &l->cap, sizeof *l->v);
             s = &l->v[l->n++];
-            *s = (struct topic_size){arena_strndup(&l->arena, name, strlen(name)), 0};
+            *s = (struct topic_size){arena_strndup(&l->arena, name, strlen(name)), 0, -1};
         }
         for (int32_t k = 0; k < dir->topics[i].partitions_n; k++)
             s->bytes = min_i64(
@@ -68,18 +69,31 @@ static void dir_add(struct size_list *l, const struct kp_describe_log_dirs_respo
     l->n = merged;
 }
 
+/* The replicas share their remote segments, so only the leader counts. */
+static void remote_add(struct size_list *l, const struct kp_describe_log_dirs_response_tiered_partition *p,
+                       struct arena *scratch)
+{
+    struct topic_size *s = size_find(l->v, l->n, arena_strndup(scratch, p->name.p, p->name.n));
+    if (s && p->is_leader && p->remote_bytes >= 0)
+        s->remote_bytes =
+            min_i64(max_i64(s->remote_bytes, 0) + min_i64(p->remote_bytes, INT64_MAX / 4), INT64_MAX / 4);
+}
+
 static bool broker_add(struct sizes *s, struct caller *c, int32_t id, struct strbuf *why)
 {
     struct kp_describe_log_dirs_request q;
     struct kp_describe_log_dirs_response r;
     kp_describe_log_dirs_request_init(&q);
     q.topics_n = -1;
+    q.with_tiers = true;
     caller_forget(c);
     if (caller_call(c, id, KP_API_DESCRIBE_LOG_DIRS, -1, &q, &r, why) || r.error_code) return false;
     for (int32_t i = 0; i < r.results_n; i++) {
         if (r.results[i].error_code) return false;
         dir_add(&s->arriving, &r.results[i], &c->arena);
     }
+    for (int32_t i = 0; i < r.tiered_partitions_n; i++)
+        remote_add(&s->arriving, &r.tiered_partitions[i], &c->arena);
     return true;
 }
 
@@ -130,6 +144,12 @@ int64_t sizes_of(const struct sizes *s, const char *topic)
 {
     const struct topic_size *found = size_find(s->known.v, s->known.n, topic);
     return found ? found->bytes : -1;
+}
+
+int64_t sizes_remote_of(const struct sizes *s, const char *topic)
+{
+    const struct topic_size *found = size_find(s->known.v, s->known.n, topic);
+    return found ? found->remote_bytes : -1;
 }
 
 struct sizes *sizes_new(struct cluster *c)

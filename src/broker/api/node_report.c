@@ -3,11 +3,13 @@
 #include "metrics/activity.h"
 #include "metrics/traffic.h"
 #include "metrics/warnings.h"
+#include "tier/status.h"
 #include "tls/tls.h"
 
 #include <stdlib.h>
 
 #define SHARD_BITS 10
+#define WHY_BYTES_MAX 1000
 
 /* A shard's copy of its counters. */
 struct shard_report {
@@ -17,7 +19,13 @@ struct shard_report {
     struct kp_describe_log_dirs_response_client_traffic *clients;
     size_t clients_n;
 };
+struct shard_tiers {
+    struct arena arena;
+    struct kp_describe_log_dirs_response_tiered_partition *v;
+    size_t n;
+};
 struct node_report {
+    struct shard_tiers *tiers;   /* of each shard; NULL: they are not wanted, or there is no store */
     struct shard_report *shards; /* NULL: no traffic is wanted */
     /* From shard 0: */
     const char *unready;
@@ -70,16 +78,51 @@ static void traffic_visit(struct spread_part *part, struct broker *there)
     }
 }
 
+static void block_copy(struct arena *a, struct kp_describe_log_dirs_response_tiered_partition *to,
+                       const char *work, struct tier_block b)
+{
+    if (!b.code) return;
+    struct slice why = slice_of(b.why, min_size(strlen(b.why), WHY_BYTES_MAX));
+    to->blocks[to->blocks_n++] = (struct kp_describe_log_dirs_response_tier_block){
+        slice_cstr(work), arena_slice_dup(a, slice_cstr(b.code)), arena_slice_dup(a, why), b.fault};
+}
+
+static void tiers_visit(struct spread_part *part, struct broker *there)
+{
+    struct shard_tiers *to = part->out;
+    struct tier_status s;
+    to->v = arena_zalloc(&to->arena, there->parts.map.n, sizeof *to->v);
+    MAP_FOREACH(it, const struct part, p, &there->parts.map)
+    {
+        if (!tier_status(p, &s)) continue;
+        struct kp_describe_log_dirs_response_tiered_partition *row = &to->v[to->n++];
+        *row = (struct kp_describe_log_dirs_response_tiered_partition){
+            .name = arena_slice_dup(&to->arena, slice_cstr(p->topic)),
+            .partition_index = p->index,
+            .is_leader = part_leads(p),
+            .remote_bytes = s.known ? s.remote_bytes : -1,
+            .copy_lag_bytes = s.known ? s.copy_lag_bytes : -1,
+            .delete_lag_bytes = s.known ? s.delete_lag_bytes : -1,
+            .blocks = arena_zalloc(&to->arena, 3, sizeof *row->blocks)};
+        block_copy(&to->arena, row, "copy", s.copy);
+        block_copy(&to->arena, row, "local_delete", s.local_delete);
+        block_copy(&to->arena, row, "remote_delete", s.remote_delete);
+    }
+}
+
 struct node_report *node_report_begin(struct spread *s, const struct kp_describe_log_dirs_request *in)
 {
     const struct broker *b = req_broker(s->r);
     struct arena *a = &s->r->arena;
-    if (!in->with_traffic && !in->with_warnings) return NULL;
+    bool with_tiers = in->with_tiers && b->node->tiers;
+    if (!in->with_traffic && !in->with_warnings && !with_tiers) return NULL;
     struct node_report *x = arena_zalloc(a, 1, sizeof *x);
     if (in->with_warnings) {
         x->full_in_ms = arena_zalloc(a, (size_t)b->node->dirs_n, sizeof *x->full_in_ms);
         spread_to_shard(s, 0, warnings_visit, x);
     }
+    if (with_tiers) x->tiers = arena_zalloc(a, (size_t)b->shard->n, sizeof *x->tiers);
+    for (int i = 0; x->tiers && i < b->shard->n; i++) spread_to_shard(s, i, tiers_visit, &x->tiers[i]);
     if (in->with_traffic) x->shards = arena_zalloc(a, (size_t)b->shard->n, sizeof *x->shards);
     for (int i = 0; x->shards && i < b->shard->n; i++) {
         arena_init(&x->shards[i].arena);
@@ -146,9 +189,34 @@ static void traffic_put(struct node_report *x, struct req *r, struct kp_describe
     for (int i = 0; i < b->shard->n; i++) arena_fini(&x->shards[i].arena);
 }
 
+static void tiers_put(struct node_report *x, struct req *r, struct kp_describe_log_dirs_response *out)
+{
+    struct arena *a = &r->arena;
+    const struct shard_tiers *end = x->tiers + req_broker(r)->shard->n;
+    size_t n = 0;
+    for (const struct shard_tiers *s = x->tiers; s < end; s++) n += s->n;
+    out->tiered_partitions = arena_zalloc(a, n, sizeof *out->tiered_partitions);
+    for (struct shard_tiers *s = x->tiers; s < end; s++) {
+        for (size_t i = 0; i < s->n; i++) {
+            struct kp_describe_log_dirs_response_tiered_partition *to =
+                &out->tiered_partitions[out->tiered_partitions_n++];
+            *to = s->v[i];
+            to->name = arena_slice_dup(a, to->name);
+            to->blocks = arena_zalloc(a, (size_t)to->blocks_n, sizeof *to->blocks);
+            for (int32_t k = 0; k < to->blocks_n; k++) {
+                to->blocks[k] = s->v[i].blocks[k];
+                to->blocks[k].code = arena_slice_dup(a, to->blocks[k].code);
+                to->blocks[k].why = arena_slice_dup(a, to->blocks[k].why);
+            }
+        }
+        arena_fini(&s->arena);
+    }
+}
+
 void node_report_end(struct node_report *x, struct req *r, struct kp_describe_log_dirs_response *out)
 {
     if (x && x->shards) traffic_put(x, r, out);
+    if (x && x->tiers) tiers_put(x, r, out);
     if (!x || !x->full_in_ms) return;
     out->unready = slice_cstr(x->unready);
     out->certificates = x->certificates;

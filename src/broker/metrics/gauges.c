@@ -10,6 +10,7 @@
 #include "metrics/loops.h"
 #include "metrics/tally.h"
 #include "metrics/telemetry.h"
+#include "metrics/tier_gauges.h"
 #include "metrics/warnings.h"
 #include "host/unopened.h"
 
@@ -145,6 +146,7 @@ static void write_on_pool(struct os_job *j)
     struct gauges *g = CONTAINER_OF(j, struct gauges, job);
     warnings_write_disks(g->zero->shard->os, g->zero->node, g->text);
     jmx_metrics_finish(g->jmx, g->text);
+    tier_gauges_take(g->tiers, g->with_partitions, g->text);
 }
 
 static void written(struct os_job *j, void *owner)
@@ -210,6 +212,7 @@ static void visit(struct os_msg *m, void *owner)
     g->bytes_in += b->parts.bytes_in;
     g->bytes_out += b->bytes_out;
     jmx_metrics_visit(g->jmx, b);
+    tier_gauges_visit(&g->tiers, b);
     if (b->mirror_gauges) b->mirror_gauges(b, &g->mirrors);
     int next = s->id + 1 < s->n ? s->id + 1 : 0;
     if (next == 0) m->run = finish;
@@ -222,6 +225,7 @@ void gauges_ask(struct os *zero, struct gauges *g)
     for (int i = 0; i < GRP_NOTES_N; i++) strbuf_init(&g->groups[i]);
     for (int i = 0; i < QUOTA_GAUGES_N; i++) strbuf_init(&g->quotas[i]);
     g->jmx = jmx_metrics_new(g->with_partitions);
+    g->tiers = NULL;
     g->msg.run = visit;
     os_post_any(zero, &g->msg);
 }

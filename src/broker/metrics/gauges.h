@@ -29,6 +29,7 @@ struct gauges {
     double dirty; /* the largest part of a compacted log that is not clean, in percent */
     struct net_times *times[KP_API_KEY_MAX + 1];
     struct mirror_gauges mirrors;
+    struct tier_gauges *tiers;
     struct strbuf fenced, groups[GRP_NOTES_N], quotas[QUOTA_GAUGES_N];
 };
 /* Posts itself to shard 0, from any thread. */

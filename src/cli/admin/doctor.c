@@ -5,6 +5,7 @@
 #include "output/report.h"
 #include "cli/tools.h"
 #include "conf/conf.h"
+#include "connections/store_tool.h"
 #include "os/blocking.h"
 
 #include <stdio.h>
@@ -128,7 +129,7 @@ static void ask_broker(struct admin *a, struct exam_broker *b)
     }
     kp_describe_log_dirs_request_init(&q);
     q.topics_n = 0; /* only the directories themselves */
-    q.with_warnings = true;
+    q.with_warnings = q.with_tiers = true;
     strbuf_reset(&a->why);
     if (!caller_call(&a->c, b->id, KP_API_DESCRIBE_LOG_DIRS, -1, &q, dirs, &a->why) && !dirs->error_code)
         b->dirs = dirs;
@@ -205,11 +206,25 @@ static void backups_print(const struct exam_backup *v, int32_t n)
     }
 }
 
+/* Returns NULL without --tiers. */
+static struct store *store_of(const struct cli_option *o)
+{
+    const struct store_conf conf = {
+        .url = cli_value(o, "tiers"), .dots = true, .endpoint = cli_value(o, "endpoint-url")};
+    struct store *store = NULL;
+    struct strbuf why = {0};
+    if (conf.endpoint && !conf.url) tool_usage_error("--endpoint-url requires --tiers.");
+    if (conf.url && store_open(NULL, &conf, &store, &why)) cli_die("%s", why.s);
+    return store;
+}
+
 int doctor_main(int argc, char **argv)
 {
     struct cli_option o[] = {
         {"bootstrap-server", true, "comma-separated broker addresses, as host:port", NULL, 0},
         {"command-config", true, "a properties file for the client", NULL, 0},
+        USAGE_VALUE("tiers", "also look for missing and orphaned objects in this store of tiered storage"),
+        STORE_READ_OPTIONS,
         REPORT_OPTION,
         {0},
     };
@@ -221,6 +236,7 @@ int doctor_main(int argc, char **argv)
     cli_parse(argc, argv, "moldau doctor: diagnose a cluster and suggest fixes", o, NULL, NULL);
     const char *bootstrap = cli_bootstrap(o);
     bool json = report_wanted(cli_value(o, "output"), true);
+    struct store *store = store_of(o);
     if (admin_open(&a, o, bootstrap, NULL)) die(&a);
     x.bootstrap = address_to_type(&a, o);
     examine(&a, &x);
@@ -229,6 +245,9 @@ int doctor_main(int argc, char **argv)
     doctor_settings(&x, &f);
     doctor_groups(&a, &x, &f);
     doctor_mirrors(&a, &x, &f);
+    doctor_tiers(&a, &x, &f);
+    if (store) doctor_store(&a, &x, store, &f);
+    store_close(store);
     for (int32_t i = 0; i < x.meta->topics_n; i++) partitions += x.meta->topics[i].partitions_n;
     int32_t backups_n = doctor_backups(&a, &x, &f, &backups);
     if (json)

@@ -48,6 +48,10 @@ void doctor_settings(const struct exam *x, struct findings *out);
 struct admin;
 void doctor_groups(struct admin *a, const struct exam *x, struct findings *out);
 void doctor_mirrors(struct admin *a, const struct exam *x, struct findings *out);
+void doctor_tiers(struct admin *a, const struct exam *x, struct findings *out);
+/* Compares the objects in the store of tiered storage with the metadata topic. */
+struct store;
+void doctor_store(struct admin *a, const struct exam *x, struct store *store, struct findings *out);
 /* Adds "3 minutes", "5 hours" or "2 days". */
 void doctor_duration_add(struct strbuf *b, int64_t ms);
 

@@ -211,7 +211,7 @@ void msk_node_settings(const struct msk *m, const json_t *k, const json_t *node,
     if (msk_is_tiered(k))
         strbuf_printf(b,
                       "remote.log.storage.system.enable=true\nmoldau.remote.storage.url=%s/%s/" MSK_TIERS "\n"
-                      "moldau.remote.topic.rules=msk\n",
+                      "moldau.remote.topic.rules=msk\nremote.log.manager.task.interval.ms=1000\n",
                       home, folder);
     const char *level = msk_text(cloud_of(json_object_get(k, "info"), "brokerLogs"), "level");
     if (*level) strbuf_printf(b, "moldau.log.level=%s\n", level);

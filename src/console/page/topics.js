@@ -12,6 +12,8 @@ import { localTable, serverTable } from "./table.js";
 import { trafficCard } from "./traffic.js";
 import { mayWrite, produceDialog, uploadDialog } from "./transfer.js";
 
+const topicSize = (t) => (t.remote_bytes === null ? bytes(t.bytes) : `${bytes(t.bytes)} local, ${bytes(t.remote_bytes)} remote`);
+
 function health(t) {
   if (t.offline) return badge(`${count(t.offline)} offline`, "bad");
   return t.under_replicated ? badge(`${count(t.under_replicated)} out of sync`, "warn") : badge("Healthy", "good");
@@ -137,7 +139,7 @@ const TABS = [
 function topicPage(page, topic, tab) {
   const tabs = TABS.filter(([name]) => name !== "schemas" || page.cluster.registry), current = tabs.find(([name]) => name === tab) ?? tabs[0];
   const summary = ({ topic: t, age_ms, refreshing }) => t
-    ? h(".row.fields", health(t), facts({ Records: count(t.records), Size: bytes(t.bytes), "Records/s": rate(t.rate), Partitions: count(t.partitions), Replicas: t.replicas }))
+    ? h(".row.fields", health(t), facts({ Records: count(t.records), Size: topicSize(t), "Records/s": rate(t.rate), Partitions: count(t.partitions), Replicas: t.replicas }))
     : age_ms !== null && !refreshing && notice("This topic does not exist. It may have been deleted.", "bad");
   return [
     heading(topic,
@@ -160,7 +162,7 @@ export function topicsPage(page, topic, tab) {
     card(null, serverTable(page, "topics", "topics", [
       ["Name", (t) => page.link("topics", t.name), "name", "name"],
       ["Records", (t) => count(t.records), "number.minor", "records"],
-      ["Size", (t) => bytes(t.bytes), "number", "bytes"],
+      ["Size", topicSize, "number", "bytes"],
       ["Records/s", (t) => rate(t.rate), "number.minor", "rate"],
       ["Partitions", (t) => count(t.partitions), "number.minor", "partitions"],
       ["Replicas", (t) => t.replicas, "number.minor", "replicas"],

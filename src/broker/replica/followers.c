@@ -12,6 +12,7 @@
 #include "replica/fetcher.h"
 #include "replica/nodes.h"
 #include "replica/throttle.h"
+#include "tiered/event.h"
 
 #include <stdlib.h>
 
@@ -26,11 +27,13 @@ struct followers {
     struct list leaders;
 };
 
-/* Partitions of coordinators stay: these must hear of their followers every second, or decide nothing. */
+/* Partitions of coordinators and of tiered storage's events stay: their leaders must hear of their followers
+ * every second, or decide nothing. */
 static bool is_settled(const struct follow *x)
 {
     return os_mono_ns(x->fetcher->b->shard->os) - x->changed_ns >= (int64_t)CALM_AFTER_MS * 1000000 &&
-           fetcher_caught_up(x) && !topic_is_internal(slice_cstr(x->part->topic));
+           fetcher_caught_up(x) && !topic_is_internal(slice_cstr(x->part->topic)) &&
+           strcmp(x->part->topic, TIERED_TOPIC) != 0;
 }
 
 static void request_begin(const struct fetcher *f, struct kp_fetch_request *q)

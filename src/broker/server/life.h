@@ -57,7 +57,7 @@ struct server {
     struct lifecycle *lifecycle;       /* of a broker among others; NULL: it is alone, or only a controller */
     struct token_keys *token_keys[NET_LISTENERS_MAX];
     struct limits limits;
-    struct tiers tiers;
+    struct tiers_setup tiers;
     struct boot *boots;
     int opened, failed_parts, paid;
     struct os_msg stop; /* posted to loop 0, it ends every shard's loop */

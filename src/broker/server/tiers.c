@@ -100,7 +100,7 @@ static const char *evidence_find(struct os *os, const struct node *n, struct are
     return found;
 }
 
-static int without_store(struct tiers *t, struct os *os, const struct conf *c, const struct node *n,
+static int without_store(struct tiers_setup *t, struct os *os, const struct conf *c, const struct node *n,
                          struct strbuf *why)
 {
     const char *evidence = evidence_find(os, n, &t->arena);
@@ -129,7 +129,7 @@ char *tiers_directory(const char *url)
                                              : xstrdup(url);
 }
 
-static int place_open(struct tiers *t, struct os *os, const struct conf *c, struct store **out,
+static int place_open(struct tiers_setup *t, struct os *os, const struct conf *c, struct store **out,
                       struct strbuf *why)
 {
     struct conf_store s;
@@ -157,7 +157,7 @@ static int place_open(struct tiers *t, struct os *os, const struct conf *c, stru
 
 int tiers_check(struct os *os, const struct conf *c, struct strbuf *why)
 {
-    struct tiers t = {0};
+    struct tiers_setup t = {0};
     struct store *s = NULL;
     int rc = c->is_broker && conf_has_store(c) ? place_open(&t, os, c, &s, why) : 0;
     store_close(s);
@@ -172,7 +172,7 @@ static int entry_cb(void *arg, const char *name, bool is_dir)
 }
 
 /* An empty directory where segments should be is most likely a mount point without its disk. */
-static int directory_mark(struct tiers *t, struct os *os, const char *root, const struct node *n,
+static int directory_mark(struct tiers_setup *t, struct os *os, const char *root, const struct node *n,
                           struct strbuf *why)
 {
     const char *marker = arena_printf(&t->arena, "%s/" MARKER, root), *evidence;
@@ -195,7 +195,7 @@ static int directory_mark(struct tiers *t, struct os *os, const char *root, cons
 }
 
 /* Writes, reads and deletes an object, which needs exactly the permissions that tiering does. */
-static int store_probe(struct tiers *t, struct store *s, int32_t node_id, struct strbuf *why)
+static int store_probe(struct tiers_setup *t, struct store *s, int32_t node_id, struct strbuf *why)
 {
     const char *key = arena_printf(&t->arena, "%smoldau-probe-%d", t->place.key_prefix, node_id);
     struct strbuf bytes = {0};
@@ -213,7 +213,8 @@ static int store_probe(struct tiers *t, struct store *s, int32_t node_id, struct
     return rc;
 }
 
-static int store_try(struct tiers *t, struct os *os, const struct conf *c, struct node *n, struct strbuf *why)
+static int store_try(struct tiers_setup *t, struct os *os, const struct conf *c, struct node *n,
+                     struct strbuf *why)
 {
     struct strbuf cause = {0};
     struct store *s = NULL;
@@ -236,7 +237,7 @@ static int store_try(struct tiers *t, struct os *os, const struct conf *c, struc
     return rc;
 }
 
-static int cache_find(struct tiers *t, struct os *os, const struct conf *c, struct node *n,
+static int cache_find(struct tiers_setup *t, struct os *os, const struct conf *c, struct node *n,
                       struct strbuf *why)
 {
     const char *dir = conf_str(c, CONF_MOLDAU_REMOTE_CACHE_DIR);
@@ -272,7 +273,7 @@ static void cache_sweep(struct os *os, const char *dir)
     names_fini(&files);
 }
 
-int tiers_open(struct tiers *t, struct os *os, const struct conf *c, struct node *n, struct strbuf *why)
+int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struct node *n, struct strbuf *why)
 {
     if (!c->is_broker) return 0;
     if (!n->tiers && !conf_has_store(c)) return without_store(t, os, c, n, why);
@@ -282,7 +283,7 @@ int tiers_open(struct tiers *t, struct os *os, const struct conf *c, struct node
     return rc;
 }
 
-void tiers_fini(struct tiers *t)
+void tiers_fini(struct tiers_setup *t)
 {
     arena_fini(&t->arena);
 }

@@ -6,7 +6,7 @@
 #include "tiered/objects.h"
 
 /* Owns what node.tiers and node.tier_cache_dir point to. Zero it before the first use. */
-struct tiers {
+struct tiers_setup {
     struct tiered_place place;
     struct arena arena;
 };
@@ -15,9 +15,9 @@ int tiers_check(struct os *os, const struct conf *c, struct strbuf *why) MUST_US
 /* Sets n->tiers, unless the simulator has, and n->tier_cache_dir. Call it after storage_check, before
  * anything in the log directories changes. It blocks for a few seconds at most. An error leaves one sentence
  * in why. */
-int tiers_open(struct tiers *t, struct os *os, const struct conf *c, struct node *n,
+int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struct node *n,
                struct strbuf *why) MUST_USE;
-void tiers_fini(struct tiers *t);
+void tiers_fini(struct tiers_setup *t);
 /* Returns the store's path on the heap, or NULL if it is not a directory. */
 char *tiers_directory(const char *url);
 

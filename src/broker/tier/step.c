@@ -211,7 +211,7 @@ static void drop_below_start(struct tier_part *tp, struct part *p, bool current)
 static bool may_lead(struct tier_part *tp, const struct part *p)
 {
     if (!part_leads(p) || log_faulted(p->log)) return false;
-    if (part_confirmed(p) && tp->catalog.epoch_max <= max_i64(p->leader_epoch, log_last_epoch(p->log)))
+    if (!part_cut_off(p) && tp->catalog.epoch_max <= max_i64(p->leader_epoch, log_last_epoch(p->log)))
         return true;
     tp->copy = tp->remote_delete =
         (struct tier_block){"leader_unconfirmed", "another broker may lead the partition by now", false};
@@ -222,7 +222,7 @@ static bool may_lead(struct tier_part *tp, const struct part *p)
 static void step_hosted(struct tier_part *tp, struct part *p, bool current)
 {
     bool still = !p->move && !p->cleaning;
-    if (tp->was_off && tp->catalog.n)
+    if (tp->was_off && tp->catalog.totals[TIERED_COPY_FINISHED].segments)
         tp->hold_until_ns = tier_now_ns(tp->tiers) + (int64_t)REENABLED_HOLD_MS * 1000000;
     tp->was_off = false;
     if (part_settle(p) && log_faulted(p->log)) return;

@@ -9,6 +9,7 @@
 #define LOCAL_JOBS_MAX 2
 #define THREADS_MAX 64
 #define QUOTA_LOOK_MS 250
+#define TELL_EVERY_NS (60 * 1000000000ll)
 
 /* What one thread needs. A store's handle keeps its connection open. */
 struct tier_tools {
@@ -104,10 +105,17 @@ static void job_run(struct os_job *job)
 static void note_outcome(struct tier_workers *w, const struct tier_job *j)
 {
     bool away = j->rc && !tier_is_damage(j->rc);
-    if (j->kind == TIER_WORK_LOCAL || atomic_load(&j->cancelled) || away == w->store_away) return;
+    if (j->kind == TIER_WORK_LOCAL || atomic_load(&j->cancelled)) return;
+    int64_t now = os_mono_ns(j->os);
     w->store_away = away;
-    if (away) logline(LOG_ERROR, "tiers", "%s; retrying", strbuf_cstr(&j->why));
-    else logline(LOG_INFO, "tiers", "the remote store works again");
+    if (away && !w->told && now >= w->tell_ns) {
+        logline(LOG_ERROR, "tiers", "%s; retrying", strbuf_cstr(&j->why));
+        w->tell_ns = now + TELL_EVERY_NS;
+        w->told = true;
+    } else if (!away && w->told) {
+        logline(LOG_INFO, "tiers", "the remote store works again");
+        w->told = false;
+    }
 }
 
 static void job_done(struct os_job *job, void *owner)

@@ -53,7 +53,9 @@ struct tier_workers {
         bool asking, granted;
     } lines[TIER_WORKS_N];
     struct list idle; /* struct tier_tools */
-    bool store_away;  /* the log says so */
+    bool store_away;  /* the last call failed */
+    bool told;        /* the log says that it is away */
+    int64_t tell_ns;  /* and does not say so again before */
 };
 
 void tier_workers_init(struct tier_workers *w, struct broker *b);

@@ -174,12 +174,12 @@ static void keep(struct inode *f)
 {
     reserve(&f->kept, &f->kept_cap, f->size);
     if (f->size > f->kept_size) memset(f->kept + f->kept_size, 0, (size_t)(f->size - f->kept_size));
-    for (int64_t s = 0; s < f->dirty_cap; s++) {
-        int64_t from = s * SECTOR, to = min_i64(from + SECTOR, f->size);
-        if (f->dirty[s] && from < to) memcpy(f->kept + from, f->data + from, (size_t)(to - from));
+    for (uint8_t *d = f->dirty; d && (d = memchr(d, 1, (size_t)(f->dirty + f->dirty_cap - d))) != NULL;
+         *d = 0) {
+        int64_t from = (d - f->dirty) * SECTOR, to = min_i64(from + SECTOR, f->size);
+        if (from < to) memcpy(f->kept + from, f->data + from, (size_t)(to - from));
     }
     f->kept_size = f->size;
-    if (f->dirty_cap) memset(f->dirty, 0, (size_t)f->dirty_cap);
 }
 
 static void file_power_loss(struct inode *f)

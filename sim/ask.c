@@ -71,11 +71,11 @@ void ask_producer_id(struct probe *c, ask_done *done)
     probe_call(c, 22, 4, &q, done);
 }
 
-#define SETTINGS_MAX 4
+#define SETTINGS_MAX 8
 void ask_create_topic(struct probe *c, const char *topic, int32_t partitions, int16_t replicas,
                       const char *const (*settings)[2], int32_t n, ask_done *done)
 {
-    struct kp_create_topics_request_creatable_topic_config configs[SETTINGS_MAX];
+    struct kp_create_topics_request_creatable_topic_config configs[SETTINGS_MAX + 2];
     struct kp_create_topics_request_creatable_topic t;
     struct kp_create_topics_request q;
     ASSERT(n <= SETTINGS_MAX);
@@ -84,6 +84,12 @@ void ask_create_topic(struct probe *c, const char *topic, int32_t partitions, in
     for (int32_t i = 0; i < n; i++) {
         configs[i].name = slice_cstr(settings[i][0]);
         configs[i].value = slice_cstr(settings[i][1]);
+    }
+    if (world.tiers) {
+        configs[n].name = slice_cstr("remote.storage.enable");
+        configs[n++].value = slice_cstr("true");
+        configs[n].name = slice_cstr("local.retention.bytes");
+        configs[n++].value = slice_cstr("3000");
     }
     t.name = slice_cstr(topic);
     t.num_partitions = partitions;

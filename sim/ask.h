@@ -15,7 +15,7 @@ void ask_produce(struct probe *c, const char *topic, int32_t partition, int16_t 
 void ask_fetch(struct probe *c, const char *topic, int32_t partition, int32_t epoch, int64_t offset,
                int32_t wait_ms, int32_t bytes_max, ask_done *done);
 void ask_producer_id(struct probe *c, ask_done *done);
-/* settings: n pairs of name and value */
+/* settings: n pairs of name and value. In a world with a remote store, the topic is tiered. */
 void ask_create_topic(struct probe *c, const char *topic, int32_t partitions, int16_t replicas,
                       const char *const (*settings)[2], int32_t n, ask_done *done);
 

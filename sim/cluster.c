@@ -9,6 +9,7 @@
 #include "work_share.h"
 #include "node.h"
 #include "sim_int.h"
+#include "tiers.h"
 #include "variant.h"
 
 #include <stdio.h>
@@ -74,6 +75,7 @@ static void configure(struct peer *n, const struct plan *plan)
     if (plan->small) node_settings(&n->conf, small, NELEMS(small));
     if (cluster_healing) node_settings(&n->conf, healing, NELEMS(healing));
     if (sharing.on) share_settings(&n->conf);
+    if (tiers.on) tiers_settings(&n->conf);
     variant_settings(&n->conf);
     node_settings_end(&n->conf);
 }
@@ -183,21 +185,36 @@ static void share_run(struct machine *const *brokers, int64_t seconds)
     doom_end();
     heal();
     share_finish();
+    if (tiers.on) tiers_finish();
+}
+
+static void aging_run(struct machine *const *brokers, int64_t seconds)
+{
+    aging_start(brokers);
+    doom_start();
+    run_until(world.now_ns + seconds * SIM_S, NULL);
+    cluster.quiet = true;
+    doom_end();
+    heal();
+    aging_finish();
+    tiers_finish();
 }
 
 void cluster_run(int64_t seconds)
 {
     static struct machine *brokers[NODES_MAX];
+    if (tiers.on) tiers_start(&cluster.quiet);
     set_up();
     if (world.failed) return;
     for (int i = 0; i < cluster.brokers_n; i++) brokers[i] = cluster.nodes[i].machine;
     check_start();
     variant_quotas(brokers, cluster.brokers_n);
-    if (sharing.on) {
-        share_run(brokers, seconds);
+    if (sharing.on || tiers.alone) {
+        (sharing.on ? share_run : aging_run)(brokers, seconds);
         return;
     }
     load_start();
+    if (tiers.on) aging_start(brokers);
     doom_start();
     run_until(world.now_ns + seconds * SIM_S, NULL);
 
@@ -215,4 +232,6 @@ void cluster_run(int64_t seconds)
     if (!world.failed && !load_all_read()) world_fail("the partitions cannot be read to their ends");
     if (!world.failed) load_check();
     if (!world.failed) check_equal();
+    if (!world.failed && tiers.on) aging_finish();
+    if (!world.failed && tiers.on) tiers_finish();
 }

@@ -12,6 +12,7 @@
 #include "controller/controller_int.h"
 #include "controller/kraft.h"
 #include "part/part.h"
+#include "tiers.h"
 #include "base/hash.h"
 #include "base/logline.h"
 
@@ -106,6 +107,7 @@ static void turned(struct machine *m)
     for (int k = 0; k < m->loops_n && world.steps % 16 == 0; k++)
         check_followers(&cluster.nodes[i], &m->run->brokers[k]);
     check_replaced(&cluster.nodes[i]);
+    if (tiers.on) aging_turned(m);
 }
 
 /* ---- replicas ---- */
@@ -151,6 +153,9 @@ static void check_records(const struct peer *n, struct part *part, struct replic
     for (;;) {
         struct log_range range;
         struct batch_head h;
+        /* Of a tiered log, the readers check what is no longer local. */
+        while (tiers.on && r->at < truth[p].n && truth[p].v[r->at].base < log_local_start_offset(part->log))
+            r->at++;
         int64_t from = r->at ? truth[p].v[r->at - 1].next : 0;
         if (from >= limit || world.failed || log_read(part->log, from, limit, 1 << 16, true, &range)) return;
         if (!range.seg) return;

@@ -286,3 +286,7 @@ void doom_end(void)
         n->machine->slow_until_ns = n->machine->sick_until_ns = 0; /* mend still comes */
     }
 }
+bool doom_steps_clocks(void)
+{
+    return kinds & 1u << CLOCK;
+}

@@ -45,6 +45,7 @@ void check_equal(void);
 /* ---- cluster_fate.c: what happens to the machines ---- */
 void doom_start(void);
 void doom_end(void);
+bool doom_steps_clocks(void);
 
 /* ---- cluster_load.c: producers, readers, commits, topics that come and go ---- */
 void load_start(void);

@@ -1,8 +1,10 @@
-/* sim SEED [SECONDS] [--cluster | --heal | --mirror | --scenario=NAME] [--share] [--backup] [-v]: one run, of
- * one broker or of a cluster. Prints "ok SEED HASH steps=N" or "FAIL SEED HASH why". */
+/* sim SEED [SECONDS] [--cluster | --heal | --mirror | --scenario=NAME] [--share] [--backup] [--tiers |
+ * --aging] [-v]: one run, of one broker or of a cluster. Prints "ok SEED HASH steps=N" or "FAIL SEED HASH
+ * why". */
 #include "backups.h"
 #include "cluster.h"
 #include "mirror.h"
+#include "tiers.h"
 #include "work.h"
 #include "work_share.h"
 #include "world.h"
@@ -23,6 +25,8 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "--mirror") == 0) mirrored = true;
         else if (strcmp(argv[i], "--share") == 0) sharing.on = true;
         else if (strcmp(argv[i], "--backup") == 0) backups_on = true;
+        else if (strcmp(argv[i], "--tiers") == 0) several = tiers.on = true;
+        else if (strcmp(argv[i], "--aging") == 0) several = tiers.on = tiers.alone = true;
         else if (strcmp(argv[i], "--heal") == 0) several = cluster_healing = true;
         else if (strncmp(argv[i], "--scenario=", 11) == 0) {
             several = true;
@@ -40,6 +44,9 @@ int main(int argc, char **argv)
     if (world.failed)
         printf("FAIL %llu %016llx at %.3f s: %s\n", (unsigned long long)seed, (unsigned long long)world.trace,
                (double)world.now_ns / 1e9, world.failure);
+    else if (tiers.on)
+        printf("ok %llu %016llx %llu faults of machines, %llu faults of stores\n", (unsigned long long)seed,
+               (unsigned long long)world.trace, sharing.machine_faults, tiers.store_faults);
     else if (sharing.on)
         printf("ok %llu %016llx %llu deliveries, %llu faults of machines, %llu faults of members\n",
                (unsigned long long)seed, (unsigned long long)world.trace, sharing.deliveries,

@@ -155,6 +155,7 @@ void os_submit(struct os *os, struct os_job *j)
     j->home = os;
     int64_t takes = world_below(20) ? (int64_t)world_below(3 * SIM_MS) : (int64_t)world_below(200 * SIM_MS);
     if (os->machine->slow_until_ns > world.now_ns) takes += (int64_t)world_below(2 * SIM_S);
+    if (j->lengthy && world.stall_ns) takes += world.stall_ns();
     world_at(world.now_ns + 1000 + takes, job_due, j, os->machine->life);
 }
 

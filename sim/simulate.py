@@ -10,6 +10,8 @@
   ./simulate --mirror ...              two clusters, of which one mirrors the other and finally takes over
   ./simulate --share ...               a share group is the only load, on one broker or a cluster
   ./simulate --backup ...              then backs up the run's transactions, and invented ones, into a faulty store, and restores them
+  ./simulate --tiers ...               clusters with tiered topics and a store that fails; also with --heal, --share or a scenario
+  ./simulate --aging ...               the same with one topic, whose tiny segments are uploaded and expire all the time
   ./simulate --scenario=NAME ...       clusters in histories in which others lost records: last-standing, two-leaders, restless,
                                        rolling, double-crash, deposed-alone, sleepers
 
@@ -100,9 +102,9 @@ def planted(name, path, old, new):
 
 def mutants(names, seconds):
     sys.path.insert(0, ROOT + "/sim")
-    from mutants import CLUSTER_MUTANTS, MIRROR_MUTANTS, MUTANTS, SHARE_MUTANTS
+    from mutants import AGING_MUTANTS, CLUSTER_MUTANTS, MIRROR_MUTANTS, MUTANTS, SHARE_MUTANTS, TIER_MUTANTS
     passed = failed = 0
-    kinds = (CLUSTER_MUTANTS, "--cluster"), (SHARE_MUTANTS, "--share"), (MIRROR_MUTANTS, "--mirror")
+    kinds = (CLUSTER_MUTANTS, "--cluster"), (SHARE_MUTANTS, "--share"), (MIRROR_MUTANTS, "--mirror"), (TIER_MUTANTS, "--tiers"), (AGING_MUTANTS, "--aging")
     for name, path, old, new, limit, *more in MUTANTS + [(*m, option) for planted_there, option in kinds for m in planted_there]:
         if names and name not in names:
             continue
@@ -129,7 +131,7 @@ def mutants(names, seconds):
 
 def main(args):
     seconds = 300
-    more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share", "--heal", "--mirror", "--backup"))]
+    more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share", "--heal", "--mirror", "--backup", "--tiers", "--aging"))]
     args = [a for a in args if a not in more]
     if "--seconds" in args:
         i = args.index("--seconds")

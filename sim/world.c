@@ -173,6 +173,7 @@ bool machine_start(struct machine *m, const struct conf *conf)
     conf_copy(&sv->conf, conf);
     world.machine = m;
     sv->log_files_max = 64;
+    sv->node.tiers = conf->is_broker ? world.tiers : NULL;
     int rc = server_open(sv, m->loops, m->loops_n, &why);
     if (rc) {
         logline(LOG_ERROR, "sim", "the broker did not start: %s", strbuf_cstr(&why));

@@ -55,6 +55,8 @@ struct world {
     bool may_exit;
     void (*line)(const char *p, size_t n); /* sees every line of the log */
     void (*turned)(struct machine *m);     /* a loop of it has had its turn */
+    const struct tiered_place *tiers;      /* the brokers' remote store; NULL: they have none */
+    int64_t (*stall_ns)(void);             /* how much longer the next lengthy job takes; may be NULL */
     bool verbose;
     bool failed;
     char failure[400];

@@ -1,10 +1,14 @@
 """Tiered storage under test: settings that make it act at once, and ways to fill a topic and to see the store."""
+import base64
 import glob
 import os
+import re
 import tempfile
+from pathlib import Path
 
+import install
 from backups import create, tool
-from broker import sh, until
+from broker import JAVAC, MOLDAU, ROOT, sh, until
 
 TOPIC = "__remote_log_metadata"
 QUICK = {"remote.log.storage.system.enable": "true", "remote.log.manager.task.interval.ms": 100, "log.retention.check.interval.ms": 100,
@@ -25,6 +29,8 @@ def settings(store, **more):
 def tiered(cluster, topic, partitions=1, *more):
     """Creates a topic whose records leave the local disk as soon as they are uploaded."""
     create(cluster, topic, partitions, "remote.storage.enable=true", "local.retention.ms=1", SEGMENT, *more)
+    until("the leaders", lambda: len(sh(MOLDAU, "get-offsets", "--bootstrap-server", cluster.bootstrap, "--topic", re.escape(topic),
+                                        check=False).stdout.split()) == partitions)
 
 
 def fill(cluster, topic, n, first=0, partition=0, options=()):
@@ -48,3 +54,29 @@ def until_remote(cluster, topic, partition=0):
 def objects(store, suffix=""):
     """The keys in a directory store, sorted."""
     return sorted(os.path.relpath(p, store) for p in glob.glob(store + "/**/*" + suffix, recursive=True) if os.path.isfile(p))
+
+
+def peer():
+    """Installs Apache Kafka 4.3.1 in libs, and Aiven's plug-in in plugin. The plug-in does not load in 4.4.0."""
+    here = ROOT + "/tests/peer"
+
+    def fetch(d):
+        sh("mvn", "-q", "-B", "-f", here + "/pom.xml", "-Dkafka=4.3.1", "dependency:copy-dependencies", "-DoutputDirectory=" + d + "/libs", timeout=900)
+        sh("mvn", "-q", "-B", "-f", here + "/tiered/pom.xml", "dependency:copy-dependencies", "-DoutputDirectory=" + d + "/plugin", timeout=900)
+        sh(*JAVAC, "-d", d + "/classes", "-cp", d + "/libs/*:" + d + "/plugin/*", here + "/tiered/DirectoryStorage.java")
+        sh("jar", "cf", d + "/plugin/directory.jar", "-C", d + "/classes", ".")
+    return install.once("tiered-peer", "".join(Path(here, x).read_text() for x in ("pom.xml", "tiered/pom.xml", "tiered/DirectoryStorage.java")), fetch)
+
+
+def plugin_settings(store):
+    """For one broker of peer(), whose libs must be in KAFKA_LIBS. moldau accepts them too."""
+    return {"remote.log.storage.system.enable": "true", "remote.log.metadata.manager.listener.name": "PLAINTEXT",
+            "remote.log.storage.manager.class.name": "io.aiven.kafka.tieredstorage.RemoteStorageManager",
+            "remote.log.storage.manager.class.path": peer() + "/plugin/*",
+            "rlmm.config.remote.log.metadata.topic.replication.factor": 1, "rlmm.config.remote.log.metadata.topic.min.isr": 1,
+            "rsm.config.storage.backend.class": "DirectoryStorage", "rsm.config.storage.root": store, "rsm.config.chunk.size": 4194304,
+            "remote.log.manager.task.interval.ms": 200, "log.retention.check.interval.ms": 200, "log.initial.task.delay.ms": 200}
+
+
+def topic_id(partition_dir):
+    return base64.urlsafe_b64decode(Path(partition_dir, "partition.metadata").read_text().split()[-1] + "==")

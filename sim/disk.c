@@ -360,6 +360,17 @@ int os_ftruncate(struct os *os, int fd, int64_t size)
     set_size(f, size);
     return 0;
 }
+/* Neither changes what a file holds, before or after a crash. */
+void os_reserve(struct os *os, int fd, int64_t off, int64_t bytes)
+{
+    (void)os;
+    ASSERT(!file_of(fd)->is_dir && off >= 0 && bytes > 0);
+}
+void os_unreserve(struct os *os, int fd)
+{
+    (void)os;
+    ASSERT(!file_of(fd)->is_dir);
+}
 static void stat_of(const struct inode *i, struct os_stat *out)
 {
     *out = (struct os_stat){.size = i->size, .mtime_ms = i->mtime_ms, .is_dir = i->is_dir};

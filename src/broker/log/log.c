@@ -76,6 +76,35 @@ static int take_back(struct log *l, bool wrote)
     return os_ftruncate(l->os, s->fd, s->size);
 }
 
+/* Appends to reserved space do not wait for the file's writeback, which on a busy disk can hold up the loop
+ * for hundreds of milliseconds. A segment grows in steps of a quarter of its size, within these bounds. A
+ * step is reserved only if the one before was filled quickly, so that quiet partitions take no extra space.
+ */
+#define STEP_BYTES_MIN ((int64_t)1 << 20)
+#define STEP_BYTES_MAX ((int64_t)8 << 20)
+#define STEP_QUICK_MS 60000
+
+static void reserve_ahead(struct log *l, struct log_seg *s)
+{
+    struct log_index_tail *t = s->tail;
+    if (s->size <= t->step_end) return;
+    int64_t least = min_i64(STEP_BYTES_MIN, l->cfg.segment_bytes / 4);
+    int64_t step = min_i64(max_i64(s->size / 4, least), STEP_BYTES_MAX);
+    int64_t now_ms = os_wall_ms(l->os), from = s->size - l->pending_bytes;
+    bool quick = t->step_end && now_ms - t->step_ms < STEP_QUICK_MS;
+    t->step_end = max_i64(s->size, min_i64(s->size + step, l->cfg.segment_bytes));
+    t->step_ms = now_ms;
+    if (!quick) return;
+    os_reserve(l->os, s->fd, from, t->step_end - from);
+    t->reserved_end = t->step_end;
+}
+
+/* A segment that is rolled for its size has too little left to be worth the call. */
+static void release_reserved(struct log_seg *s)
+{
+    if (s->tail->reserved_end - s->size > s->size / 64 && log_seg_open(s) == 0) os_unreserve(s->os, s->fd);
+}
+
 int log_flush(struct log *l)
 {
     if (l->faulted) return ERR_IO;
@@ -83,6 +112,7 @@ int log_flush(struct log *l)
     struct log_seg *s = log_active(l);
     int rc = log_seg_open(s);
     bool open = rc == 0;
+    if (open) reserve_ahead(l, s);
     if (open) rc = os_pwritev(l->os, s->fd, l->iov, l->iov_n, s->size - l->pending_bytes);
     if (err_passes(rc) && take_back(l, open)) rc = ERR_IO;
     if (rc) return fault(l, rc);
@@ -134,6 +164,7 @@ int log_roll(struct log *l, int64_t now_ms)
     if (rc == 0) rc = log_index_seal(s);
     if (rc == 0) rc = make_files(l, l->end_offset);
     if (rc) return fault(l, rc);
+    release_reserved(s);
     log_tail_free(s->tail);
     s->tail = NULL;
     new_active(l, l->end_offset);

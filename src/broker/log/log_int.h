@@ -69,6 +69,7 @@ struct log_index_tail {
     int index_n, time_n, index_cap, time_cap, aborts_n, aborts_cap;
     int64_t bytes_since_entry;
     int64_t last_time_ms; /* of the newest time entry */
+    int64_t step_end, step_ms, reserved_end; /* see reserve_ahead */
     bool aborts_missed;   /* while its segment is read anew: transactions in it were not told */
     /* How things stood before the first batch that is not yet in the file, to go back to if the disk is full.
      */

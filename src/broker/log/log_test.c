@@ -5,6 +5,8 @@
 #include "kp/batch.h"
 #include "log/log_int.h"
 
+#include <sys/stat.h>
+
 TEST_MAIN
 
 #define BATCHES_MAX 4000
@@ -519,4 +521,36 @@ TEST(epochs_that_were_cut_do_not_return_after_a_crash)
         log_free(l);
         CHECK(os_remove_tree(NULL, dir) == 0);
     }
+}
+
+static bool grow_to(struct log *l, struct model *m, struct prng *r, int64_t bytes)
+{
+    while (log_active(l)->size < bytes)
+        if (!append(l, m, r)) return false;
+    return true;
+}
+
+TEST(space_is_reserved_only_for_a_busy_segment_and_freed_when_it_rolls)
+{
+    struct prng r;
+    struct model m = {.n = 0};
+    struct log_open_opts o;
+    struct stat st;
+    prng_init(&r, 1);
+    fresh_dir("reserve");
+    struct log *l = reopen(NULL, true, 0, &o);
+    CHECK(l);
+    l->cfg.segment_bytes = 2 << 20; /* steps of 512 KiB */
+    struct log_seg *s = log_active(l);
+    CHECK(grow_to(l, &m, &r, 100000));
+    s->tail->step_ms -= 3600000;
+    CHECK(grow_to(l, &m, &r, 600000));
+    CHECK_INT(s->tail->reserved_end, 0);
+    CHECK(grow_to(l, &m, &r, 1100000));
+    CHECK(s->tail->reserved_end > 1500000);
+    CHECK(fstat(s->fd, &st) == 0 && st.st_size == s->size);
+    CHECK_INT(log_roll(l, 0), 0);
+    CHECK(fstat(s->fd, &st) == 0 && st.st_size == s->size && st.st_blocks * 512 < 1300000);
+    log_free(l);
+    CHECK(os_remove_tree(NULL, dir) == 0);
 }

@@ -5,10 +5,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -142,6 +144,24 @@ int os_ftruncate(struct os *os, int fd, int64_t size)
 {
     (void)os;
     return check(ftruncate(fd, size));
+}
+/* Only on ext4, where an append to unallocated blocks waits for a lock that writeback holds across disk
+ * reads. XFS reserves by itself, Btrfs would stop compressing, and tmpfs would use memory. The last of a
+ * disk's space is left for records. */
+#define RESERVE_FREE_BYTES_MIN ((uint64_t)1 << 30)
+void os_reserve(struct os *os, int fd, int64_t off, int64_t bytes)
+{
+    (void)os;
+    struct statfs fs;
+    if (fstatfs(fd, &fs) < 0 || fs.f_type != EXT4_SUPER_MAGIC) return;
+    if ((uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize < RESERVE_FREE_BYTES_MIN) return;
+    (void)!fallocate(fd, FALLOC_FL_KEEP_SIZE, off, bytes);
+}
+void os_unreserve(struct os *os, int fd)
+{
+    (void)os;
+    struct stat st;
+    if (fstat(fd, &st) == 0) (void)!ftruncate(fd, st.st_size);
 }
 static void stat_out(const struct stat *st, struct os_stat *out)
 {

@@ -61,6 +61,10 @@ int os_fdatasync(struct os *os, int fd) MUST_USE;
  * Blocks. */
 int os_settle(struct os *os, int fd) MUST_USE;
 int os_ftruncate(struct os *os, int fd, int64_t size) MUST_USE;
+/* A hint: allocates disk space for a range that is about to be appended. The file's size does not change. */
+void os_reserve(struct os *os, int fd, int64_t off, int64_t bytes);
+/* A hint: frees the space that is allocated beyond the file's end. Nobody may write to the file meanwhile. */
+void os_unreserve(struct os *os, int fd);
 int os_fstat(struct os *os, int fd, struct os_stat *out) MUST_USE;
 int os_stat(struct os *os, const char *path, struct os_stat *out) MUST_USE;
 int os_rename(struct os *os, const char *from, const char *to) MUST_USE;

@@ -177,6 +177,9 @@ class System:
             raise SystemExit("%s: %s" % (self.name, p.stderr))
         return json.loads(p.stdout)
 
+    def cpu_seconds(self):
+        return cpu_seconds(self.pid)
+
     def wire(self):
         return Wire(self.port, timeout=300)
 
@@ -529,8 +532,18 @@ def evict(files):
             os.posix_fadvise(g.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
+def disk_read_rate(files):
+    """MB/s at which the disk delivers these files to as many plain readers as there are partitions."""
+    evict(files)
+    at = time.perf_counter()
+    for reader in [subprocess.Popen(["cat", "/dev/null", *files[i::PARTITIONS]], stdout=subprocess.DEVNULL) for i in range(PARTITIONS)]:
+        reader.wait()
+    return sum(map(os.path.getsize, files)) / 1e6 / (time.perf_counter() - at)
+
+
 def cold():
-    """A producer at full rate to one topic, alone and beside consumers of another whose oldest segments are not in the page cache."""
+    """A producer at full rate to one topic, alone and beside consumers of another whose oldest segments are not in the page cache.
+    The floor reads those segments with no producer beside it."""
     rows = {k: {} for k in ("p99 of the producer alone (ms)", "p99 beside cold fetches (ms)", "times as long", "cold MB/s", "producer MB/s alone",
                             "producer MB/s beside")}
     seconds = max(2, int(20 * min(SCALE, 1)))
@@ -541,6 +554,8 @@ def cold():
         while sum(os.path.getsize(f) for p in range(PARTITIONS) for f in logs_of(s, "old", p)) < scaled(4 << 30):
             s.load("produce", topic="old", batch=16384, seconds=1, conns=4)
         oldest = [f for p in range(PARTITIONS) for f in logs_of(s, "old", p)[:-1]]
+        if name == "moldau":
+            rows["cold MB/s"]["floor"] = disk_read_rate(oldest)
         s.load("produce", topic="new", batch=16384, seconds=seconds)
         alone = s.load("produce", topic="new", batch=16384, seconds=seconds)
         evict(oldest)

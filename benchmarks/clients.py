@@ -17,6 +17,7 @@ from warm import warm_up
 CASE_NAMES = ["records", "messaging", "fanout", "connections"]
 RECORDS = ROOT + "/build/bench/records"
 P99_MS_MAX = 10
+FIXED_RATE = 5000
 Rows = dict[str, dict[str, float | None]]
 turns = itertools.count()
 
@@ -84,8 +85,8 @@ def fanout(system: Any, quick: bool, kafka: bool) -> None:
     rounds.table("100 groups read one topic of 12 partitions: 1,000 records a second", rows.items())
 
 
-def highest_rate(p99_ms: Callable[[int], float]) -> float | None:
-    """Doubles the rate until the latency is too high twice in a row, then bisects twice. None: even 250 a second are too many."""
+def highest_rate(p99_ms: Callable[[int], float]) -> int:
+    """Doubles the rate until the latency is too high twice in a row, then bisects twice. 0: even 250 a second are too many."""
     def holds(rate: int) -> bool:
         return p99_ms(rate) < P99_MS_MAX or p99_ms(rate) < P99_MS_MAX
     low, high = 0, 250
@@ -94,28 +95,32 @@ def highest_rate(p99_ms: Callable[[int], float]) -> float | None:
     for _ in range(2 if low else 0):
         middle = (low + high) // 2
         low, high = (middle, high) if holds(middle) else (low, middle)
-    return low or None
+    return low
 
 
-def messaging_rate(s: Any, seconds: int) -> float | None:
+def messaging_figures(s: Any, seconds: int) -> dict[str, float]:
+    """On a small machine the clients alone can exceed the latency limit, so a fixed rate is reported as well."""
     command = [ROOT + "/tests/peer/kafka-peer", "class", "-Xmx1g", ROOT + "/benchmarks/Messaging.java", f"127.0.0.1:{s.port}", "t", str(seconds)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, "LOG_LEVEL": "ERROR"}) as java:
         def p99_ms(rate: int) -> float:
             assert java.stdin and java.stdout
             print(rate, file=java.stdin, flush=True)
             return float(next(line for line in java.stdout if line.startswith("p99 ")).split()[1])
-        warm_up(lambda: 1 / p99_ms(5000))  # the clients need it, too
-        return highest_rate(p99_ms)
+        warm_up(lambda: 1 / p99_ms(FIXED_RATE))  # the clients need it, too
+        cpu = s.cpu_seconds()
+        return {f"{FIXED_RATE:,} records a second: p99 (ms)": p99_ms(FIXED_RATE),
+                "the same: broker CPU (cores)": (s.cpu_seconds() - cpu) / seconds,
+                f"records a second with a p99 below {P99_MS_MAX} ms": highest_rate(p99_ms)}
 
 
 def messaging(system: Any, quick: bool, kafka: bool) -> None:
-    rates = {}
+    rows: Rows = {}
     for name in systems(kafka):
         s = started(system, name, 1000)
-        rates[name] = messaging_rate(s, 2 if quick else 5)
+        for label, figure in messaging_figures(s, 2 if quick else 5).items():
+            rows.setdefault(label, {})[name] = figure
         s.stop()
-    rounds.table("Java's producer and consumer: 100 bytes, keys, lz4, acks=all, 1,000 partitions",
-                 [(f"records a second with a p99 below {P99_MS_MAX} ms", rates)])
+    rounds.table("Java's producer and consumer: 100 bytes, keys, lz4, acks=all, 1,000 partitions", rows.items())
 
 
 def connections(system: Any, quick: bool, kafka: bool) -> None:

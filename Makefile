@@ -91,8 +91,9 @@ $(GEN_STAMP): tools/kpgen.py $(SCHEMAS) | $(SYSROOT_STAMP)
 	@python3 tools/kpgen.py proto $(B)/gen/kp
 	@touch $@
 
-# Objects of test programs stay, or every run would compile them again.
-.SECONDARY:
+# Objects of test programs stay, or every run would compile them again. As secondary files, missing objects of
+# sources that are older than an archive would be left out of it.
+.PRECIOUS: $(B)/o/%.o $(B)/gen/%.o
 
 GEN_O := $(GEN_C:%.c=%.o)
 # Two archives, so that nothing of the server can come to need what only the tools link.

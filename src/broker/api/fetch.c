@@ -21,6 +21,7 @@
 #include "metrics/traffic.h"
 #include "api/led_by.h"
 #include "kp/fetch.h"
+#include "replica/nodes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -439,6 +440,7 @@ static void begin(struct req *r, const struct kp_fetch_request *in, struct fetch
     f->read_done = on_read_done;
     f->replica = fetch_replica_id(r, in);
     f->replica_epoch = r->version >= 15 ? in->replica_state.replica_epoch : -1;
+    f->may_skip = f->replica >= 0 && slice_eq_cstr(r->client_id, NODES_FOLLOWER_ID);
     if (f->replica < 0) f->client = activity_request(b->activity, req_principal(r), r->client_id);
     f->made_after_ns = r->conn->fetched_ns;
     if (f->replica < 0 && in->rack_id.n && near_ones_serve(&req_broker(r)->conf))

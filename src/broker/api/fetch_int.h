@@ -67,6 +67,7 @@ struct fetch {
     bool committed;                /* readers of committed records */
     int32_t replica;               /* a follower's node, -1: a consumer asks */
     int64_t replica_epoch;         /* its broker epoch, -1: it tells none */
+    bool may_skip;                 /* the follower is a moldau; Kafka's would ask for the same offset again */
     int64_t made_after_ns;         /* a follower composes a request only after the answer to its last one */
     struct slice rack;             /* of a consumer that is to be sent to a replica near it; null: none */
     struct fetch_session *session; /* NULL: none */

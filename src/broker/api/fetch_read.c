@@ -61,13 +61,14 @@ static bool held_back(const struct broker *b, const struct part *p, int32_t repl
 }
 
 /* Followers copy only local records, and an empty one may skip those that are uploaded (KIP-1023). */
-static bool must_skip(const struct broker *b, struct part *p, const struct fetch_want *want)
+static bool must_skip(const struct broker *b, struct part *p, const struct fetch *f,
+                      const struct fetch_want *want)
 {
     if (!part_tiered(p) || want->offset < log_start_offset(p->log)) return false;
     if (part_is_remote(p, want->offset)) return true;
     bool skips = conf_bool(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) ||
                  conf_source(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) == CONF_SOURCE_DEFAULT;
-    return skips && want->last_epoch < 0 && p->home->remote->copied_end(p) > want->offset;
+    return skips && f->may_skip && want->last_epoch < 0 && p->home->remote->copied_end(p) > want->offset;
 }
 
 static void drop_range(struct fetch_part *x)
@@ -96,7 +97,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
                     f->replica >= 0 || f->r->version < FETCH_FROM_FOLLOWERS, &p);
     if (x->err) return;
     x->err = f->replica < 0 && p->cfg.hidden ? ERR_REPLICA_NOT_AVAILABLE : check_last_epoch(x, p);
-    if (x->err == 0 && f->replica >= 0 && x->diverging.epoch == -1 && must_skip(b, p, x->want))
+    if (x->err == 0 && f->replica >= 0 && x->diverging.epoch == -1 && must_skip(b, p, f, x->want))
         x->err = ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     if (x->err) return;
     if (x->diverging.epoch == -1 && !held_back(b, p, f->replica)) {

@@ -47,8 +47,8 @@ static struct nodes *nodes_of(struct broker *b)
     struct nodes *n = b->nodes;
     if (!n) {
         n = b->nodes = xcalloc(1, sizeof *n);
-        n->copies = make(b, "follower");
-        n->fresh = make(b, "follower");
+        n->copies = make(b, NODES_FOLLOWER_ID);
+        n->fresh = make(b, NODES_FOLLOWER_ID);
         n->asks = make(b, "broker");
         list_init(&n->calls);
         teach(b, n);

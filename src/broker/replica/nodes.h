@@ -7,6 +7,8 @@
 #include "broker/broker.h"
 #include "client/client.h"
 
+#define NODES_FOLLOWER_ID "follower" /* the client id of their requests */
+
 /* For followers. Calls with to = CLIENT_NODE; one to a broker that is not registered waits until it is, or
  * its time is up.
  */

@@ -9,8 +9,7 @@
  * 2. Emitted events are sent once, with the position at which they were decided. If another broker has
  *    appended meanwhile they are dropped, and the next steps decide again. */
 #include "membership/create.h"
-#include "replica/nodes.h"
-#include "tier/exchange.h"
+#include "tier/channel.h"
 #include "tier/tier_int.h"
 
 #include <stdio.h>
@@ -21,7 +20,6 @@
 #define PATIENCE_MS 5000 /* with such a log, or with a lane that fails, before that is reported */
 #define RETRY_MS_MIN 50
 #define RETRY_MS_MAX 1000
-#define CALL_MS 10000
 #define BODY_BYTES_MAX ((size_t)16 << 20)
 #define TELL_EVERY_NS (60 * 1000000000ll)
 #define WHY_BYTES 200
@@ -43,10 +41,7 @@ struct lane {
     /* The exchange. */
     enum { LANE_IDLE, LANE_ASKING, LANE_ANSWERED } state;
     struct kp_writer batch;
-    struct kp_exchange_tier_events_request request;
-    struct kp_exchange_tier_events_response response; /* its records are local.records */
-    struct tier_exchange local;
-    int rc;
+    struct tier_channel channel;
 };
 
 struct tier_feed {
@@ -132,61 +127,29 @@ static int apply_batches(struct lane *lane, struct slice in)
 }
 
 /* ---- exchanges ---- */
-static void lane_answered(struct lane *lane, int rc)
+static void lane_answered(struct tier_channel *c)
 {
-    lane->rc = rc ? rc : err_of_kafka(lane->response.error_code);
+    struct lane *lane = CONTAINER_OF(c, struct lane, channel);
     lane->state = LANE_ANSWERED;
     timer_set_ms(shard_of(lane->feed), &lane->timer, 0);
-}
-
-static void answered_here(struct tier_exchange *x)
-{
-    lane_answered(CONTAINER_OF(x, struct lane, local), 0);
-}
-
-struct lane_call {
-    struct node_call node;
-    struct lane *lane;
-};
-
-static void answered_there(struct node_call *n, int rc)
-{
-    struct lane *lane = CONTAINER_OF(n, struct lane_call, node)->lane;
-    struct slice *records = &lane->response.records.s;
-    if (rc) *records = (struct slice){0};
-    if (records->n) records->p = lane->local.records = memcpy(xmalloc(records->n), records->p, records->n);
-    node_call_free(n);
-    lane_answered(lane, rc);
 }
 
 static void lane_ask(struct lane *lane)
 {
     struct tier_feed *f = lane->feed;
-    struct broker *b = f->tiers->b;
-    int32_t leader = broker_leader(b, f->topic_id, lane->index);
     kp_writer_reset(&lane->batch);
     int rc = lane->outbox.count ? batch_finish(&lane->outbox, &lane->batch) : 0;
     ASSERT(rc == 0); /* it is not compressed */
     batch_builder_reset(&lane->outbox);
-    lane->request = (struct kp_exchange_tier_events_request){.topic_id = f->topic_id,
-                                                             .index = lane->index,
-                                                             .offset = lane->at.offset,
-                                                             .last_epoch = lane->at.last_epoch,
-                                                             .records.s = kp_writer_slice(&lane->batch)};
-    lane->local = (struct tier_exchange){.in = &lane->request, .out = &lane->response, .done = answered_here};
+    lane->channel.request =
+        (struct kp_exchange_tier_events_request){.topic_id = f->topic_id,
+                                                 .index = lane->index,
+                                                 .offset = lane->at.offset,
+                                                 .last_epoch = lane->at.last_epoch,
+                                                 .records.s = kp_writer_slice(&lane->batch)};
+    lane->channel.done = lane_answered;
     lane->state = LANE_ASKING;
-    if (leader < 0) lane_answered(lane, ERR_LEADER_NOT_AVAILABLE);
-    else if (leader == b->node->id) tier_exchange(b, &lane->local);
-    else {
-        struct lane_call *x = xcalloc(1, sizeof *x);
-        x->lane = lane;
-        x->node.call.key = KP_API_EXCHANGE_TIER_EVENTS;
-        x->node.call.req = &lane->request;
-        x->node.call.resp = &lane->response;
-        x->node.call.timeout_ms = CALL_MS;
-        x->node.done = answered_there;
-        node_call(b, leader, &x->node);
-    }
+    tier_channel_send(f->tiers->b, &lane->channel);
 }
 
 /* ---- syncs ---- */
@@ -222,15 +185,14 @@ static void step_stale(struct list *due)
     }
 }
 
-/* Returns how long to wait before the next attempt. */
+/* Returns how long to wait before the next attempt. rc is 0 if the lane could only be read. */
 static int64_t lane_failed(struct lane *lane, int rc)
 {
     int64_t now = tier_now_ns(lane->feed->tiers);
     if (!lane->failing_ns) lane->failing_ns = now;
     int64_t failing_ms = (now - lane->failing_ns) / 1000000;
     snprintf(lane->why, sizeof lane->why, "partition %d of " TIERED_TOPIC " cannot be used: %s", lane->index,
-             rc == ERR_UNSUPPORTED_VERSION ? "its leader runs a release without tiered storage"
-                                           : err_text(rc));
+             rc ? err_text(rc) : "it can only be read while Apache Kafka or an earlier moldau leads it");
     if (failing_ms >= PATIENCE_MS && !list_empty(&lane->due)) {
         if (now >= lane->feed->tell_ns) {
             logline(LOG_WARN, "tiers", "%s; retrying", lane->why);
@@ -252,17 +214,20 @@ static void feed_reset(struct tier_feed *f, const char *why)
 /* Returns how long to wait before the next exchange. */
 static int64_t lane_take_answer(struct lane *lane)
 {
-    int rc = lane->rc ? lane->rc : apply_batches(lane, lane->response.records.s);
+    const struct tier_channel *c = &lane->channel;
+    int rc = c->rc ? c->rc : apply_batches(lane, c->response.records.s);
     int64_t idle_ms = (tier_now_ns(lane->feed->tiers) - lane->progress_ns) / 1000000;
-    bool progressed = lane->response.records.s.n > 0;
-    if (rc == ERR_OFFSET_OUT_OF_RANGE) feed_reset(lane->feed, "it no longer has what this broker has read");
-    if (rc == 0 && lane->target < 0) lane->target = lane->response.end_offset;
-    if (rc == 0) lane->target = min_i64(lane->target, lane->response.end_offset);
+    bool progressed = c->response.records.s.n > 0;
+    if (rc == ERR_OFFSET_OUT_OF_RANGE && !c->fetched)
+        feed_reset(lane->feed, "it no longer has what this broker has read");
+    if (rc == 0 && lane->target < 0) lane->target = c->response.end_offset;
+    if (rc == 0) lane->target = min_i64(lane->target, c->response.end_offset);
     if (rc == 0 && lane->at.offset < lane->target && idle_ms >= PATIENCE_MS) rc = ERR_NOT_ENOUGH_REPLICAS;
     if (rc == 0 && lane->at.offset < lane->target)
         return progressed ? 0 : max_i64(UNCOMMITTED_MS, idle_ms / 4);
     lane->syncing = false;
-    if (rc) return lane_failed(lane, rc);
+    if (rc == 0 && c->fetched) step_stale(&lane->due);
+    if (rc || c->fetched) return lane_failed(lane, rc);
     lane_synced(lane);
     return 0;
 }
@@ -274,8 +239,7 @@ static void lane_work(struct timer *t, struct shard *s)
     if (f->paused || lane->state == LANE_ASKING) return;
     if (lane->state == LANE_ANSWERED) {
         int64_t wait_ms = f->resetting ? 0 : lane_take_answer(lane);
-        free(lane->local.records);
-        lane->local.records = NULL;
+        tier_channel_clear(&lane->channel);
         lane->state = LANE_IDLE;
         if (wait_ms) {
             timer_set_ms(s, t, wait_ms);
@@ -324,7 +288,7 @@ static void lanes_free(struct tier_feed *f)
         list_splice(&f->poked, &lane->due);
         batch_builder_fini(&lane->outbox);
         kp_writer_fini(&lane->batch);
-        free(lane->local.records);
+        tier_channel_clear(&lane->channel);
     }
     free(f->lanes);
     f->lanes = NULL;

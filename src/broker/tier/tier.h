@@ -4,7 +4,7 @@
  * Each shard keeps the catalogs of all partitions that hash to it, whether or not this node hosts them.
  *
  *   catalog.h, plan.h   the pure core
- *   feed.c              reads and appends to __remote_log_metadata, through exchange.h
+ *   feed.c              reads and appends to __remote_log_metadata, through channel.h
  *   checkpoint.c        saves the catalogs, so that a start reads only the end of that topic
  *   step.c              what a partition does next: retention, upload.c, removal.c
  *   reader.c, cache.c   remote reads; seed.c begins a new replica

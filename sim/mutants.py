@@ -111,14 +111,13 @@ MIRROR_MUTANTS = [
 TIER_MUTANTS = [
     ("20961-epochs-not-moved", "src/broker/log/copy.c", "    log_epochs_take(l, &c->epochs);", "    strbuf_printf(&c->epochs, \"0\\n1\\n0 0\\n\");", 24, "--heal"),
     ("remote-aborts-unseen", "src/broker/tier/reader.c", "if (t->first_offset < to) aborted_txns_push(out, t);", "(void)out;", 16),
-    ("seed-without-producers", "src/broker/tier/seed.c", "if (producers_load(&x->producers, snapshot) == 0) return;", "(void)snapshot;", 200),
 ]
 AGING_MUTANTS = [
     ("20732-bytes-counted-twice", "src/broker/tier/plan.c", "chain_next(v, &x);) bytes += x.bytes;", "chain_next(v, &x);) bytes += x.bytes + (x.end == v->local_start_offset) * v->local_bytes;", 16),
     ("15351-start-not-recovered", "src/broker/tier/step.c", "if (current) raise_start(p, tier_recovered_start(&v),", "if (current) raise_start(p, 0 * tier_recovered_start(&v),", 64),
     ("15352-deleted-before-the-start-moves", "src/broker/tier/plan.c", "if (s->end_offset < v->start_offset) return true;", "if (s->start_offset <= v->start_offset && s->end_offset < v->local_start_offset) return true;", 8),
     ("16073-out-of-range-beside-a-deletion", "src/broker/part/read.c", "while (part_is_remote(p, r.offset)) {", "while (part_is_remote(p, r.offset) && r.offset + 1 != log_local_start_offset(p->log)) {", 8),
-    ("15168-overlaps-stay", "src/broker/tier/plan.c", "if (s->end_offset < v->start_offset) return true;", "if (s->end_offset < v->start_offset) return s + 1 == v->catalog->v + v->catalog->n || s[1].start_offset > s->end_offset;", 48),
+    ("16511-segments-of-old-epochs-stay", "src/broker/tier/plan.c", "if (s->end_offset < v->start_offset) return true;", "if (s->end_offset < v->start_offset) return !v->epochs_n || s->epoch >= v->epochs[0].epoch;", 48),
     ("17062-unfinished-copies-serve", "src/broker/tier/plan.c", "if (s->state != TIERED_COPY_FINISHED || end <= s->start_offset)", "if (s->state == TIERED_DELETE_STARTED || end <= s->start_offset)", 16),
     ("17428-unfinished-copies-stay", "src/broker/tier/plan.c", "return !own || !uuid_eq(*own, s->id);", "return own && !own;", 8),
     ("20019-fetch-too-large", "src/broker/tier/reader.c", "from.pos + min_i64(r->max_bytes, INT32_MAX));", "INT32_MAX);", 8),

@@ -16,8 +16,8 @@
 #include "kp/fetch.h"
 #include "kp/incremental_alter_configs.h"
 #include "kp/produce.h"
-#include "part/remote.h"
 #include "sim_int.h"
+#include "tier/tier_int.h"
 #include "tiers.h"
 
 #include <stdio.h>
@@ -27,6 +27,7 @@
 #define VALUE_BYTES 40
 #define BATCH_BYTES (BATCH_HEAD_BYTES + VALUE_BYTES + 7)
 #define SEGMENT_RECORDS (tiers.alone ? 3 : 18)
+#define GAP_NS (30 * SIM_S)
 #define FINISH_NS (180 * SIM_S)
 
 struct acked {
@@ -47,6 +48,7 @@ static struct {
         int n, cap;
         int64_t end_offset; /* the highest that a replica has had */
         int64_t released;   /* records below may go, because somebody has asked for it */
+        int64_t whole_ns;   /* when its leader last had no gap, or could not know */
     } parts[PARTS];
     bool off;             /* tiering may be switched off */
     int64_t on_at_offset; /* it has been on again since this offset of the metadata */
@@ -89,12 +91,27 @@ void aging_turned(struct machine *m)
     }
 }
 
+/* A leader that can read the metadata topic soon finds out where its log starts. */
+static bool has_gap(const struct part *p)
+{
+    struct broker *b = p->home->shard->broker;
+    struct tier_part *tp = part_tiered(p) ? tier_part_find(b->tiers, p->topic_id, p->index) : NULL;
+    if (!tp || !tp->known || tier_feed_why(tp) || topic.unclean ||
+        cluster.nodes[b->node->id - 1].struck_until_ns > world.now_ns)
+        return false;
+    const struct tier_view v = tier_view(tp, p);
+    return tier_covered_to(&v, v.start_offset) < v.local_start_offset;
+}
+
 static void look(void *arg, uint64_t tag)
 {
     (void)arg, (void)tag;
     for (int32_t i = 0; i < PARTS; i++) {
         const struct part *p = tiers_leader(topic.name, i);
         if (p && !log_faulted(p->log)) check_start_offset(p);
+        if (!p || log_faulted(p->log) || !has_gap(p)) topic.parts[i].whole_ns = world.now_ns;
+        if (p && world.now_ns - topic.parts[i].whole_ns > GAP_NS)
+            world_fail("%s has records that are neither local nor remote", log_directory(p->log));
     }
     world_at(world.now_ns + SIM_S, look, NULL, 0);
 }
@@ -291,7 +308,7 @@ static void topic_replace(void)
 
 static void admin_done(int err, const char *what)
 {
-    int64_t pause = (int64_t)world_below(200 * SIM_S);
+    int64_t pause = (int64_t)world_below(tiers.alone ? 60 * SIM_S : 200 * SIM_S);
     if (err && !kafka_error_retriable(err) && err != KERR_INVALID_REPLICATION_FACTOR)
         world_fail("%s of %s: error %d", what, topic.name, err);
     if (err) pause = SIM_S;
@@ -381,7 +398,7 @@ static void trim(struct probe *leader)
 
 static void admin_go(void *arg, uint64_t tag)
 {
-    static const int choices[] = {TRIM, TRIM, SWITCH_OFF, DELETE};
+    static const int choices[] = {TRIM, TRIM, TRIM, TRIM, SWITCH_OFF, DELETE};
     (void)tag;
     if (world.failed || (cluster.quiet && admin.next == IDLE)) return;
     if (admin.next == IDLE) admin.next = choices[world_below(NELEMS(choices))];

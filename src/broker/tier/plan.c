@@ -109,6 +109,15 @@ int64_t tier_retained_start(const struct tier_view *v)
     return start;
 }
 
+int64_t tier_uploaded_since(const struct tier_catalog *c, int32_t epoch)
+{
+    int64_t end = 0;
+    for (size_t i = 0; c->epoch_max >= epoch && i < c->n; i++)
+        if (c->v[i].state == TIERED_COPY_FINISHED && c->v[i].epoch >= epoch)
+            end = max_i64(end, c->v[i].end_offset + 1);
+    return end;
+}
+
 /* ---- deleting ---- */
 bool tier_is_due(const struct tier_view *v, const struct tier_segment *s, const struct uuid *own)
 {

@@ -37,6 +37,8 @@ int64_t tier_recovered_start(const struct tier_view *v);
 /* Returns the start offset that retention asks for, up to the local start offset. An outdated catalog can
  * only make it lower. */
 int64_t tier_retained_start(const struct tier_view *v);
+/* Returns the offset after the last record that was uploaded in this epoch or a later one, or 0. */
+int64_t tier_uploaded_since(const struct tier_catalog *c, int32_t epoch);
 /* Returns whether a leader should begin to delete s. own is the id of its upload, if it has one under way. */
 bool tier_is_due(const struct tier_view *v, const struct tier_segment *s, const struct uuid *own);
 /* Returns whether a finished segment lies wholly below the start offset. */

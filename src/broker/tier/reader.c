@@ -182,7 +182,13 @@ static int remote_read(struct part *p, const struct part_read *r, struct log_ran
         return e->job.rc ? failed(&x, e) : 0;
     }
     w->file.log = p->log;
-    if ((rc = window_read(w, r, part_read_limit(p, r->isolation), out)) != 0 || !out->seg) return rc;
+    rc = window_read(w, r, part_read_limit(p, r->isolation), out);
+    if (rc == ERR_KAFKA_STORAGE_ERROR) {
+        logline(LOG_WARN, e->dir, "a file of the cache cannot be read; it will be downloaded again");
+        e->job.rc = ERR_IO;
+        w->marks_n = 0;
+    }
+    if (rc || !out->seg) return rc;
     e->consumed |= out->pos + out->bytes == w->file.size;
     int reads = trail_extend(x.tp, r->offset, out->next_offset);
     if (reads)

@@ -11,6 +11,7 @@
 #include "part/snapshot.h"
 #include "tier/tier_int.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define SOON_MS 100
@@ -219,13 +220,31 @@ static bool may_lead(struct tier_part *tp, const struct part *p)
     return false;
 }
 
+/* A lone broker keeps its epoch at a restart. If its log has lost uploaded records, it would write others at
+ * their offsets, and take those for uploaded. */
+static void check_end(struct tier_part *tp, struct part *p, bool current)
+{
+    int64_t uploaded = tp->opened_end < 0 ? -1 : tier_uploaded_since(&tp->catalog, p->leader_epoch);
+    char why[200];
+    if (uploaded > tp->opened_end) {
+        snprintf(why, sizeof why,
+                 "the store has offsets up to %lld, but the log ended at %lld; restore --from-tiers can "
+                 "rebuild the topic",
+                 (long long)uploaded - 1, (long long)tp->opened_end);
+        part_fault(p, "damaged", "the comparison with tiered storage", why);
+    }
+    if (current) tp->opened_end = -1;
+}
+
 static void step_hosted(struct tier_part *tp, struct part *p, bool current)
 {
     bool still = !p->move && !p->cleaning;
     if (tp->was_off && tp->catalog.totals[TIERED_COPY_FINISHED].segments)
         tp->hold_until_ns = tier_now_ns(tp->tiers) + (int64_t)REENABLED_HOLD_MS * 1000000;
     tp->was_off = false;
-    if (part_settle(p) && log_faulted(p->log)) return;
+    (void)!part_settle(p);
+    if (!log_faulted(p->log)) check_end(tp, p, current);
+    if (log_faulted(p->log)) return;
     if (still && part_leads(p)) lead_start(tp, p, current);
     if (still && current && !part_leads(p)) follow_start(tp, p);
     if (still && !log_faulted(p->log)) drop_below_start(tp, p, current);

@@ -25,6 +25,7 @@ struct tier_part {
 
     /* ---- step.c ---- */
     struct tier_block copy, local_delete, remote_delete;
+    int64_t opened_end;     /* of a lone broker's log, until it has been compared with the catalog; then -1 */
     bool was_off;           /* its topic was seen with remote segments but without tiering */
     int64_t hold_until_ns;  /* local segments stay until then */
     int64_t below_start_ns; /* since when local segments lie below the start offset; 0: none do */

@@ -43,6 +43,7 @@ struct tier_part *tier_part_of(struct tiers *t, struct uuid topic_id, int32_t in
     tp = xcalloc(1, sizeof *tp);
     tp->tiers = t;
     tp->again.fire = poke_now;
+    tp->opened_end = -1;
     tier_catalog_init(&tp->catalog, topic_id, index);
     list_init(&tp->in_due);
     list_init(&tp->in_uploaders);
@@ -157,6 +158,7 @@ void tiering_partition_changed(struct broker *b, struct part *p)
                                           : tier_part_find(b->tiers, p->topic_id, p->index);
     if (!tp) return;
     tp->was_off |= !part_tiered(p);
+    if (!b->serving && conf_alone(&b->conf)) tp->opened_end = log_end_offset(p->log);
     tier_poke(tp);
 }
 

@@ -216,9 +216,11 @@ void api_list_offsets(struct req *r)
         lo->out.topics[i].partitions =
             arena_zalloc(&r->arena, (size_t)q.topics[i].parts_n, sizeof *lo->out.topics[i].partitions);
     }
+    bool follower =
+        lo->in.replica_id >= 0 && api_may(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
     bool *may = arena_zalloc(&r->arena, (size_t)q.topics_n, sizeof *may);
     for (int32_t i = 0; i < q.topics_n; i++)
-        may[i] = api_authorize(r, ACL_DESCRIBE, ACL_TOPIC, lo->out.topics[i].name);
+        may[i] = follower || api_authorize(r, ACL_DESCRIBE, ACL_TOPIC, lo->out.topics[i].name);
     lo->waiting = 1;
     for (int32_t i = 0; i < q.parts_n; i++) {
         struct kp_list_offsets_response_topic *to = &lo->out.topics[q.parts[i].topic];

@@ -13,6 +13,7 @@
     X(FETCH, READ, TOPIC)                                                                                    \
     X(FETCH, CLUSTER_ACTION, CLUSTER) /* followers */                                                        \
     X(LIST_OFFSETS, DESCRIBE, TOPIC)                                                                         \
+    X(LIST_OFFSETS, CLUSTER_ACTION, CLUSTER) /* followers */                                                 \
     X(METADATA, DESCRIBE, TOPIC)                                                                             \
     X(METADATA, CREATE, TOPIC)   /* to have it made by mention */                                            \
     X(METADATA, CREATE, CLUSTER) /* the same for any topic */                                                \

@@ -64,7 +64,8 @@ static struct tier_entry *entry_of(const struct source *x, struct tier_key key, 
     key.segment = s->id;
     struct tier_entry *e = tier_cache_find(cache, &key, ahead);
     if (e) return e->job.busy ? NULL : e;
-    const struct tier_span *span = key.kind == TIER_WINDOW ? &outlined->outline.spans[key.which] : NULL;
+    const struct tier_span *span =
+        outlined && key.kind == TIER_WINDOW ? &outlined->outline.spans[key.which] : NULL;
     (void)tier_cache_load(cache, &(struct tier_entry){.key = key,
                                                       .topic_id = x->part->topic_id,
                                                       .partition = x->part->index,

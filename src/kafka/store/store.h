@@ -29,7 +29,8 @@ struct store_conf {
     struct store *memory;
     /* ---- directories only ---- */
     /* The name of a hidden file in the root. While it is absent, the disk counts as unmounted: a missing
-     * object is then a failure of the store, and no directory is created. */
+     * object is then a failure of the store, and no directory is created. In such a store, a key may have
+     * only one writer at a time. */
     const char *marker;
     /* ---- S3 only ---- */
     enum store_addressing addressing;

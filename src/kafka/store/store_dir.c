@@ -28,6 +28,22 @@ static char *path_of(struct dir_store *d, const char *key)
     return arena_printf(&d->paths, "%s/%s", d->root, key);
 }
 
+static char *parent_of(struct dir_store *d, const char *path)
+{
+    return arena_strndup(&d->paths, path, (size_t)(strrchr(path, '/') - path));
+}
+
+/* With a marker, the name follows from the key, so that deleting the object also removes what a crash has
+ * left. */
+static const char *temporary_of(struct dir_store *d, const char *path)
+{
+    const char *name = strrchr(path, '/') + 1;
+    uint64_t random;
+    if (d->marker) return arena_printf(&d->paths, "%s/" TEMPORARY "%s", parent_of(d, path), name);
+    os_entropy(d->store.os, &random, sizeof random);
+    return arena_printf(&d->paths, "%s/" TEMPORARY "%016llx", parent_of(d, path), (unsigned long long)random);
+}
+
 static int failed(int rc, struct strbuf *why)
 {
     if (rc) strbuf_add_cstr(why, os_why());
@@ -100,12 +116,8 @@ static int contents_put(struct store *s, const char *key, struct contents c, boo
 {
     struct dir_store *d = dir_of(s);
     if (root_check(d, why)) return ERR_IO;
-    uint64_t random;
-    os_entropy(s->os, &random, sizeof random);
-    const char *path = path_of(d, key),
-               *parent = arena_strndup(&d->paths, path, (size_t)(strrchr(path, '/') - path));
-    const char *temporary =
-        arena_printf(&d->paths, "%s/" TEMPORARY "%016llx", parent, (unsigned long long)random);
+    const char *path = path_of(d, key), *parent = parent_of(d, path), *temporary = temporary_of(d, path);
+    if (d->marker) (void)!os_unlink(s->os, temporary);
     int rc = file_write(d, parent, temporary, c, why);
     if (rc == 0)
         rc = failed(exclusive ? rename_if_new(d, temporary, path) : os_rename(s->os, temporary, path), why);
@@ -129,6 +141,7 @@ static int dir_remove(struct store *s, const char *key, struct strbuf *why)
 {
     struct dir_store *d = dir_of(s);
     char *path = path_of(d, key);
+    if (d->marker) (void)!os_unlink(s->os, temporary_of(d, path));
     int rc = os_unlink(s->os, path);
     if (rc && rc != ERR_NOENT) return failed(rc, why);
     if (rc && root_check(d, why)) return ERR_IO;

@@ -51,6 +51,7 @@ struct s3_request {
     const char *headers[HEADERS_MAX][2]; /* all are signed; names are in lower case */
     int headers_n;
     struct http_request http;
+    bool token_refused; /* it has expired, which says nothing about the rest of the request */
     /* ---- a streamed body ---- */
     struct store_stream *stream;
     struct slice piece; /* the part that is not sent yet */
@@ -151,6 +152,7 @@ static int response_error(struct s3_request *r, struct strbuf *why)
     strbuf_add_cstr(why, message.n ? ": " : "");
     text_add_printable(why, slice_of(strbuf_cstr(&message), min_size(message.n, MESSAGE_BYTES_MAX)));
     if (status == 400 || status == 403) r->s3->key.expires_ms = 1; /* it may have been replaced meanwhile */
+    r->token_refused = strstr(strbuf_cstr(&code), "Token") != NULL;
     if (status == 301) strbuf_printf(why, " (is the bucket in the region %s?)", r->s3->region);
     int rc = status == 412 ? ERR_EXISTS : status == 416 ? ERR_EOF : ERR_INVALID_CONFIG;
     if (status == 404 && r->key && strcmp(strbuf_cstr(&code), "NoSuchBucket") != 0) rc = ERR_NOENT;
@@ -303,7 +305,8 @@ static int s3_put_stream(struct store *s, const char *key, struct store_stream *
     int rc = stream_measure(&r, why);
     if (rc == 0) rc = request_run(&r, 0, why);
     /* Servers have no common code for a header that they do not know. */
-    if (rc == ERR_INVALID_CONFIG && (r.http.status == 400 || r.http.status == 501) && !r.s3->refuses_crc) {
+    if (rc == ERR_INVALID_CONFIG && (r.http.status == 400 || r.http.status == 501) && !r.token_refused &&
+        !r.s3->refuses_crc) {
         r.s3->refuses_crc = true;
         rc = STORE_RETRY;
     }

@@ -287,6 +287,21 @@ TEST(a_topic_may_begin_with_a_dot_but_no_key_leaves_the_store)
     upload_fini(&u);
 }
 
+TEST(deleting_a_segment_removes_what_a_crash_left_of_its_upload)
+{
+    struct upload u;
+    struct os_stat st;
+    upload_init(&u, NULL, 1000, false);
+    const char *log = upload_path(&u, "store/" KEY ".log"), *name = strrchr(log, '/') + 1;
+    const char *left = arena_printf(&arena, "%.*s.part-%s", (int)(name - log), log, name);
+    CHECK_INT(os_rename(NULL, log, left), 0);
+    CHECK_INT(upload_run(&u), 0);
+    CHECK_INT(os_rename(NULL, log, left), 0);
+    CHECK_INT(tiered_delete(u.store, KEY, &why), 0);
+    CHECK_INT(os_stat(NULL, left, &st), ERR_NOENT);
+    upload_fini(&u);
+}
+
 TEST(an_unmounted_directory_fails_as_a_store)
 {
     struct upload u;

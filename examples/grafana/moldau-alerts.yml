@@ -92,3 +92,10 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.job }} has a replication throttle, but no reassignment"
           description: It slows down replicas that have to catch up. moldau doctor prints the commands that remove it.
+      - alert: MoldauTieredStorageFailing
+        expr: moldau_remote_failing_partitions > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload or delete segments of {{ $value }} tiered partitions"
+          description: Its disks fill up meanwhile. moldau doctor names the cause, and says how long they will last.

@@ -75,6 +75,13 @@ def upload(s: Any, store: str, topic: str) -> tuple[float, float]:
     return (cpu_seconds(s) - cpu) / (sum(closed) / 1e9), sum(closed) / 1e6 / (time.perf_counter() - began)
 
 
+def uncache(store: str) -> None:
+    """Kafka's uploads stay in the page cache, and moldau's do not. Old segments would be in neither's."""
+    for path in Path(store).rglob("*.log"):
+        with path.open("rb") as f:
+            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def producer_p99_ms(s: Any, seconds: int) -> float:
     return float(s.load("rate", topic="live", mb=20, seconds=seconds)["p99_ms"])
 
@@ -92,6 +99,7 @@ def directory(system: Any, name: str, mb: int, seconds: int) -> dict[str, float]
             fill(s, topic, mb)
             upload_cpu, upload_rate = upload(s, store, topic)
             evict(s, topic)
+            uncache(store)
             fetched = read(s, topic, mb)
         fill(s, "u", mb)
         producer_p99_ms(s, seconds)

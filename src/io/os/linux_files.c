@@ -8,6 +8,7 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -108,11 +109,24 @@ int os_pwritev(struct os *os, int fd, struct iovec *iov, int iov_n, int64_t off)
     }
     return 0;
 }
+#define DIRECT_BYTES ((size_t)1 << 20) /* a multiple of every block and page size */
+/* The device reads the source's pages itself, and the copy takes no room in the page cache. */
+static ssize_t copy_direct(int from_fd, int to_fd, int64_t off, size_t n)
+{
+    int flags = fcntl(to_fd, F_GETFL);
+    if (n == 0 || flags < 0 || fcntl(to_fd, F_SETFL, flags | O_DIRECT)) return -1;
+    void *pages = mmap(NULL, n, PROT_READ, MAP_SHARED | MAP_POPULATE, from_fd, off);
+    ssize_t r = pages == MAP_FAILED ? -1 : pwrite(to_fd, pages, n, off);
+    if (pages != MAP_FAILED) munmap(pages, n);
+    fcntl(to_fd, F_SETFL, flags);
+    return r;
+}
 ssize_t os_copy_range(struct os *os, int from_fd, int to_fd, int64_t off, size_t n)
 {
     (void)os;
     off_t from = off, to = off;
-    ssize_t r = copy_file_range(from_fd, &from, to_fd, &to, n, 0);
+    ssize_t r = copy_direct(from_fd, to_fd, off, n - n % DIRECT_BYTES);
+    if (r < 0) r = copy_file_range(from_fd, &from, to_fd, &to, n, 0);
     /* Between two file systems, sendfile still saves one of the two copies. */
     if (r < 0 && lseek(to_fd, off, SEEK_SET) == off) r = sendfile(to_fd, from_fd, &from, n);
     return r < 0 ? err_of(errno) : r;

@@ -53,8 +53,9 @@ ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off) M
 /* Writes everything or fails; what a failed call left behind is unknown. */
 int os_pwritev(struct os *os, int fd, struct iovec *iov, int iov_n, int64_t off) MUST_USE;
 int os_pwrite(struct os *os, int fd, const void *p, size_t n, int64_t off) MUST_USE;
-/* Copies up to n bytes to the same offset of another file, inside the kernel, and returns their number. It
- * fails where the file systems cannot do that, so callers fall back to reading and writing. */
+/* Copies up to n bytes to the same offset of another file, inside the kernel and if possible past the page
+ * cache, and returns their number. It fails where the file systems cannot do that, so callers fall back to
+ * reading and writing. */
 ssize_t os_copy_range(struct os *os, int from_fd, int to_fd, int64_t off, size_t n) MUST_USE;
 int os_fdatasync(struct os *os, int fd) MUST_USE;
 /* Writes back what is dirty and forgets the rest of the page cache: reads then show what the disk has.

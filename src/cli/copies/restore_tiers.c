@@ -213,12 +213,11 @@ int restore_tiers_open(struct restore *r, struct store *store, const struct sele
     *t = (struct restore_tiers){.store = store, .arena = &r->arena};
     int rc = catalog_read(t, selection, why);
     const struct segment *v = t->segments;
-    size_t names = 0;
-    for (size_t i = 0; i < t->segments_n; i++)
-        names += !i || !slice_eq(v[i].event.id.topic, v[i - 1].event.id.topic);
+    size_t n = t->segments_n, names = 0;
+    for (size_t i = 0; i < n; i++) names += !i || !slice_eq(v[i].event.id.topic, v[i - 1].event.id.topic);
     r->plan.topics = arena_zalloc(t->arena, names, sizeof *r->plan.topics);
-    for (size_t i = 0, k = 0; i < t->segments_n && rc == 0; i = k) {
-        while (k < t->segments_n && slice_eq(v[k].event.id.topic, v[i].event.id.topic)) k++;
+    for (size_t i = 0, k = 0; i < n && rc == 0; i = k) {
+        while (k < n && slice_eq(v[k].event.id.topic, v[i].event.id.topic)) k++;
         rc = name_plan(t, &r->plan.topics[r->plan.topics_n++], v + i, k - i, why);
     }
     if (rc || names) return rc;

@@ -57,8 +57,10 @@ static bool deletion_print(struct slice value, struct arena *a, struct strbuf *o
     static const char *const states[] = {"MARKED", "STARTED", "FINISHED"};
     struct kp_reader r = kp_reader_of(value);
     struct kp_remote_partition_delete_metadata_record m;
-    kp_read_uvarint(&r); /* the frame's version */
-    if (kp_read_uvarint(&r) != KP_REMOTE_PARTITION_DELETE_METADATA_RECORD_KEY || kp_read_uvarint(&r) != 0 ||
+    kp_read_uvarint(&r); /* tiered_event_read has checked both versions */
+    uint32_t type = kp_read_uvarint(&r);
+    kp_read_uvarint(&r);
+    if (type != KP_REMOTE_PARTITION_DELETE_METADATA_RECORD_KEY ||
         kp_remote_partition_delete_metadata_record_read(&r, a, 0, &m) ||
         (uint8_t)m.remote_partition_delete_state >= NELEMS(states))
         return false;

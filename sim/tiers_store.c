@@ -129,11 +129,13 @@ void tiers_start(const bool *quiet)
 
 void tiers_settings(struct conf *c)
 {
-    static const char *const all[][2] = {{"remote.log.storage.system.enable", "true"},
-                                         {"rlmm.config.remote.log.metadata.topic.num.partitions", "2"},
-                                         {"rlmm.config.remote.log.metadata.topic.replication.factor", "3"},
-                                         {"remote.log.manager.task.interval.ms", "10000"},
-                                         {"remote.log.manager.task.retry.backoff.max.ms", "5000"}};
+    static const char *const all[][2] = {
+        {"remote.log.storage.system.enable", "true"},
+        {"rlmm.config.remote.log.metadata.topic.num.partitions", "2"},
+        {"rlmm.config.remote.log.metadata.topic.replication.factor", "3"},
+        {"remote.log.manager.task.interval.ms", "10000"},
+        {"auto.create.topics.enable", "false"}, /* a deleted topic must not come back */
+        {"remote.log.manager.task.retry.backoff.max.ms", "5000"}};
     static const char *const hasty[][2] = {{"remote.log.manager.task.interval.ms", "2000"}};
     static const char *const cramped[][2] = {{"moldau.remote.cache.bytes", "100000"},
                                              {"remote.log.manager.copier.thread.pool.size", "1"},

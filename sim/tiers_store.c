@@ -5,6 +5,7 @@
 #include "store/store_memory.h"
 #include "tier/tier_int.h"
 #include "tiers.h"
+#include "work_share.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -143,9 +144,13 @@ void tiers_settings(struct conf *c)
                                              {"remote.log.manager.copy.max.bytes.per.second", "20000"},
                                              {"remote.log.manager.fetch.max.bytes.per.second", "200000"}};
     static const char *const lagging[][2] = {{"follower.fetch.last.tiered.offset.enable", "false"}};
+    /* A share group writes little, and reads old records only when they are delivered again. */
+    static const char *const shared[][2] = {{"log.local.retention.ms", "1"},
+                                            {"remote.log.manager.task.interval.ms", "1000"}};
     node_settings(c, all, NELEMS(all));
     if (the.hasty) node_settings(c, hasty, NELEMS(hasty));
     if (the.cramped) node_settings(c, cramped, NELEMS(cramped));
+    if (sharing.on) node_settings(c, shared, NELEMS(shared));
     if (the.lagging) node_settings(c, lagging, NELEMS(lagging));
 }
 

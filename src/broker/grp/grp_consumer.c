@@ -286,8 +286,9 @@ void grp_consumer_free(struct grp_shard *s, struct grp_group *g)
 
 bool grp_reads_alike(const struct grp_reader *a, const struct grp_reader *b)
 {
-    return a && !a->regex.p == !b->regex.p && slice_eq(a->regex, b->regex) &&
-           grp_names_equal(a->topics, a->topics_n, b->topics, b->topics_n);
+    if (!a) return false;
+    bool same_regex = a->regex.p && b->regex.p ? slice_eq(a->regex, b->regex) : a->regex.p == b->regex.p;
+    return same_regex && grp_names_equal(a->topics, a->topics_n, b->topics, b->topics_n);
 }
 void grp_consumer_subscriptions(struct grp_group *g)
 {

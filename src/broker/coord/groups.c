@@ -183,6 +183,7 @@ static int group_step(struct coord *c, struct grp_event *ev)
     ev->world = &world;
     grp_effects_init(&fx);
     int rc = grp_step(&CONTAINER_OF(c, struct group_coord, c)->core, ev, &fx);
+    ev->world = NULL;
     for (size_t i = 0; i < fx.notes_n; i++) tally_note(c->b->tally, &fx.notes[i], os_mono_ns(s->os));
     for (size_t i = 0; i < fx.appends_n; i++) {
         const struct grp_append *a = &fx.appends[i];

@@ -6,6 +6,7 @@
 #include "kp/list_offsets.h"
 #include "part/lookup.h"
 #include "part/remote.h"
+#include "replica/nodes.h"
 
 #include <stdlib.h>
 
@@ -216,8 +217,9 @@ void api_list_offsets(struct req *r)
         lo->out.topics[i].partitions =
             arena_zalloc(&r->arena, (size_t)q.topics[i].parts_n, sizeof *lo->out.topics[i].partitions);
     }
-    bool follower =
-        lo->in.replica_id >= 0 && api_may(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
+    /* For any other client, Kafka's rule holds. */
+    bool follower = lo->in.replica_id >= 0 && slice_eq_cstr(r->client_id, NODES_FOLLOWER_ID) &&
+                    api_may(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
     bool *may = arena_zalloc(&r->arena, (size_t)q.topics_n, sizeof *may);
     for (int32_t i = 0; i < q.topics_n; i++)
         may[i] = follower || api_authorize(r, ACL_DESCRIBE, ACL_TOPIC, lo->out.topics[i].name);

@@ -14,7 +14,7 @@
 
 /* The settings of an internal topic, as Kafka gives them to it. */
 struct internal {
-    struct kp_create_topics_request_creatable_topic_config v[5];
+    struct kp_create_topics_request_creatable_topic_config v[6];
     int n;
     char segment[24], min_isr[24], retention[24];
 };
@@ -79,6 +79,7 @@ static void tiers_settings(const struct broker *b, struct kp_create_topics_reque
     set(x, "retention.bytes", "-1"); /* or log.retention.bytes would make brokers forget segments */
     set(x, "min.insync.replicas", x->min_isr);
     set(x, "remote.storage.enable", "false");
+    set(x, "unclean.leader.election.enable", "false");
     t->configs = x->v;
     t->configs_n = x->n;
 }

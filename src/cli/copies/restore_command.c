@@ -41,6 +41,7 @@ static void options_read(struct restore_tool *t)
     struct restore *r = &t->restore;
     struct slice skipped = usage_joined(&r->arena, t->o, "skip"), name;
     static const char *const pairs[] = {"rename", "set"};
+    static const char *const of_backups[] = {"from", "at", "point", "skip", "produce"};
     r->with_groups = true;
     r->is_whole = t->with_acls = t->with_quotas = !cli_given(t->o, "topic");
     while (text_take_name(&skipped, &name)) {
@@ -60,7 +61,7 @@ static void options_read(struct restore_tool *t)
     USAGE_EXACTLY_ONE(t->o, "bootstrap-server", "config");
     USAGE_AT_MOST_ONE(t->o, "config", "command-config");
     USAGE_AT_MOST_ONE(t->o, "config", "produce");
-    USAGE_AT_MOST_ONE(t->o, "from-tiers", "from", "at", "point", "skip", "produce");
+    for (size_t i = 0; i < NELEMS(of_backups); i++) USAGE_AT_MOST_ONE(t->o, "from-tiers", of_backups[i]);
     usage_number(t->o, "replication-factor", 1, 1, INT16_MAX);
 }
 
@@ -374,7 +375,6 @@ int restore_main(int argc, char **argv)
 {
     struct cli_option o[] = {
         USAGE_VALUE("from", "the backup: a directory, or s3://BUCKET/PREFIX"),
-        USAGE_VALUE("from-tiers", "instead of a backup: the store of a lost cluster's tiered storage"),
         USAGE_VALUE("bootstrap-server", "the cluster to restore into: host:port,host:port"),
         USAGE_VALUE("command-config", "a file of client properties"),
         USAGE_VALUE("config",
@@ -391,6 +391,8 @@ int restore_main(int argc, char **argv)
         USAGE_FLAG("produce", "produce the records again, even if the cluster could keep their offsets"),
         USAGE_FLAG("execute", "restore, instead of only showing the plan"),
         STORE_READ_OPTIONS,
+        USAGE_ADDED,
+        USAGE_VALUE("from-tiers", "instead of a backup: the store of a lost cluster's tiered storage"),
         {0},
     };
     struct restore_tool t = {

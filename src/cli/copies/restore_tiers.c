@@ -52,7 +52,7 @@ static int damage_skip(struct restore_tiers *t, int rc, struct strbuf *why)
 {
     if (rc != ERR_NOENT && rc != ERR_FORMAT) return rc;
     warn(t, "%s", strbuf_cstr(why));
-    strbuf_reset(why);
+    strbuf_fini(why); /* opening the cluster overwrites it */
     return 0;
 }
 

@@ -118,11 +118,11 @@ AGING_MUTANTS = [
     ("15352-deleted-before-the-start-moves", "src/broker/tier/plan.c", "if (s->end_offset < v->start_offset) return true;", "if (s->start_offset <= v->start_offset && s->end_offset < v->local_start_offset) return true;", 8),
     ("16073-out-of-range-beside-a-deletion", "src/broker/part/read.c", "while (part_is_remote(p, r.offset)) {", "while (part_is_remote(p, r.offset) && r.offset + 1 != log_local_start_offset(p->log)) {", 8),
     ("16511-segments-of-old-epochs-stay", "src/broker/tier/plan.c", "if (s->end_offset < v->start_offset) return true;", "if (s->end_offset < v->start_offset) return !v->epochs_n || s->epoch >= v->epochs[0].epoch;", 48),
-    ("17062-unfinished-copies-serve", "src/broker/tier/plan.c", "if (s->state != TIERED_COPY_FINISHED || end <= s->start_offset)", "if (s->state == TIERED_DELETE_STARTED || end <= s->start_offset)", 16),
+    ("17062-unfinished-copies-serve", "src/broker/tier/plan.c", "s->state == TIERED_COPY_FINISHED && i-- > 0;", "s->state != TIERED_DELETE_STARTED && i-- > 0;", 16),
     ("17428-unfinished-copies-stay", "src/broker/tier/plan.c", "return !own || !uuid_eq(*own, s->id);", "return own && !own;", 8),
     ("20019-fetch-too-large", "src/broker/tier/reader.c", "from.pos + min_i64(r->max_bytes, INT32_MAX));", "INT32_MAX);", 8),
     ("deleted-topic-stays", "src/broker/tier/removal.c", "return !t || !conf.remote_storage_enable;", "return t && !conf.remote_storage_enable;", 16),
     ("deleted-before-it-is-uploaded", "src/broker/tier/step.c", "if (tier_covered_to(&v, v.local_start_offset) < end || end", "if (end", 8),
-    ("foreign-records-served", "src/broker/tier/plan.c", "if (agreed < to) return agreed;", "(void)agreed;", 200),
+    ("foreign-records-served", "src/broker/tier/plan.c", "if (low && v->epochs[low - 1].epoch != epoch) return -1;", "if (low) return v->end_offset;", 200),
     ("late-put-forgotten", "src/broker/tier/plan.c", "return s->copied_ms < now_ms - TIER_LATE_MS;", "return s->copied_ms < now_ms;", 16),
 ]

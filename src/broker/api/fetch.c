@@ -239,8 +239,7 @@ static void wait_more(struct fetch *f)
     f->state = WATCHING;
     f->r->cancel = cancel;
     f->r->cancel_arg = f;
-    timer_set(home, &f->timer,
-              os_mono_ns(home->os) < f->deadline_ns ? f->deadline_ns : f->remote_deadline_ns);
+    timer_set(home, &f->timer, f->wake_ns);
     for (int s = 0; s < home->n; s++) {
         if (!f->shards[s].used) continue;
         f->shards[s].watch.run = fetch_on_watch;
@@ -265,8 +264,10 @@ static bool enough(struct fetch *f)
     }
     f->share = (f->min_bytes - total + f->parts_n - 1) / f->parts_n;
     int64_t now = os_mono_ns(f->r->net->shard->os);
-    if (pending && !total && now < f->remote_deadline_ns) return false;
-    return total >= f->min_bytes || now >= f->deadline_ns;
+    f->wake_ns = !pending ? f->deadline_ns
+                 : total  ? min_i64(f->deadline_ns, f->remote_deadline_ns)
+                          : f->remote_deadline_ns;
+    return now >= f->wake_ns || (total >= f->min_bytes && (total || !pending));
 }
 
 static void all_read(struct fetch *f)

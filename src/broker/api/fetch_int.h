@@ -85,6 +85,7 @@ struct fetch {
     struct timer timer;
     int64_t deadline_ns;
     int64_t remote_deadline_ns; /* for a fetch that has nothing but downloads under way */
+    int64_t wake_ns;            /* whichever of the two applies after the last READ */
     struct quota_ask quota;
     bool cancelled; /* its connection is gone: READ only takes the watches back */
     void (*fired)(struct os_msg *m, void *owner); /* of notify, at home */

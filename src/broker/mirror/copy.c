@@ -19,7 +19,7 @@
 #include "client/reader.h"
 #include "host/checkpoint_write.h"
 #include "part/import.h"
-#include "part/read.h"
+#include "part/remote.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -332,6 +332,7 @@ static int last_head(struct part *p, struct batch_head *h)
         rc = ERR_IO;
     part_read_end(p, rc);
     if (range.seg) log_seg_put(range.seg);
+    if (rc == PART_PENDING) return rc;
     return rc || batch_head_parse(slice_of(bytes, sizeof bytes), h) == ERR_FORMAT ? ERR_IO : 0;
 }
 
@@ -343,8 +344,9 @@ static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, stru
         c->rechecks = !rp->malformed && rp->high_watermark >= c->asked_end && !p->cfg.cleanup_compact;
         return 0;
     }
-    if (last_head(p, &here)) {
-        copy_fail(l, c, "its last batch cannot be read here");
+    int rc = last_head(p, &here);
+    if (rc) {
+        if (rc != PART_PENDING) copy_fail(l, c, "its last batch cannot be read here");
         return 0;
     }
     const struct batch_head *h = &there.head;
@@ -368,6 +370,8 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
     }
     int rc = part_import_truncate(p, rp->diverging_epoch, rp->diverging_offset);
     if (rc == ERR_FORMAT) copy_fail(l, c, "the source's leader epochs contradict the copy's");
+    else if (rc == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        copy_fail(l, c, "the source has lost records that are only in tiered storage here");
     else if (rc) note_refusal(l, c, p, rc == ERR_BUSY ? rc : part_failed(p, rc, "truncating"), "");
     if (rc) return;
     logline(LOG_WARN, log_directory(p->log), "the source of mirror %s does not have offsets %lld to %lld",

@@ -1,5 +1,6 @@
 #include "part/import.h"
 #include "part/part_int.h"
+#include "part/remote.h"
 #include "part/snapshot.h"
 #include "base/logline.h"
 #include "kp/import.h"
@@ -186,6 +187,7 @@ int part_import_truncate(struct part *p, int32_t epoch, int64_t end)
     log_end_of_epoch(p->log, epoch, &own, &own_end);
     int64_t offset = own == epoch ? min_i64(end, own_end) : own_end;
     if (own < 0 || offset < 0 || offset >= log_end_offset(p->log)) return ERR_FORMAT;
+    if (part_is_remote(p, offset)) return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     part_fail_all(p, ERR_NOT_LEADER_OR_FOLLOWER);
     if ((rc = part_truncate(p, offset)) != 0) return rc;
     if (p->isr) isr_truncated(p->isr, log_end_offset(p->log));

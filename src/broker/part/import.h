@@ -36,7 +36,8 @@ void part_await(struct part *p, struct part_append *a);
 /* Returns whether that is so now. If not, it soon will be. */
 bool part_import_safe(struct part *p);
 /* Truncates the log to what it shares with a source whose `epoch` ends at `end` (KIP-595). Returns ERR_FORMAT
- * if that would remove nothing, or an error of part_truncate. */
+ * if that would remove nothing, ERR_OFFSET_MOVED_TO_TIERED_STORAGE if it would cut remote records, or an
+ * error of part_truncate. */
 int part_import_truncate(struct part *p, int32_t epoch, int64_t end) MUST_USE;
 
 #endif

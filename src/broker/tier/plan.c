@@ -1,44 +1,31 @@
 #include "tier/plan.h"
 
 /* ---- which records are the log's own ---- */
-/* Returns how many of the log's epochs begin at or below offset. */
-static int32_t epochs_to(const struct tier_view *v, int64_t offset)
+/* Returns where the log's history parts from that of this epoch's leader, or -1 if the log lacks the epoch.
+ */
+static int64_t shared_end(const struct tier_view *v, int32_t epoch)
 {
-    int32_t low = 0, high = v->epochs_n;
+    int32_t low = 0, high = v->epochs_n; /* the first later epoch lies between them */
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
-        if (v->epochs[middle].start_offset <= offset) low = middle + 1;
+        if (v->epochs[middle].epoch <= epoch) low = middle + 1;
         else high = middle;
     }
-    return low;
+    if (low && v->epochs[low - 1].epoch != epoch) return -1;
+    return low < v->epochs_n ? v->epochs[low].start_offset : v->end_offset;
 }
 
-/* Returns the first offset in [from, to) at which the log has another epoch, or `to`. */
-static int64_t agrees_to(const struct tier_view *v, int32_t epoch, int64_t from, int64_t to)
-{
-    if (!v->epochs_n || from >= to) return to;
-    if (from < v->epochs[0].start_offset) {
-        if (epoch > v->epochs[0].epoch) return from;
-        from = v->epochs[0].start_offset;
-        if (from >= to) return to;
-    }
-    int32_t next = epochs_to(v, from);
-    if (v->epochs[next - 1].epoch != epoch) return from;
-    return next < v->epochs_n ? min_i64(to, v->epochs[next].start_offset) : to;
-}
-
+/* Where an epoch begins is not compared: after compaction, replicas differ in that. */
 int64_t tier_usable_end(const struct tier_view *v, const struct tier_segment *s)
 {
     int64_t end = min_i64(s->end_offset + 1, v->end_offset);
-    if (s->state != TIERED_COPY_FINISHED || end <= s->start_offset) return s->start_offset;
-    int32_t n = tier_segment_epochs_n(s);
-    for (int32_t i = 0; i < n; i++) {
+    for (int32_t i = tier_segment_epochs_n(s); s->state == TIERED_COPY_FINISHED && i-- > 0;) {
         struct tiered_epoch e = tier_segment_epoch(s, i);
-        int64_t to = i + 1 < n ? min_i64(tier_segment_epoch(s, i + 1).start_offset, end) : end;
-        int64_t agreed = agrees_to(v, e.epoch, e.start_offset, to);
-        if (agreed < to) return agreed;
+        int64_t shared = shared_end(v, e.epoch);
+        if (shared >= 0) return max_i64(min_i64(end, shared), s->start_offset);
+        end = min_i64(end, e.start_offset);
     }
-    return end;
+    return s->start_offset;
 }
 
 struct tier_segment *tier_segment_at(const struct tier_view *v, int64_t offset, int64_t *end)
@@ -116,6 +103,27 @@ int64_t tier_uploaded_since(const struct tier_catalog *c, int32_t epoch)
         if (c->v[i].state == TIERED_COPY_FINISHED && c->v[i].epoch >= epoch)
             end = max_i64(end, c->v[i].end_offset + 1);
     return end;
+}
+
+int64_t tier_time_floor(const struct tier_view *v, int64_t time_ms)
+{
+    const struct tier_catalog *c = v->catalog;
+    size_t i = 0;
+    while (i < c->n && (c->v[i].max_time_ms < time_ms || c->v[i].state != TIERED_COPY_FINISHED)) i++;
+    return max_i64(i < c->n ? min_i64(c->v[i].start_offset, v->local_start_offset) : v->local_start_offset,
+                   v->start_offset);
+}
+
+int64_t tier_max_time(const struct tier_view *v)
+{
+    const struct tier_catalog *c = v->catalog;
+    int64_t time_ms = -1;
+    for (size_t i = tier_catalog_rank(c, v->local_start_offset - 1); i-- > 0;) {
+        const struct tier_segment *s = &c->v[i];
+        if (s->max_time_ms > time_ms && tier_usable_end(v, s) > max_i64(s->start_offset, v->start_offset))
+            time_ms = s->max_time_ms;
+    }
+    return time_ms;
 }
 
 /* ---- deleting ---- */

@@ -1,9 +1,9 @@
 /* The decisions of tiered storage, as pure functions of a partition's catalog and of one replica's log.
  *
  * A finished segment is *usable* as far as its leader epochs agree with the log's: two logs that have the
- * same epoch at an offset have the same records up to it. The rest of the segment is *foreign*, left by a
- * leader whose records an unclean election has dropped. Foreign records are never served or counted. They are
- * kept until retention passes them, because the replica that has them may be elected again. */
+ * same epoch have the same records until it ends in one of them. The rest of the segment is *foreign*, left
+ * by a leader whose records an unclean election has dropped. Foreign records are never served or counted.
+ * They are kept until retention passes them, because the replica that has them may be elected again. */
 #ifndef MOLDAU_TIER_PLAN_H
 #define MOLDAU_TIER_PLAN_H
 
@@ -30,6 +30,11 @@ struct tier_segment *tier_segment_at(const struct tier_view *v, int64_t offset, 
 /* Returns the first offset from `from` on that no segment has usable. From the local start offset, that is
  * where the next upload must reach and below which local segments may go. */
 int64_t tier_covered_to(const struct tier_view *v, int64_t from);
+
+/* Returns an offset up to the local start offset, below which all records are older than time_ms. */
+int64_t tier_time_floor(const struct tier_view *v, int64_t time_ms);
+/* Returns the largest timestamp of the usable segments that begin below the local start offset, or -1. */
+int64_t tier_max_time(const struct tier_view *v);
 
 /* Returns where the log starts if the records at its start offset are neither local nor remote any more: an
  * earlier leader has deleted them. The catalog must be current. */

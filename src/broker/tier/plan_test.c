@@ -129,6 +129,17 @@ TEST(a_segment_is_usable_up_to_where_an_unclean_election_cut_it)
     CHECK_INT(tier_seed_for(&catalog, 14, 1).base->end_offset, 9);
 }
 
+TEST(compaction_may_move_the_start_of_an_epoch)
+{
+    struct tier_view v = view(30, 40, EPOCHS({0, 0}, {1, 5}, {2, 19}, {3, 22}));
+    copy(1, 9, EPOCHS({0, 0}, {1, 8}));
+    copy(2, 19, EPOCHS({1, 10}, {2, 15}));
+    copy(3, 29, EPOCHS({3, 20}));
+    CHECK_INT(tier_covered_to(&v, 0), 30);
+    CHECK_INT(tier_time_floor(&v, 12), 10);
+    CHECK_INT(tier_max_time(&v), 29);
+}
+
 TEST(lost_epochs_make_nothing_foreign)
 {
     struct tier_view v = view(20, 30, EPOCHS({3, 20}));

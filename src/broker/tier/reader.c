@@ -236,9 +236,12 @@ static int remote_find_time(struct part *p, int64_t time_ms, int64_t *offset, in
 {
     struct source x = {.tp = tier_of(p), .part = p};
     const struct tier_view v = tier_view(x.tp, p);
-    for (int64_t from = v.start_offset; from < v.local_start_offset; from = x.end) {
+    /* A catalog that is still being read would skip the segments that it lacks. */
+    int rc = source_at(&x, &v, v.local_start_offset - 1);
+    if (rc) return rc;
+    for (int64_t from = tier_time_floor(&v, time_ms); from < v.local_start_offset; from = x.end) {
         struct tier_entry *outlined;
-        int rc = source_at(&x, &v, from);
+        rc = source_at(&x, &v, from);
         if (rc == 0 && x.segment->max_time_ms < time_ms) continue;
         if (rc || (rc = outline_of(&x, &outlined)) != 0) return rc;
         const struct tier_key key = {.kind = TIER_FOUND, .which = time_ms, .from = from, .to = x.end};
@@ -255,12 +258,7 @@ static int remote_find_time(struct part *p, int64_t time_ms, int64_t *offset, in
 static int64_t remote_max_time(struct part *p)
 {
     const struct tier_view v = tier_view(tier_of(p), p);
-    const struct tier_segment *s;
-    int64_t time_ms = -1;
-    for (int64_t from = v.start_offset, end;
-         from < v.local_start_offset && (s = tier_segment_at(&v, from, &end)) != NULL; from = end)
-        time_ms = max_i64(time_ms, s->max_time_ms);
-    return time_ms;
+    return tier_max_time(&v);
 }
 
 static int64_t remote_copied_end(struct part *p)

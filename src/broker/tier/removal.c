@@ -13,6 +13,7 @@
 
 #define EVENTS_MAX 256 /* of one step */
 #define REMOVALS_MAX 64
+#define BACKLOG_MAX 1024 /* a catalog is slow to change far from its ends */
 #define BARRIER_AGAIN_MS 1000
 /* If the controller does not say how current this broker's metadata is, a topic must be gone for this long.
  */
@@ -95,8 +96,8 @@ static void removal_add(struct tier_part *tp, const struct tier_segment *s, bool
     r->v[r->n++] = (struct doomed){s->id, tier_key(tp, s), settled};
 }
 
-/* Carries on with the segments whose deletion has started. */
-static void remove_started(struct tier_part *tp)
+/* Carries on with the segments whose deletion has started. Returns how many more may start now. */
+static int remove_started(struct tier_part *tp)
 {
     const struct tier_catalog *c = &tp->catalog;
     int64_t now_ms = os_wall_ms(tp->tiers->b->shard->os), left = c->totals[TIERED_DELETE_STARTED].segments;
@@ -115,22 +116,23 @@ static void remove_started(struct tier_part *tp)
         wanted = true;
     }
     struct tier_removal *r = tp->removal;
-    if (!r) return;
+    int room = (int)min_i64(EVENTS_MAX, max_i64(BACKLOG_MAX - tp->unremoved.segments, 0));
+    if (!r) return room;
     if (r->n && !r->job.busy) tier_job_submit(&tp->tiers->workers, &r->job);
     if (!wanted && !r->job.busy) tier_removal_free(r);
     else if (r->failures) tp->remote_delete = (struct tier_block){"store_error", strbuf_cstr(&r->why), true};
+    return room;
 }
 
 void tier_removal_step(struct tier_part *tp, const struct tier_view *v)
 {
     const struct tier_catalog *c = &tp->catalog;
-    int events = 0;
-    for (size_t i = 0; i < c->n && events < EVENTS_MAX; i++) {
+    int room = remove_started(tp);
+    for (size_t i = 0; i < c->n && room > 0; i++) {
         if (!tier_is_due(v, &c->v[i], tier_upload_id(tp))) continue;
         tier_emit_state(tp, c->v[i].id, TIERED_DELETE_STARTED);
-        events++;
+        room--;
     }
-    remove_started(tp);
 }
 
 /* ---- a topic that is gone, or no longer tiered ---- */
@@ -199,11 +201,11 @@ void tier_purge_step(struct tier_part *tp)
         tier_removal_rest(tp);
         return;
     }
-    int events = alive && purge_is_sure(tp) ? EVENTS_MAX : 0;
-    for (size_t i = 0; i < c->n && events > 0; i++) {
+    int room = remove_started(tp);
+    if (!alive || !room || !purge_is_sure(tp)) return;
+    for (size_t i = 0; i < c->n && room > 0; i++) {
         if (c->v[i].state == TIERED_DELETE_STARTED) continue;
         tier_emit_state(tp, c->v[i].id, TIERED_DELETE_STARTED);
-        events--;
+        room--;
     }
-    remove_started(tp);
 }

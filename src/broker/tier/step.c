@@ -222,9 +222,9 @@ static bool may_lead(struct tier_part *tp, const struct part *p)
 
 /* A lone broker keeps its epoch at a restart. If its log has lost uploaded records, it would write others at
  * their offsets, and take those for uploaded. */
-static void check_end(struct tier_part *tp, struct part *p, bool current)
+void tier_check_end(struct tier_part *tp, struct part *p)
 {
-    int64_t uploaded = tp->opened_end < 0 ? -1 : tier_uploaded_since(&tp->catalog, p->leader_epoch);
+    int64_t uploaded = tp->opened_end < 0 ? -1 : tier_uploaded_since(&tp->catalog, tp->opened_epoch);
     char why[200];
     if (uploaded > tp->opened_end) {
         snprintf(why, sizeof why,
@@ -233,7 +233,6 @@ static void check_end(struct tier_part *tp, struct part *p, bool current)
                  (long long)uploaded - 1, (long long)tp->opened_end);
         part_fault(p, "damaged", "the comparison with tiered storage", why);
     }
-    if (current) tp->opened_end = -1;
 }
 
 static void step_hosted(struct tier_part *tp, struct part *p, bool current)
@@ -243,7 +242,8 @@ static void step_hosted(struct tier_part *tp, struct part *p, bool current)
         tp->hold_until_ns = tier_now_ns(tp->tiers) + (int64_t)REENABLED_HOLD_MS * 1000000;
     tp->was_off = false;
     (void)!part_settle(p);
-    if (!log_faulted(p->log)) check_end(tp, p, current);
+    if (!log_faulted(p->log)) tier_check_end(tp, p);
+    if (current) tp->opened_end = -1;
     if (log_faulted(p->log)) return;
     if (still && part_leads(p)) lead_start(tp, p, current);
     if (still && current && !part_leads(p)) follow_start(tp, p);
@@ -256,6 +256,7 @@ static void step_hosted(struct tier_part *tp, struct part *p, bool current)
     bool leads = may_lead(tp, p);
     /* An upload outlasts a moment without confirmation. */
     if (leads || !part_leads(p) || log_faulted(p->log)) tier_upload_step(tp, leads ? p : NULL);
+    else tier_upload_rest(tp);
     const struct tier_view v = tier_view(tp, p);
     if (leads) tier_removal_step(tp, &v);
     else tier_removal_rest(tp);
@@ -267,6 +268,7 @@ void tier_step(struct tier_part *tp, bool current)
     if (current) tp->copy = tp->local_delete = tp->remote_delete = (struct tier_block){0};
     tp->known |= current;
     tier_seeding_rest(tp);
+    if (!current) tier_upload_rest(tp);
     if (p) step_hosted(tp, p, current);
     if (p && tp->missing) part_remote_arrived(p);
     tp->missing = false;

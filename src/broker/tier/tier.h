@@ -21,7 +21,7 @@ void tiering_partition_changed(struct broker *b, struct part *p);
 void tiering_topic_removed(struct broker *b, const struct image_topic *t);
 /* Ends the calls to the store that are under way, so that the pool can stop. */
 void tiering_stop(struct broker *b);
-/* After the pool has stopped, and before the partitions and the clients of other nodes are freed. */
+/* After the pool has stopped and before the partitions are freed. */
 void tiering_free(struct broker *b);
 
 #endif

@@ -26,6 +26,7 @@ struct tier_part {
     /* ---- step.c ---- */
     struct tier_block copy, local_delete, remote_delete;
     int64_t opened_end;     /* of a lone broker's log, until it has been compared with the catalog; then -1 */
+    int32_t opened_epoch;   /* earlier segments may be foreign */
     bool was_off;           /* its topic was seen with remote segments but without tiering */
     int64_t hold_until_ns;  /* local segments stay until then */
     int64_t below_start_ns; /* since when local segments lie below the start offset; 0: none do */
@@ -119,9 +120,13 @@ void tier_checkpoint_free(struct tier_checkpoint *c);
  * A step derives everything from the catalog, the log and the outcome of jobs, so it may run at any time. It
  * is *current* if the catalog was read to its end after the poke. Only a current step emits or deletes. */
 void tier_step(struct tier_part *tp, bool current);
+/* Takes a lone broker's partition offline if its log has lost records that the catalog has. */
+void tier_check_end(struct tier_part *tp, struct part *p);
 void tier_anchor_free(struct tier_anchor *a);
 /* p is NULL unless this node may upload for it. */
 void tier_upload_step(struct tier_part *tp, struct part *p);
+/* It cannot go on for now, so other partitions get its turn. */
+void tier_upload_rest(struct tier_part *tp);
 /* Returns the id of the upload under way, or NULL. */
 const struct uuid *tier_upload_id(const struct tier_part *tp);
 void tier_upload_free(struct tier_upload *u);

@@ -158,7 +158,12 @@ void tiering_partition_changed(struct broker *b, struct part *p)
                                           : tier_part_find(b->tiers, p->topic_id, p->index);
     if (!tp) return;
     tp->was_off |= !part_tiered(p);
-    if (!b->serving && conf_alone(&b->conf)) tp->opened_end = log_end_offset(p->log);
+    if (!b->serving && conf_alone(&b->conf) && part_tiered(p) && !log_faulted(p->log)) {
+        tp->opened_end = log_end_offset(p->log);
+        /* Only a mirror truncates here, and a log without any epoch has lost imported records, too. */
+        tp->opened_epoch = log_last_epoch(p->log) < 0 && !p->cfg.importing ? 0 : p->leader_epoch;
+        tier_check_end(tp, p);
+    }
     tier_poke(tp);
 }
 

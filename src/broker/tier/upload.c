@@ -38,6 +38,7 @@ struct tier_upload {
     char *dir;
     struct i64s bases; /* of the local segments up to the one after it */
     int32_t txns_n, own_epoch;
+    int32_t last_epoch; /* of the log at the segment's end offset */
     int fd;
     char *topic;
     struct tiered_event event;
@@ -59,17 +60,22 @@ static void time_entry_add(struct tier_upload *u)
     strbuf_add(&u->indexes[TIERED_INDEX_TIME], entry, sizeof entry);
 }
 
+static void epoch_note(struct tier_upload *u, int32_t epoch, int64_t offset)
+{
+    struct tiered_event *e = &u->event;
+    if (e->epochs_n && epoch <= u->epochs[e->epochs_n - 1].epoch) return;
+    u->epochs = grown(u->epochs, e->epochs_n, &u->epochs_cap, sizeof *u->epochs);
+    u->epochs[e->epochs_n] =
+        (struct tiered_epoch){(int32_t)max_i64(epoch, 0), e->epochs_n ? offset : e->start_offset};
+    e->epochs_n++;
+}
+
 static int note_batch(struct tier_scan *s, const uint8_t *batch, const struct batch_head *h)
 {
     struct tier_upload *u = CONTAINER_OF(s, struct tier_upload, scan);
     struct tiered_event *e = &u->event;
     (void)batch;
-    if (!e->epochs_n || h->leader_epoch > u->epochs[e->epochs_n - 1].epoch) {
-        u->epochs = grown(u->epochs, e->epochs_n, &u->epochs_cap, sizeof *u->epochs);
-        u->epochs[e->epochs_n] = (struct tiered_epoch){(int32_t)max_i64(h->leader_epoch, 0),
-                                                       e->epochs_n ? h->base_offset : e->start_offset};
-        e->epochs_n++;
-    }
+    epoch_note(u, h->leader_epoch, h->base_offset);
     if (h->max_time_ms > e->max_time_ms) {
         e->max_time_ms = h->max_time_ms;
         u->max_time_offset = h->last_offset;
@@ -122,6 +128,8 @@ static int prepare_run(struct tier_job *j)
     int rc = tier_scan(&u->scan);
     if (rc) return rc;
     time_entry_add(u);
+    /* An epoch may begin among the offsets that compaction has removed from the end. */
+    if (u->scan.next_offset <= u->event.end_offset) epoch_note(u, u->last_epoch, u->scan.next_offset);
     u->event.epochs = u->epochs;
     snprintf(path, sizeof path, "%s/%020lld.txnindex", u->dir, base);
     if (u->txns_n && (rc = txns_read(u, path)) != 0) return local_failure(j, rc, path);
@@ -154,8 +162,6 @@ static int clean_run(struct tier_job *j)
 static void unseat(struct tier_upload *u)
 {
     struct tiers *t = u->tp->tiers;
-    if (u->fd >= 0) os_close(t->b->shard->os, u->fd);
-    u->fd = -1;
     if (!u->seated) return;
     u->seated = false;
     t->uploads_n--;
@@ -213,6 +219,8 @@ static void job_done(struct tier_job *j)
     if (j->rc != ERR_NOENT && tp->unreadable_offset != u->event.end_offset + 1)
         logline(LOG_ERROR, u->dir, "cannot upload: %s", strbuf_cstr(&j->why));
     tp->unreadable_offset = u->event.end_offset + 1;
+    if (u->fd >= 0) os_close(j->os, u->fd);
+    u->fd = -1;
     unseat(u);
 }
 
@@ -253,6 +261,7 @@ static void upload_begin(struct tier_part *tp, struct part *p, int first, int i)
                                      .max_time_ms = -1,
                                      .bytes = (int32_t)s->size,
                                      .txn_index_empty = !s->txn_n};
+    u->last_epoch = log_epoch_of(p->log, u->event.end_offset);
     log_epochs_below(p->log, u->event.end_offset + 1, &u->indexes[TIERED_INDEX_EPOCHS]);
     job_submit(u, TIER_WORK_LOCAL, prepare_run);
 }
@@ -332,6 +341,12 @@ static void wind_up(struct tier_upload *u, const struct tier_segment *s)
     }
 }
 
+static bool is_usable(struct tier_part *tp, const struct part *p, const struct tier_segment *s)
+{
+    const struct tier_view v = tier_view(tp, p);
+    return tier_usable_end(&v, s) > s->end_offset;
+}
+
 static void advance(struct tier_upload *u, struct part *p, const struct tier_segment *s)
 {
     struct tier_part *tp = u->tp;
@@ -354,7 +369,11 @@ static void advance(struct tier_upload *u, struct part *p, const struct tier_seg
         u->touched = true;
         job_submit(u, TIER_WORK_COPY, put_run);
     } else if (s->state == TIERED_COPY_STARTED) tier_emit_state(tp, s->id, TIERED_COPY_FINISHED);
-    else {
+    else if (!is_usable(tp, p, s)) {
+        unseat(u); /* another copy would be no better */
+        tp->copy = (struct tier_block){"local_error",
+                                       "the leader epochs of a segment contradict " LOG_EPOCHS_FILE, true};
+    } else {
         t->counts.copies++;
         t->counts.copy_bytes += s->bytes;
         logline(LOG_INFO, log_directory(p->log), "uploaded offsets %lld to %lld", (long long)s->start_offset,
@@ -371,6 +390,12 @@ static bool is_wanted(const struct tier_upload *u, const struct part *p)
     if (e->end_offset < log_start_offset(p->log) || e->end_offset >= log_end_offset(p->log)) return false;
     return u->phase == PREPARING || !p->cfg.importing ||
            log_epoch_of(p->log, e->end_offset) == e->epochs[e->epochs_n - 1].epoch;
+}
+
+void tier_upload_rest(struct tier_part *tp)
+{
+    queue_up(tp, false);
+    if (tp->upload && !tp->upload->job.busy) unseat(tp->upload);
 }
 
 void tier_upload_step(struct tier_part *tp, struct part *p)

@@ -108,7 +108,7 @@ int64_t tier_feed_news(const struct tier_feed *f);
 struct tier_positions tier_feed_pause(struct tier_feed *f);
 void tier_feed_resume(struct tier_feed *f);
 
-/* ---- checkpoint.c ---- */
+/* ---- checkpoint_file.c ---- */
 /* Fills the catalogs, and returns the positions that they stand for; none if there is no usable file. */
 struct tier_positions tier_checkpoint_load(struct tiers *t);
 /* Begins to write one, if enough has changed. */

@@ -114,6 +114,15 @@ static void jump_by_hints(const struct log *l, const struct log_seg *s, int64_t 
     }
 }
 
+/* How much to load when the search for a range's end meets a cold page `needed` bytes into it: the whole
+ * range and in order, so that the kernel reads ahead, and more for a reader that goes on where it stopped. */
+#define AHEAD_BYTES_MAX ((int64_t)3 << 20)
+static int64_t warm_bytes(int64_t max_bytes, int64_t needed, bool reads_on)
+{
+    int64_t bytes = max_i64(min_i64(max_bytes, INT32_MAX), needed) + BATCH_HEAD_BYTES;
+    return bytes + (reads_on ? min_i64(3 * bytes, AHEAD_BYTES_MAX) : 0);
+}
+
 int log_read(struct log *l, int64_t offset, int64_t limit, int64_t max_bytes, bool at_least_one,
              struct log_range *out)
 {
@@ -135,6 +144,7 @@ int log_read(struct log *l, int64_t offset, int64_t limit, int64_t max_bytes, bo
     if (s && is_fenced(s, pos)) s = NULL;
     if (s && s != log_active(l) && pos >= s->size)
         s = NULL; /* compaction left nothing there: look further on */
+    bool reads_on = s != NULL;
     if (s) {
         if ((rc = log_seg_open(s)) != 0) return rc;
     } else {
@@ -167,20 +177,22 @@ int log_read(struct log *l, int64_t offset, int64_t limit, int64_t max_bytes, bo
     } else {
         /* Cut at a batch's end: jump close by the index, then step over heads. A partial last batch would be
          * legal but wastes the client's bandwidth. */
-        if (!capped && max_bytes > 0) {
-            int64_t jump;
-            if ((rc = log_index_floor(s, pos + max_bytes, &jump)) != 0) return rc;
-            if (jump > pos && (rc = head_at(l, s, jump, &h)) == 0) {
-                end = jump;
-                next = h.base_offset;
-            }
+        int64_t jump = pos;
+        if (!capped && max_bytes > 0 && (rc = log_index_floor(s, pos + max_bytes, &jump)) != 0) return rc;
+        bool jumped = jump > pos && (rc = head_at(l, s, jump, &h)) == 0;
+        if (jumped) {
+            end = jump;
+            next = h.base_offset;
         }
         if (capped && !fenced) jump_by_hints(l, s, pos, limit, max_bytes, &end, &next);
-        while (end < size && (rc = head_at(l, s, end, &h)) == 0 && h.base_offset < limit &&
-               (end + h.bytes - pos <= max_bytes || (at_least_one && end == pos))) {
+        while (rc != ERR_BUSY && end < size && (jumped || (rc = head_at(l, s, end, &h)) == 0) &&
+               h.base_offset < limit && (end + h.bytes - pos <= max_bytes || (at_least_one && end == pos))) {
             end += h.bytes;
             next = h.last_offset + 1;
+            jumped = false;
         }
+        if (rc == ERR_BUSY)
+            log_warm_instead(l, pos, warm_bytes(max_bytes, l->cold.pos + l->cold.n - pos, reads_on));
         if (rc && rc != ERR_EOF && (rc != ERR_CORRUPT_MESSAGE || end == pos)) return rc;
     }
     if (end == pos) return 0;

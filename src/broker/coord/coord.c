@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #define LOAD_BYTES (1 << 20)              /* read at a time */
-#define LOAD_AT_ONCE 16                   /* so many reads before others have their turn */
+#define LOAD_AT_ONCE 16                   /* reads at a start, before others have their turn */
 #define LOAD_BODY_MAX ((size_t)256 << 20) /* what a compressed batch may grow to */
 
 static const struct coord_kind *const kinds[] = {&groups_kind, &txns_kind, &shares_kind};
@@ -149,7 +149,7 @@ static int load_some(struct coord *c)
         return log_config(p->log)->clean_compact ? 0 : ERR_CORRUPT_MESSAGE;
     }
     uint8_t *b = xmalloc((size_t)range.bytes);
-    ssize_t n = os_pread(c->b->shard->os, range.seg->fd, b, (size_t)range.bytes, range.pos);
+    ssize_t n = log_pread(range.seg, "log", range.seg->fd, b, (size_t)range.bytes, range.pos);
     log_seg_put(range.seg);
     struct slice left = slice_of(b, n < 0 ? 0 : (size_t)n);
     if (n < 0) rc = (int)n;
@@ -175,8 +175,17 @@ static void load_more(struct os_msg *m, void *owner)
         if (c->appends == 0) c->kind->close(c);
         return;
     }
-    for (int i = 0; i < LOAD_AT_ONCE && rc == 0 && c->load_at < log_flushed_offset(p->log); i++)
-        rc = load_some(c);
+    /* After a change of leader, the shard has other clients to serve. */
+    int reads = c->b->serving ? 1 : LOAD_AT_ONCE;
+    log_set_nowait(p->log, c->b->serving && c->load_warm.tries < LOG_WARM_TRIES);
+    while (reads-- > 0 && rc == 0 && c->load_at < log_flushed_offset(p->log)) rc = load_some(c);
+    log_set_nowait(p->log, false);
+    if (rc == ERR_BUSY) {
+        c->appends++; /* the job leads here */
+        log_warm(p->log, &c->load_warm);
+        return;
+    }
+    c->load_warm.tries = 0;
     if (rc == 0 && c->load_at < log_flushed_offset(p->log)) {
         c->appends++; /* the message leads here */
         os_cut_turn(s->os);
@@ -197,6 +206,11 @@ static void load_more(struct os_msg *m, void *owner)
     c->kind->unload(c);
 }
 
+static void load_warmed(struct log_warm *w, void *owner)
+{
+    load_more(&CONTAINER_OF(w, struct coord, load_warm)->load_more, owner);
+}
+
 /* ---- life ---- */
 static struct coord *coord_new(struct broker *b, const struct coord_kind *k)
 {
@@ -205,6 +219,7 @@ static struct coord *coord_new(struct broker *b, const struct coord_kind *k)
     c->b = b;
     c->timer.fire = deadline;
     c->load_more.run = load_more;
+    c->load_warm.again = load_warmed;
     c->load_at = -1;
     list_init(&c->link);
     list_init(&c->out);

@@ -43,6 +43,7 @@ struct coord {
     bool flushing;
     int64_t load_at; /* the next offset to read; -1: it is loaded */
     struct os_msg load_more;
+    struct log_warm load_warm;
 };
 
 /* The coordinators of a shard. */

@@ -301,6 +301,11 @@ ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off)
     if (world_chance(world.faults.cold_read)) return err(ERR_BUSY);
     return os_pread(os, fd, p, n, off);
 }
+ssize_t os_pread_direct(struct os *os, int fd, void *p, size_t n, int64_t off)
+{
+    memset((uint8_t *)p + n, 0xdb, OS_DIRECT_SLACK_BYTES);
+    return os_pread(os, fd, p, n, off);
+}
 ssize_t os_copy_range(struct os *os, int from_fd, int to_fd, int64_t off, size_t n)
 {
     (void)os, (void)from_fd, (void)to_fd, (void)off, (void)n;

@@ -51,6 +51,7 @@ int os_open_files(void)
     return 0;
 }
 void os_tune_heap(void) {}
+void os_yield(void) {}
 void os_exit(int code)
 {
     (void)code;

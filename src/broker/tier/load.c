@@ -139,7 +139,12 @@ static int fill_piece(struct tier_scan *s, struct slice batches)
 {
     struct tier_entry *e = CONTAINER_OF(s, struct filling, scan)->entry;
     struct log_seg *file = &e->window.file;
-    int rc = os_pwrite(file->os, file->fd, batches.p, batches.n, file->size);
+    int rc = 0;
+    for (size_t at = 0; rc == 0 && at < batches.n; at += OS_YIELD_BYTES) {
+        if (at) os_yield();
+        rc = os_pwrite(file->os, file->fd, batches.p + at, min_size(OS_YIELD_BYTES, batches.n - at),
+                       file->size + (int64_t)at);
+    }
     if (rc == 0) file->size += (int64_t)batches.n;
     return cache_failure(e, rc);
 }

@@ -42,6 +42,7 @@ static int piece_walk(struct tier_scan *s, struct slice in, int64_t *needed)
         s->misordered = h.base_offset < s->next_offset || h.last_offset > s->end_offset;
         if (s->misordered) return damaged(s, "its offsets are out of order");
         if ((rc = s->batch(s, in.p, &h)) != 0) return rc;
+        if (s->pos / OS_YIELD_BYTES != (s->pos + h.bytes) / OS_YIELD_BYTES) os_yield();
         s->pos += h.bytes;
         s->next_offset = h.last_offset + 1;
     }

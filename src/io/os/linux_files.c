@@ -88,6 +88,18 @@ ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off)
     if (errno == EOPNOTSUPP || errno == ENOSYS || errno == EPERM) return os_pread(os, fd, p, n, off);
     return err_of(errno);
 }
+ssize_t os_pread_direct(struct os *os, int fd, void *p, size_t n, int64_t off)
+{
+    const size_t block = OS_DIRECT_SLACK_BYTES / 3, before = (size_t)off % block;
+    uint8_t *aligned = (uint8_t *)p + (block - (uintptr_t)p % block) % block;
+    int flags = fcntl(fd, F_GETFL);
+    if (flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT)) return os_pread(os, fd, p, n, off);
+    ssize_t r = pread(fd, aligned, (before + n + block - 1) / block * block, off - (int64_t)before);
+    fcntl(fd, F_SETFL, flags);
+    if (r < (ssize_t)(before + n)) return os_pread(os, fd, p, n, off);
+    memmove(p, aligned + before, n);
+    return (ssize_t)n;
+}
 int os_pwritev(struct os *os, int fd, struct iovec *iov, int iov_n, int64_t off)
 {
     (void)os;

@@ -3,7 +3,9 @@
 #include "os/blocking.h"
 #include "os/linux_int.h"
 
+#include <fcntl.h>
 #include <limits.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,6 +110,10 @@ void os_submit(struct os *os, struct os_job *j)
     pthread_mutex_unlock(&p->lock);
     /* After unlocking, or the woken thread would go to sleep again on the lock. */
     pthread_cond_signal(extra ? &p->more_lengthy : for_first ? &p->more_durability : &p->more);
+}
+void os_yield(void)
+{
+    sched_yield();
 }
 static pthread_t start_thread(void *(*run)(void *), void *arg)
 {

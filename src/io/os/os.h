@@ -50,6 +50,10 @@ void os_close(struct os *os, int fd);
 ssize_t os_pread(struct os *os, int fd, void *p, size_t n, int64_t off) MUST_USE;
 /* Like os_pread, but gives ERR_BUSY instead of waiting for a disk. */
 ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off) MUST_USE;
+/* Like os_pread, but past the page cache if possible, for bytes that are not read again. It overwrites up to
+ * OS_DIRECT_SLACK_BYTES behind p + n. Nobody else may use fd meanwhile. */
+#define OS_DIRECT_SLACK_BYTES ((size_t)3 * 4096)
+ssize_t os_pread_direct(struct os *os, int fd, void *p, size_t n, int64_t off) MUST_USE;
 /* Writes everything or fails; what a failed call left behind is unknown. */
 int os_pwritev(struct os *os, int fd, struct iovec *iov, int iov_n, int64_t off) MUST_USE;
 int os_pwrite(struct os *os, int fd, const void *p, size_t n, int64_t off) MUST_USE;
@@ -142,6 +146,11 @@ struct os_job {
     void (*done)(struct os_job *j, void *owner); /* back on the loop that submitted */
 };
 void os_submit(struct os *os, struct os_job *j);
+/* Lets another thread have the processor. A job that works through megabytes calls it after every
+ * OS_YIELD_BYTES, or a loop that wakes up would wait for the time slices of all such jobs. Unlike a lower
+ * priority, this needs no privilege and cannot starve the job. */
+#define OS_YIELD_BYTES (256 << 10)
+void os_yield(void);
 
 /* ---- sockets: readiness ---- */
 struct os_sock {

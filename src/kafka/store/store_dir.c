@@ -7,6 +7,7 @@
 
 #define TEMPORARY ".part-"
 #define DEPTH_MAX 32
+#define DIRECT_BYTES_MIN (256 << 10)
 #define COPY_BYTES (8 << 20) /* between two checks for a cancellation */
 
 struct dir_store {
@@ -154,7 +155,7 @@ static int dir_remove(struct store *s, const char *key, struct strbuf *why)
 }
 
 /* ---- reading ---- */
-static int file_read(struct os *os, int fd, const struct store_get *g, struct strbuf *out)
+static int file_read(struct os *os, int fd, const struct store_get *g, bool direct, struct strbuf *out)
 {
     struct os_stat st;
     int rc = os_fstat(os, fd, &st);
@@ -162,11 +163,12 @@ static int file_read(struct os *os, int fd, const struct store_get *g, struct st
     if (g->from < 0 && (uint64_t)st.size > g->bytes) return ERR_MESSAGE_TOO_LARGE;
     if (g->from >= 0 && (g->from > st.size || g->bytes > (uint64_t)(st.size - g->from))) return ERR_EOF;
     size_t n = g->from < 0 ? (size_t)st.size : g->bytes;
-    if (out->cap <= n) {
+    size_t cap = n + (direct ? OS_DIRECT_SLACK_BYTES : 1);
+    if (out->cap < cap) {
         strbuf_fini(out);
-        *out = (struct strbuf){.s = xmalloc(n + 1), .cap = n + 1};
+        *out = (struct strbuf){.s = xmalloc(cap), .cap = cap};
     }
-    ssize_t got = os_pread(os, fd, out->s, n, max_i64(g->from, 0));
+    ssize_t got = (direct ? os_pread_direct : os_pread)(os, fd, out->s, n, max_i64(g->from, 0));
     out->n = got > 0 ? (size_t)got : 0;
     out->s[out->n] = 0;
     return got < 0 ? (int)got : 0;
@@ -177,7 +179,9 @@ static int dir_get(struct store *s, const struct store_get *g, struct strbuf *ou
     int fd = os_open(s->os, path_of(dir_of(s), g->key), OS_READ);
     if (fd == ERR_NOENT && root_check(dir_of(s), why)) return ERR_IO;
     if (fd < 0) return failed(fd, why);
-    int rc = failed(file_read(s->os, fd, g, out), why);
+    /* A marked store is a broker's, which keeps what it downloads in a cache of its own. */
+    bool direct = dir_of(s)->marker && g->from >= 0 && g->bytes >= DIRECT_BYTES_MIN;
+    int rc = failed(file_read(s->os, fd, g, direct, out), why);
     os_close(s->os, fd);
     return rc;
 }

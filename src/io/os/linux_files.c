@@ -266,7 +266,10 @@ int os_list_dir(struct os *os, const char *path, os_dir_cb *cb, void *arg)
         }
         rc = cb(arg, e->d_name, is_dir);
     }
+    int why = errno;
+    if (rc == 0 && why) rc = err_of(why); /* a part of the names must not pass for all */
     closedir(d);
+    errno = why;
     return rc;
 }
 int os_lock(struct os *os, int fd)

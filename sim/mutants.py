@@ -2,6 +2,7 @@
 text must occur exactly once, so a mutant cannot rot unseen."""
 MUTANTS = [
     ("fsync-skipped", "src/broker/part/sync.c", "y->rc = os_fdatasync(y->os, y->segs[i]->fd);", "y->rc = 0;", 40),
+    ("write-back-failure-ignored", "src/broker/part/sync.c", "y->rc = os_write_back(", "(void)!os_write_back(", 400),
     ("journal-not-synced", "src/broker/part/commit.c", "    if (r->rc == 0) r->rc = os_fdatasync(os, c->fd);\n", "", 40),
     ("journal-not-put-back", "src/broker/host/partitions.c", "(rc = part_restore(p, b->journal)) != 0", "false", 40),
     ("journal-written-over", "src/broker/part/commit.c", "    if (!list_empty(&c->held[!c->half])) return;\n", "", 500),

@@ -15,13 +15,15 @@ static const struct {
     const char *name;
     long nr;
 } calls[] = {{"fadvise64", SYS_fadvise64},
+             {"getdents64", SYS_getdents64},
              {"getrandom", SYS_getrandom},
              {"landlock_create_ruleset", SYS_landlock_create_ruleset},
              {"madvise", SYS_madvise},
              {"pidfd_open", SYS_pidfd_open},
              {"preadv2", SYS_preadv2},
              {"sched_getaffinity", SYS_sched_getaffinity},
-             {"sendfile", SYS_sendfile}};
+             {"sendfile", SYS_sendfile},
+             {"sync_file_range", SYS_sync_file_range}};
 
 static struct sock_filter filter[64] = {
     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr))};

@@ -21,11 +21,13 @@
  * an answer fewer do, so that those who do find the disk free. */
 #define SYNCS_MAX 16
 #define SYNCS_IDLE_MAX 2
+#define BACKLOG_BYTES ((int64_t)8 << 20)
 struct part_syncer {
     struct os_job job;
     struct part *part;
     struct os *os;
     struct log_seg *segs[SYNC_SEGS_MAX];
+    int64_t gently[SYNC_SEGS_MAX]; /* so many bytes of each are written back in steps first */
     int segs_n;
     int64_t target, pos; /* pos: where it is in the last of segs; -1: not there */
     int sealed_n;        /* so many of segs get no more records: their index files are synced too */
@@ -117,6 +119,8 @@ static int sync_txns(const struct part_syncer *y)
 static void sync_run(struct os_job *j)
 {
     struct part_syncer *y = CONTAINER_OF(j, struct part_syncer, job);
+    for (int i = 0; i < y->segs_n && y->rc == 0; i++)
+        if (y->gently[i]) y->rc = os_write_back(y->os, y->segs[i]->fd, y->gently[i]);
     for (int i = 0; i < y->segs_n && y->rc == 0; i++) y->rc = os_fdatasync(y->os, y->segs[i]->fd);
     for (int i = 0; i < y->sealed_n && y->rc == 0; i++)
         y->rc = log_sync_index(y->os, y->dir, y->segs[i]->base_offset);
@@ -266,6 +270,14 @@ bool part_upkeep_due(const struct part *p)
     return log_epochs_dirty(p->log) || part_wants_snapshot(p);
 }
 
+/* Whether a sync of this segment would fill the disk's queue. An append that needs the disk, if only to read
+ * a block bitmap, would then hold up its loop until the queue has drained. */
+static bool is_backlog(const struct part *p, const struct log_seg *s)
+{
+    int64_t durable = s->base_offset == p->durable_seg ? p->durable_pos : 0;
+    return s->size - durable > min_i64(BACKLOG_BYTES, p->cfg.segment_bytes / 2);
+}
+
 void part_start_sync(struct part *p)
 {
     struct log *l = p->log;
@@ -301,6 +313,7 @@ void part_start_sync(struct part *p)
         struct log_seg *s = log_segment(l, i);
         if ((rc = log_seg_open(s)) != 0) break;
         log_seg_get(s);
+        y->gently[y->segs_n] = !asked && is_backlog(p, s) ? s->size : 0;
         y->segs[y->segs_n++] = s;
         if (i < log_segments_n(l) - 1) y->sealed_n++;
     }

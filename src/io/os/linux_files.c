@@ -159,6 +159,17 @@ int os_fdatasync(struct os *os, int fd)
     (void)os;
     return synced(fdatasync(fd));
 }
+#define WRITE_BACK_BYTES ((int64_t)2 << 20)
+int os_write_back(struct os *os, int fd, int64_t end)
+{
+    (void)os;
+    const unsigned how = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    /* Without flags the call does nothing, so only a system that refuses it fails here. */
+    if (sync_file_range(fd, 0, 0, 0) < 0) return 0;
+    for (int64_t at = 0; at + WRITE_BACK_BYTES <= end; at += WRITE_BACK_BYTES)
+        if (sync_file_range(fd, at, WRITE_BACK_BYTES, how) < 0) return ERR_IO;
+    return 0;
+}
 int os_settle(struct os *os, int fd)
 {
     (void)os;

@@ -23,6 +23,7 @@ struct node {
         char *path;
         struct uuid id;
         bool clean;
+        bool moves;  /* the start found copies that moves have left in it */
         bool online; /* false: it could not be used at the start; its partitions stay offline */
     } * dirs;
     int dirs_n;

@@ -61,7 +61,6 @@ struct controller {
     int64_t bytes_since_snapshot, snapshot_ms;
     struct timer snapshot_timer;
     struct snapshotter *snapshotter; /* NULL: none is being written */
-    bool moves;                      /* at a start: copies of partitions lie there (mover.h) */
     struct sessions sessions;        /* of the brokers */
     struct timer sessions_timer;
     struct ctl_op fence; /* under way: fencing */

@@ -413,23 +413,52 @@ static int put_now(struct controller *c, struct load *x, struct ctl_records *rs)
     return rc;
 }
 
-static int note_move(void *arg, const char *name, bool is_dir)
+/* The subdirectories of the log directories. One listing is far cheaper than a stat for each partition. */
+struct survey {
+    struct controller *c;
+    struct map *names; /* for each log directory */
+    int dir;           /* that is being listed */
+    struct arena arena;
+    bool moves; /* some are copies that a move has left (mover.h) */
+};
+
+static bool survey_name_eq(const void *name, const void *key)
 {
-    size_t n;
+    return strcmp(name, key) == 0;
+}
+
+static bool survey_has(const struct survey *s, int dir, const char *name)
+{
+    return map_get(&s->names[dir], hash_bytes(0, name, strlen(name)), name, survey_name_eq);
+}
+
+static int survey_add(void *arg, const char *name, bool is_dir)
+{
+    struct survey *s = arg;
+    size_t topic_n, n = strlen(name);
     int32_t index;
-    *(bool *)arg |= is_dir && mover_name(name, &n, &index);
+    s->moves |= is_dir && mover_name(name, &topic_n, &index);
+    if (is_dir && s->c->zero->node->dirs_n > 1)
+        map_put(&s->names[s->dir], hash_bytes(0, name, n), arena_strndup(&s->arena, name, n));
     return 0;
 }
 
-/* Whether there are copies of partitions at all that a move may have left. */
-static bool any_moves(struct controller *c)
+static void survey_init(struct survey *s, struct controller *c)
 {
     const struct node *node = c->zero->node;
-    bool yes = false;
-    for (int i = 0; i < node->dirs_n; i++)
-        if (node->dirs[i].online && os_list_dir(c->zero->shard->os, node->dirs[i].path, note_move, &yes))
-            logline(LOG_WARN, "storage", "cannot list %s: %s", node->dirs[i].path, os_why());
-    return yes;
+    *s = (struct survey){.c = c};
+    s->names = arena_zalloc(&s->arena, (size_t)node->dirs_n, sizeof *s->names);
+    for (; s->dir < node->dirs_n; s->dir++) {
+        const struct log_dir *d = &node->dirs[s->dir];
+        if (d->online && os_list_dir(c->zero->shard->os, d->path, survey_add, s))
+            logline(LOG_WARN, "storage", "cannot list %s: %s", d->path, os_why());
+    }
+}
+
+static void survey_fini(struct survey *s)
+{
+    for (int i = 0; i < s->c->zero->node->dirs_n; i++) map_fini(&s->names[i]);
+    arena_fini(&s->arena);
 }
 
 /* The record names this directory, which has no such log: perhaps there is the copy that a move made, without
@@ -449,7 +478,8 @@ static bool finish_move(struct controller *c, const struct log_dir *d, const str
 
 static struct uuid where(void *arg, const struct image_topic *t, int32_t index, struct uuid told)
 {
-    struct controller *c = arg;
+    const struct survey *s = arg;
+    struct controller *c = s->c;
     const struct node *node = c->zero->node;
     bool offline = false, known = false, found = false,
          special = uuid_eq(told, DIR_UNASSIGNED) || uuid_is_zero(told);
@@ -459,7 +489,7 @@ static struct uuid where(void *arg, const struct image_topic *t, int32_t index, 
         offline |= !node->dirs[i].online;
         known |= node->dirs[i].online && uuid_eq(node->dirs[i].id, told);
     }
-    if (known && node->dirs_n == 1 && !c->moves) return told;
+    if (known && node->dirs_n == 1 && !s->moves) return told;
     /* Where it should be, then anywhere; but while a directory is missing, what lies elsewhere may be an old
      * log that a loss of power brought back. */
     for (int pass = 0; pass < (known || special || !offline ? 2 : 1); pass++)
@@ -467,8 +497,9 @@ static struct uuid where(void *arg, const struct image_topic *t, int32_t index, 
             const struct log_dir *d = &node->dirs[i];
             if (!d->online || (pass == 0) != uuid_eq(d->id, told)) continue;
             snprintf(path, sizeof path, "%s/%s-%d", d->path, t->name, index);
+            if (survey_has(s, i, strrchr(path, '/') + 1)) return d->id;
             if (os_stat(c->zero->shard->os, path, &st) == 0 && st.is_dir) return d->id;
-            if (pass == 0 && c->moves && !finish_move(c, d, t, index, &found)) return (struct uuid){{0}};
+            if (pass == 0 && s->moves && !finish_move(c, d, t, index, &found)) return (struct uuid){{0}};
             if (found) return d->id;
         }
     if (known) return told;    /* a crash came before its directory */
@@ -545,8 +576,10 @@ int controller_start(struct broker *zero, struct image **images, int n, struct n
         rc = put_now(c, &x, &rs);
     }
     if (rc == 0) {
-        c->moves = any_moves(c);
-        ctl_take_over(&zero->image, &now, where, c, &rs);
+        struct survey survey;
+        survey_init(&survey, c);
+        ctl_take_over(&zero->image, &now, where, &survey, &rs);
+        survey_fini(&survey);
         rc = put_now(c, &x, &rs);
     }
     ctl_records_fini(&rs);

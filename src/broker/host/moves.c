@@ -138,7 +138,7 @@ void moves_resume(struct broker *b)
 {
     for (int i = 0; i < b->node->dirs_n && b->node->dirs_n > 1; i++) {
         struct resume x = {b, i};
-        if (b->node->dirs[i].online && os_list_dir(b->shard->os, b->node->dirs[i].path, resume_move, &x))
+        if (b->node->dirs[i].moves && os_list_dir(b->shard->os, b->node->dirs[i].path, resume_move, &x))
             logline(LOG_WARN, "storage", "cannot list %s: %s", b->node->dirs[i].path, os_why());
     }
 }

@@ -263,6 +263,29 @@ static int below_recovery_point(const struct log_seg *s, int64_t pos, const char
     return ERR_FORMAT;
 }
 
+/* The end of the active segment after a clean stop. Its newest timestamp may lie behind the last time entry.
+ */
+struct tail_scan {
+    struct log_seg *seg;
+    const struct log_open_opts *opts;
+    bool first; /* the next batch is the segment's first */
+};
+static bool tail_batch(void *arg, const uint8_t *batch, const struct batch_head *h,
+                       struct aborted_txn *aborted)
+{
+    struct tail_scan *x = arg;
+    struct log_seg *s = x->seg;
+    const struct log_open_opts *o = x->opts;
+    if (x->first) s->first_time_ms = h->max_time_ms;
+    x->first = false;
+    if (h->max_time_ms > s->max_time_ms) {
+        s->max_time_ms = h->max_time_ms;
+        s->max_time_offset = h->last_offset;
+    }
+    s->tail->bytes_since_entry += h->bytes;
+    return o->scan_cb && h->last_offset >= o->replay_from && o->scan_cb(o->scan_arg, batch, h, aborted);
+}
+
 /* Reads one segment (unclean: verifies and rebuilds). *stop says that later segments must go. */
 static int open_seg(struct log *l, int i, bool verify, bool has_txns, struct log_open_opts *o, int64_t *next,
                     bool *stop)
@@ -305,9 +328,10 @@ static int open_seg(struct log *l, int i, bool verify, bool has_txns, struct log
     int64_t pos = 0, from = o->scan_cb ? min_i64(o->replay_from, INT64_MAX - 1) : INT64_MAX - 1;
     if ((rc = log_index_find(s, from, &pos)) != 0) return rc;
     *next = s->base_offset;
-    int64_t tail_max = s->max_time_ms, tail_off = s->max_time_offset;
     if (last) s->tail = log_tail_new(s->max_time_ms);
-    rc = log_scan(s, pos, false, o->replay_from, o->scan_cb, o->scan_arg, &end, next, &why);
+    struct tail_scan tail = {s, o, pos == 0};
+    rc = last ? log_scan(s, pos, false, 0, tail_batch, &tail, &end, next, &why)
+              : log_scan(s, pos, false, o->replay_from, o->scan_cb, o->scan_arg, &end, next, &why);
     if (rc) return rc;
     if (why) {
         /* Below the recovery point nothing may be cut: it was acknowledged. The index that led here may be at
@@ -321,23 +345,6 @@ static int open_seg(struct log *l, int i, bool verify, bool has_txns, struct log
         if (rc) return rc;
         s->size = end;
         return last ? log_index_flush(s) : log_index_seal(s);
-    }
-    if (last) {
-        /* The newest timestamp may lie behind the last time entry. */
-        struct batch_head h = {0};
-        for (int64_t p = pos; p < end; p += h.bytes) {
-            uint8_t b[BATCH_HEAD_BYTES];
-            ssize_t n = os_pread(l->os, s->fd, b, sizeof b, p);
-            if (n < 0) return (int)n;
-            rc = batch_head_parse(slice_of(b, (size_t)n), &h);
-            if (rc && rc != ERR_EOF) return rc;
-            rc = 0;
-            if (p == 0) s->first_time_ms = h.max_time_ms;
-            if (h.max_time_ms > tail_max) tail_max = h.max_time_ms, tail_off = h.last_offset;
-            s->tail->bytes_since_entry += h.bytes;
-        }
-        s->max_time_ms = tail_max;
-        s->max_time_offset = tail_off;
     }
     return 0;
 }

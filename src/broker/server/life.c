@@ -469,17 +469,19 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
 
 struct leftover {
     struct trash *trash;
-    const char *dir;
+    struct log_dir *dir;
 };
 /* Directories of deleted partitions that the last run left behind. Removing thousands can take minutes, so
- * the start does not wait for it. */
+ * the start does not wait for it. Copies of moves are noted for moves_resume. */
 static int remove_leftover(void *arg, const char *name, bool is_dir)
 {
     struct leftover *x = arg;
-    size_t n = strlen(name);
+    size_t n = strlen(name), topic_n;
+    int32_t index;
+    x->dir->moves |= is_dir && mover_name(name, &topic_n, &index);
     if (!is_dir || n < 8 || strcmp(name + n - 7, "-delete") != 0) return 0;
     char path[4200];
-    snprintf(path, sizeof path, "%s/%s", x->dir, name);
+    snprintf(path, sizeof path, "%s/%s", x->dir->path, name);
     trash_add(x->trash, xstrdup(path), true, 0);
     return 0;
 }
@@ -565,7 +567,7 @@ static int read_checkpoints(struct server *sv, struct strbuf *why)
         char path[4200];
         struct log_dir *d = &sv->node.dirs[i];
         if (!d->online) continue;
-        struct leftover left = {&sv->brokers[0].parts.trash, d->path};
+        struct leftover left = {&sv->brokers[0].parts.trash, d};
         if (os_list_dir(os, d->path, remove_leftover, &left))
             logline(LOG_WARN, "storage", "cannot list %s: %s", d->path, os_why());
         snprintf(path, sizeof path, "%s/recovery-point-offset-checkpoint", d->path);

@@ -177,6 +177,7 @@ int server_run(struct server *sv)
     os_block_stop_signals();
     os_files_private();
     os_tune_heap();
+    os_reserve_descriptors();
     struct os_pool *pool = os_linux_pool_new(POOL_THREADS);
     struct os **loops = xcalloc((size_t)n, sizeof(struct os *));
     for (int i = 0; i < n; i++) loops[i] = os_linux_new(pool);

@@ -142,6 +142,15 @@ int os_log_files_max(void)
     return half < LOG_FILES_MAX ? half : LOG_FILES_MAX;
 }
 
+/* Once there are threads, each doubling of the table waits for an RCU grace period, and every loop that opens
+ * a file or accepts a connection stands still for those 10 ms or more. An entry takes 8 bytes. */
+#define DESCRIPTORS_RESERVED 16384
+void os_reserve_descriptors(void)
+{
+    int fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, (int)min_i64(files_limit(), DESCRIPTORS_RESERVED) - 1);
+    if (fd >= 0) close(fd);
+}
+
 struct os_pool *os_linux_pool_new(int threads)
 {
     ASSERT(threads > 1);

@@ -234,6 +234,8 @@ int os_cpu_count(void);
 /* So many files the logs may keep open; the rest of the process's limit is for connections, and some for what
  * is open for a moment. */
 int os_log_files_max(void);
+/* Enlarges the kernel's table of open files. Call it before the first thread starts. */
+void os_reserve_descriptors(void);
 int64_t os_resident_bytes(void);
 int os_open_files(void);
 struct os_usage {

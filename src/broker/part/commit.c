@@ -331,6 +331,7 @@ static void start_round(struct commit *c)
     c->busy = true;
     r->job.run = round_run;
     r->job.durability = true;
+    r->job.visits = true;
     r->job.done = round_done;
     os_submit(c->home->shard->os, &r->job);
 }

@@ -101,7 +101,7 @@ void os_post(struct os *from, struct os *to, struct os_msg *m)
     o->apart |= m->apart;
     if (!o->oldest) o->oldest = m;
 }
-static bool visit(struct os *to);
+static bool visit(struct os *to, struct os *from);
 void os_post_any(struct os *to, struct os_msg *m)
 {
     push(to, m, m);
@@ -110,10 +110,11 @@ void os_post_any(struct os *to, struct os_msg *m)
 void os_post_visit(struct os *to, struct os_msg *m)
 {
     push(to, m, m);
-    if (atomic_load(&to->sleeping) && !visit(to)) wake(to);
+    if (atomic_load(&to->sleeping) && !visit(to, NULL)) wake(to);
 }
-/* Sends the outgoing chains; visits of the receivers are not made from within a visit. */
-static void flush(struct os *os, bool may_visit)
+/* Sends the outgoing chains. `visitor` is the loop that is visiting this one, if any: it reads its inbox
+ * afterwards, so it need not be woken, and no third loop is visited meanwhile. */
+static void flush(struct os *os, const struct os *visitor)
 {
     for (int i = 0; i < os->out_n; i++) {
         struct outbox *o = &os->out[i];
@@ -122,13 +123,13 @@ static void flush(struct os *os, bool may_visit)
         push(o->to, o->newest, o->oldest);
         o->newest = o->oldest = NULL;
         o->apart = false;
-        if (o->to == os || !atomic_load(&o->to->sleeping)) continue;
-        if (!may_visit || apart || !visit(o->to)) wake(o->to);
+        if (o->to == os || o->to == visitor || !atomic_load(&o->to->sleeping)) continue;
+        if (visitor || apart || !visit(o->to, os)) wake(o->to);
     }
 }
 void os_flush_posts(struct os *os)
 {
-    flush(os, true);
+    if (!os->visited) flush(os, NULL); /* a visit ends with a flush of its own */
 }
 static bool mail_waits(struct os *os)
 {
@@ -163,7 +164,7 @@ void os_on_visit(struct os *os, int64_t (*fn)(void *owner), void *owner)
     os->visit_owner = owner;
 }
 /* Runs what waits in a sleeping loop's inbox on the caller's thread; false if its own thread has to. */
-static bool visit(struct os *to)
+static bool visit(struct os *to, struct os *from)
 {
     if (!to->visit || pthread_mutex_trylock(&to->turn)) return false;
     int64_t due = INT64_MAX;
@@ -172,7 +173,7 @@ static bool visit(struct os *to)
         to->mono_ns = os_exact_ns(to);
         drain_inbox(to, to->visit_owner);
         due = to->visit(to->visit_owner);
-        flush(to, false);
+        flush(to, from);
     }
     to->visited = false;
     bool more = due < to->deadline_ns || mail_waits(to);

@@ -47,7 +47,8 @@ static void *pool_main(void *arg)
     while ((j = next_job(t->pool, t->i)) != NULL) {
         j->run(j);
         j->msg.run = job_done;
-        os_post_any(j->home, &j->msg);
+        if (j->visits) os_post_visit(j->home, &j->msg);
+        else os_post_any(j->home, &j->msg);
     }
     return NULL;
 }

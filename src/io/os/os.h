@@ -143,6 +143,8 @@ struct os_job {
     struct os_job *next;
     /* Somebody's acknowledgement waits for it: it does not stand behind reads, cleaning and copies. */
     bool durability;
+    /* If the loop sleeps when the job ends, the pool's thread may run `done` in its place (a visit). */
+    bool visits;
     /* It may wait for a network for minutes, so it gets a thread of its own. The caller bounds their number.
      */
     bool lengthy;

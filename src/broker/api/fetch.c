@@ -303,6 +303,7 @@ static void read_all(struct fetch *f)
         if (!f->shards[s].used) continue;
         f->waiting++;
         f->shards[s].read.run = fetch_on_read;
+        f->shards[s].read.apart = false;
         shard_send(home, s, &f->shards[s].read);
     }
     if (--f->waiting == 0) all_read(f);
@@ -382,8 +383,11 @@ static void find_parts(struct fetch *f)
     bool may = false;
     for (int i = 0; i < f->wants_n; i++) {
         struct fetch_want *w = &f->wants[i];
-        struct image_topic *t =
-            r->version >= 13 ? image_topic_by_id(&b->image, w->topic_id) : image_topic(&b->image, w->topic);
+        bool same =
+            asked && (r->version >= 13 ? uuid_eq(w->topic_id, asked->id) : slice_eq(w->topic, w[-1].topic));
+        const struct image_topic *t = same               ? asked
+                                      : r->version >= 13 ? image_topic_by_id(&b->image, w->topic_id)
+                                                         : image_topic(&b->image, w->topic);
         w->part = NULL;
         w->err = 0;
         if (!t || t != asked)

@@ -220,6 +220,8 @@ static void warm_run(struct os_job *j)
 static void send_home(struct fetch_shard *fs, struct shard *s)
 {
     fs->read.run = fs->fetch->read_done;
+    /* Sending that much in a visit would leave one core idle, and this shard's clients waiting. */
+    fs->read.apart = fs->fetch->max_bytes - fs->budget >= NET_BULK_BYTES;
     shard_send(s, fs->fetch->r->net->shard->id, &fs->read);
 }
 
@@ -245,6 +247,7 @@ static void take_back_watches(struct fetch *f, const struct shard *s)
         struct fetch_part *x = &f->parts[i];
         if (x->shard != s->id) continue;
         x->unchanged = may_skip && x->watching && x->want->offset >= x->seen;
+        if (!x->unchanged) parts_prefetch(&s->broker->parts, x->topic_id, x->want->index);
         if (!x->watching) continue;
         part_unwatch(&x->watch);
         x->watching = false;

@@ -65,22 +65,29 @@ int32_t seen_find(const struct seen *s, struct slice key, int64_t index)
 
 void asked_init(struct asked *q, struct arena *a, size_t topics, size_t parts, uint64_t seed)
 {
-    *q = (struct asked){0};
-    seen_init(&q->seen, a, topics + parts, seed);
+    *q = (struct asked){.slots_n = 2, .last_named = -1};
+    seen_init(&q->seen, a, topics, seed);
+    while (q->slots_n < parts * 2) q->slots_n *= 2;
+    q->slots = arena_zalloc(a, q->slots_n, sizeof *q->slots);
     q->parts = arena_zalloc(a, parts, sizeof *q->parts);
     q->topics = arena_zalloc(a, topics, sizeof *q->topics);
 }
 
 void asked_add(struct asked *q, struct slice key, int32_t topic, int32_t index, const void *in)
 {
-    int32_t t = seen_note(&q->seen, key, INT64_MIN, q->topics_n);
+    int32_t t = topic == q->last_named ? q->last_topic : seen_note(&q->seen, key, 0, q->topics_n);
     if (t < 0) q->topics[t = q->topics_n++].first = topic;
-    int32_t at = seen_note(&q->seen, key, index, q->parts_n);
-    if (at < 0) {
-        q->parts[q->parts_n++] = (struct asked_part){in, index, t, false};
-        q->topics[t].parts_n++;
-    } else {
-        q->parts[at].in = in;
-        q->parts[at].twice = true;
+    q->last_named = topic;
+    q->last_topic = t;
+    size_t mask = q->slots_n - 1, at = hash_u64(q->seen.seed ^ ((uint64_t)t << 32 | (uint32_t)index)) & mask;
+    for (; q->slots[at]; at = (at + 1) & mask) {
+        struct asked_part *p = &q->parts[q->slots[at] - 1];
+        if (p->topic != t || p->index != index) continue;
+        p->in = in;
+        p->twice = true;
+        return;
     }
+    q->parts[q->parts_n++] = (struct asked_part){in, index, t, false};
+    q->slots[at] = q->parts_n;
+    q->topics[t].parts_n++;
 }

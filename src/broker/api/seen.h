@@ -28,7 +28,10 @@ struct asked_part {
     bool twice;
 };
 struct asked {
-    struct seen seen;
+    struct seen seen; /* the topics */
+    int32_t *slots;   /* a hash table of 1 + the position in parts; 0: free */
+    size_t slots_n;
+    int32_t last_named, last_topic; /* of the last asked_add: its `topic`, and the position in topics */
     struct asked_part *parts;
     struct asked_topic {
         int32_t first; /* the topic of the request that names it first */
@@ -38,7 +41,7 @@ struct asked {
 };
 /* For at most this many; they do not change later. */
 void asked_init(struct asked *q, struct arena *a, size_t topics, size_t parts, uint64_t seed);
-/* key: the topic's name or id. */
+/* key: the topic's name or id; topic: its position in the request. */
 void asked_add(struct asked *q, struct slice key, int32_t topic, int32_t index, const void *in);
 
 #endif

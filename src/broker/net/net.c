@@ -802,12 +802,20 @@ static void conn_flush(struct conn *c)
     if (rc == 1) conn_resume(c, false);
 }
 
+static bool has_bulk(const struct conn *c)
+{
+    if (list_empty(&c->reqs)) return false;
+    const struct req *r = LIST_ENTRY(c->reqs.next, struct req, in_conn);
+    return r->answered && r->out.exts_bytes >= NET_BULK_BYTES;
+}
+
 void net_end_of_turn(struct net *n)
 {
     struct list *l;
     while ((l = list_pop_front(&n->dirty)) != NULL) {
         struct conn *c = LIST_ENTRY(l, struct conn, in_dirty);
         c->in_dirty_list = false;
+        if (has_bulk(c)) os_flush_posts(n->shard->os); /* other shards work on them meanwhile */
         conn_flush(c);
     }
     read_parked(n);

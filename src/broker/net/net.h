@@ -169,6 +169,9 @@ void net_times_note(struct net_times *t, int64_t us);
 double net_times_part(const struct net_times *t, double part);
 void net_times_add(struct net_times *to, const struct net_times *t);
 
+/* A response of this size takes longer to send than another thread takes to wake up. */
+#define NET_BULK_BYTES (256 << 10)
+
 struct net {
     struct shard *shard;
     struct net_times *times[KP_API_KEY_MAX + 1]; /* by API; NULL: none yet */

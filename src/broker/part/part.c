@@ -64,6 +64,25 @@ struct part *parts_find(const struct parts *ps, struct uuid topic_id, int32_t in
     return map_get(&ps->map, hash_part(topic_id, index), &k, eq_part);
 }
 
+static bool any_part(const void *v, const void *k)
+{
+    (void)v, (void)k;
+    return true;
+}
+
+void parts_prefetch(const struct parts *ps, struct uuid topic_id, int32_t index)
+{
+    const struct part *p = map_get(&ps->map, hash_part(topic_id, index), NULL, any_part);
+    if (!p) return;
+    __builtin_prefetch(&p->topic_id);
+    __builtin_prefetch(&p->cfg.hidden);
+    __builtin_prefetch(&p->log);
+    __builtin_prefetch(&p->high_watermark);
+    __builtin_prefetch(&p->watches);
+    __builtin_prefetch(&p->arrivals);
+    __builtin_prefetch(&p->read_found);
+}
+
 bool parts_idle(const struct parts *ps)
 {
     return list_empty(&ps->dirty);

@@ -40,14 +40,10 @@ static inline int64_t wall_ms(void)
 /* Seconds of CPU that a process has used; pid 0: none. */
 static inline double cpu_of(long pid)
 {
-    char path[64];
-    snprintf(path, sizeof path, "/proc/%ld/stat", pid);
-    FILE *f = pid ? fopen(path, "r") : NULL;
-    unsigned long u = 0, s = 0;
-    if (!f) return 0;
-    if (fscanf(f, "%*d (%*[^)]) %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu", &u, &s) != 2) u = s = 0;
-    fclose(f);
-    return (double)(u + s) / (double)sysconf(_SC_CLK_TCK);
+    clockid_t clock;
+    struct timespec t;
+    if (!pid || clock_getcpuclockid((pid_t)pid, &clock) || clock_gettime(clock, &t)) return 0;
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
 /* Of sorted times in nanoseconds; 0 if there are none. */

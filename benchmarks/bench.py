@@ -243,6 +243,11 @@ def table(title, unit, rows):
     rounds.table("%s (%s)" % (title, unit) if unit else title, rows)
 
 
+def best_floor(*runs):
+    """One thread may need less CPU than one for each core, which may move more bytes."""
+    return {"mb_s": max(r["mb_s"] for r in runs), "cpu_s_gb": min(r["cpu_s_gb"] for r in runs)} if all(runs) else {}
+
+
 def produce():
     """Apache Kafka does not sync for acks=all, and moldau does. So each is also measured with the other's durability. The runs
     alternate between the systems, and begin on clean pages."""
@@ -252,6 +257,7 @@ def produce():
     kinds = {"acks=1": (1, "floor", "moldau", "kafka"), "acks=all, neither syncs": (-1, "floor", "moldau-unsynced", "kafka"),
              "acks=all, defaults": (-1, "floor-sync", "moldau", "kafka"), "acks=all, both sync": (-1, "floor-sync", "moldau", "kafka-sync")}
     runs = [("floor", 1), ("moldau", 1), ("moldau-unsynced", -1), ("moldau", -1), ("floor-sync", -1)]
+    runs += [("floor-threads", 1), ("floor-sync-threads", -1)]
     runs += [] if NO_KAFKA else [("kafka", 1), ("kafka", -1), ("kafka-sync", -1)]
     kafka = None if NO_KAFKA else System("kafka", log_segment_delete_delay_ms=1000)
     resident, got = {}, {}
@@ -287,8 +293,8 @@ def produce():
         out = []
         for kind, (acks, floor, ours, theirs) in kinds.items():
             for size in sizes:
-                cells = {"floor": got[floor, 1 if floor == "floor" else -1, size], "moldau": got[ours, acks, size],
-                         "kafka": got.get((theirs, acks, size), {})}
+                cells = {"floor": best_floor(*(got[f, 1 if floor == "floor" else -1, size] for f in (floor, floor + "-threads"))),
+                         "moldau": got[ours, acks, size], "kafka": got.get((theirs, acks, size), {})}
                 out.append(("%s, %d KB, %d connections" % (kind, size[0] // 1024, size[1]), {n: g.get(key) for n, g in cells.items()}))
         return out
     table("produce: CPU", "seconds of the broker a GB", rows("cpu_s_gb"))
@@ -313,7 +319,7 @@ def latency():
 
 def fetch():
     got = {}
-    for name in systems():
+    for name in ["floor-threads"] + systems():
         s = System(name)
         s.topic("t")
         s.load("produce", topic="t", batch=16384, seconds=2, conns=8)
@@ -322,6 +328,7 @@ def fetch():
         os.sync()
         got[name] = s.load("fetch", topic="t", batch=16384, seconds=SECONDS)
         s.stop()
+    got["floor"] = best_floor(got["floor"], got["floor-threads"])
     table("fetch of cached data, 1 MB", "", [
         (k, {n: (got.get(n) or {}).get(k) for n in systems()}) for k in ("cpu_s_gb", "mb_s")])
 
@@ -543,12 +550,17 @@ def disk_read_rate(files):
     return sum(map(os.path.getsize, files)) / 1e6 / (time.perf_counter() - at)
 
 
+def disk_read_mb(pid):
+    return next(int(x.split()[1]) for x in open("/proc/%d/io" % pid) if x.startswith("read_bytes")) / 1e6
+
+
 def cold():
     """A producer at full rate to one topic, alone and beside consumers of another whose oldest segments are not in the page cache.
-    The floor reads those segments with no producer beside it."""
+    The floor reads those segments with no producer beside it. With a small scale, consumers come round to cached records again, which the last
+    row shows."""
     rows = {k: {} for k in ("p99 of the producer alone (ms)", "p99 beside cold fetches (ms)", "times as long", "cold MB/s", "producer MB/s alone",
-                            "producer MB/s beside")}
-    seconds = max(2, int(20 * min(SCALE, 1)))
+                            "producer MB/s beside", "MB/s read from the disk")}
+    seconds = max(2, int(5 * min(SCALE, 1)))
     for name in systems(floor=False):
         s = System(name, log_retention_check_interval_ms=5000, log_segment_delete_delay_ms=1000)
         for topic in ("old", "new"):
@@ -557,10 +569,11 @@ def cold():
             s.load("produce", topic="old", batch=16384, seconds=1, conns=4)
         oldest = [f for p in range(PARTITIONS) for f in logs_of(s, "old", p)[:-1]]
         if name == "moldau":
-            rows["cold MB/s"]["floor"] = disk_read_rate(oldest)
+            rows["cold MB/s"]["floor"] = rows["MB/s read from the disk"]["floor"] = disk_read_rate(oldest)
         s.load("produce", topic="new", batch=16384, seconds=seconds)
         alone = s.load("produce", topic="new", batch=16384, seconds=seconds)
         evict(oldest)
+        from_disk = disk_read_mb(s.pid)
         reader = subprocess.Popen([LOAD, "127.0.0.1:%d" % s.port, "fetch", "topic=old", "batch=16384", "partitions=%d" % PARTITIONS,
                                    "conns=%d" % PARTITIONS, "seconds=%d" % (seconds + 1)], stdout=subprocess.PIPE, text=True)
         stop = threading.Event()
@@ -571,11 +584,12 @@ def cold():
         evicter.start()
         beside = s.load("produce", topic="new", batch=16384, seconds=seconds)
         read = json.loads(reader.communicate()[0] or "{}")
+        from_disk = (disk_read_mb(s.pid) - from_disk) / (seconds + 1)
         stop.set()
         evicter.join()
         if alone and beside:
             for k, v in zip(rows, (alone["p99_ms"], beside["p99_ms"], beside["p99_ms"] / alone["p99_ms"], read.get("mb_s"),
-                                   alone["mb_s"], beside["mb_s"])):
+                                   alone["mb_s"], beside["mb_s"], from_disk)):
                 rows[k][name] = v
         s.stop()
     table("fetch of cold data while producing at full rate", "", list(rows.items()))

@@ -1,4 +1,4 @@
-/* The floor: the least a broker must do, in one thread and without a broker. Receive a produce frame, check
+/* The floor: the least a broker must do, without a broker. Receive a produce frame, check
  * the CRC of its batch, write it to a file, answer; or answer a fetch with sendfile from that file. What
  * moldau costs is told as a multiple of this.
  *
@@ -7,18 +7,21 @@
  *                           answers
  *   floor PORT FILE tls     the same as the first, through OpenSSL, with the key and certificate in
  *                           $BENCH_PEM
+ *   floor ... threads       any of these with a thread and a file for each core
  *   floor scan FILE...      reads logs and checks the CRC of each batch, as the least recovery has to do
  *
  * The batches of one receive are written with one call, and their answers are sent with one. */
 #include "base/base.h"
 #include "base/hash.h"
 #include "kp/batch_head.h"
+#include "os/os.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +32,7 @@
 #include <unistd.h>
 
 #define IN_BYTES ((size_t)1 << 20)
+#define RESERVE_BYTES (8 << 20)
 
 struct conn {
     int fd;
@@ -45,11 +49,11 @@ struct conn {
 };
 
 static bool syncing;
-static int log_fd;
-static off_t log_end;
-static struct iovec unwritten[1024];
-static int unwritten_n;
-static int ep;
+static _Thread_local int log_fd;
+static _Thread_local off_t log_end, reserved_end;
+static _Thread_local struct iovec unwritten[1024];
+static _Thread_local int unwritten_n;
+static _Thread_local int ep;
 
 static void fail(const char *what)
 {
@@ -83,7 +87,7 @@ static ssize_t take(struct conn *c, void *p, size_t n)
 }
 static ssize_t give_file(struct conn *c, int file)
 {
-    static uint8_t b[65536];
+    static _Thread_local uint8_t b[65536];
     if (!c->tls) return sendfile(c->fd, file, &c->file_at, c->file_left);
     ssize_t n = pread(file, b, min_size(sizeof b, c->file_left), c->file_at);
     ssize_t r = n > 0 ? tls_result(c, SSL_write(c->tls, b, (int)n)) : n;
@@ -113,6 +117,8 @@ static const uint8_t *after_header(const uint8_t *f)
 
 static void log_write(void)
 {
+    for (; reserved_end < log_end; reserved_end += RESERVE_BYTES)
+        os_reserve(NULL, log_fd, reserved_end, RESERVE_BYTES);
     if (unwritten_n && (writev(log_fd, unwritten, unwritten_n) < 0)) fail("write");
     unwritten_n = 0;
 }
@@ -190,7 +196,7 @@ static void fetch(struct conn *c, const uint8_t *f)
     store_be32(o + 42, (uint32_t)n);
     o += 46;
     store_be32(out, (uint32_t)((size_t)(o - out) - 4 + n));
-    send_all(c, out, (size_t)(o - out), MSG_MORE);
+    send_all(c, out, (size_t)(o - out), n ? MSG_MORE : 0);
     c->file_at = at;
     c->file_left = n;
 }
@@ -199,6 +205,7 @@ static void drain(struct conn *c)
 {
     while (c->file_left) {
         ssize_t r = give_file(c, log_fd);
+        if (r == 0 || (r < 0 && errno != EAGAIN)) c->file_left = 0; /* the client has left */
         if (r <= 0) break;
         c->file_left -= (size_t)r;
     }
@@ -257,48 +264,21 @@ static void scan(const char *path, uint8_t *b)
     close(fd);
 }
 
-int main(int argc, char **argv)
+struct loop {
+    int ep, log_fd;
+};
+
+static void *loop_run(void *arg)
 {
-    if (argc < 3) return 2;
-    if (strcmp(argv[1], "scan") == 0) {
-        uint8_t *b = xmalloc(SCAN_BYTES);
-        for (int i = 2; i < argc; i++) scan(argv[i], b);
-        return 0;
-    }
-    syncing = argc > 3 && strcmp(argv[3], "tls") != 0;
-    if (argc > 3 && !syncing) tls_open();
-    if ((log_fd = open(argv[2], O_RDWR | O_CREAT, 0644)) < 0) fail(argv[2]);
-    log_end = lseek(log_fd, 0, SEEK_END);
-    signal(SIGPIPE, SIG_IGN);
-    int l = socket(AF_INET, SOCK_STREAM, 0), one = 1;
-    setsockopt(l, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-    struct sockaddr_in a = {.sin_family = AF_INET,
-                            .sin_port = htons((uint16_t)atoi(argv[1])),
-                            .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int send_bytes = 262144; /* left to itself the kernel buffers more than a processor's cache holds */
-    setsockopt(l, SOL_SOCKET, SO_SNDBUF, &send_bytes, sizeof send_bytes);
-    if (bind(l, (struct sockaddr *)&a, sizeof a) || listen(l, 512)) fail("listen");
-    ep = epoll_create1(0);
-    struct epoll_event ev = {.events = EPOLLIN, .data.ptr = NULL};
-    epoll_ctl(ep, EPOLL_CTL_ADD, l, &ev);
+    const struct loop *loop = arg;
+    ep = loop->ep;
+    log_fd = loop->log_fd;
     for (;;) {
         struct epoll_event evs[64];
         int n = epoll_wait(ep, evs, 64, -1);
         for (int i = 0; i < n; i++) {
             struct conn *c = evs[i].data.ptr;
-            if (!c) {
-                c = xcalloc(1, sizeof *c);
-                c->fd = accept4(l, NULL, NULL, SOCK_NONBLOCK);
-                setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-                c->in = xmalloc(IN_BYTES);
-                if (tls) {
-                    c->tls = SSL_new(tls);
-                    SSL_set_fd(c->tls, c->fd);
-                    SSL_set_accept_state(c->tls);
-                }
-                ev = (struct epoll_event){.events = EPOLLIN, .data.ptr = c};
-                epoll_ctl(ep, EPOLL_CTL_ADD, c->fd, &ev);
-            } else if (evs[i].events & EPOLLOUT) drain(c);
+            if (evs[i].events & EPOLLOUT) drain(c);
             else if (!input(c)) evs[i].data.ptr = NULL;
         }
         bool owed = false;
@@ -309,5 +289,59 @@ int main(int argc, char **argv)
             struct conn *c = evs[i].data.ptr;
             if (c) answers_send(c);
         }
+    }
+    return NULL;
+}
+
+static struct loop *loops_start(const char *file, int n)
+{
+    struct loop *loops = xcalloc((size_t)n, sizeof *loops);
+    for (int i = 0; i < n; i++) {
+        char path[4200];
+        pthread_t thread;
+        snprintf(path, sizeof path, "%s-%d", file, i);
+        loops[i] = (struct loop){epoll_create1(0), open(path, O_RDWR | O_CREAT | O_TRUNC, 0644)};
+        if (loops[i].log_fd < 0 || pthread_create(&thread, NULL, loop_run, &loops[i])) fail(path);
+    }
+    return loops;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc < 3) return 2;
+    if (strcmp(argv[1], "scan") == 0) {
+        uint8_t *b = xmalloc(SCAN_BYTES);
+        for (int i = 2; i < argc; i++) scan(argv[i], b);
+        return 0;
+    }
+    int loops_n = 1;
+    for (int i = 3; i < argc; i++) {
+        if (strcmp(argv[i], "sync") == 0) syncing = true;
+        else if (strcmp(argv[i], "tls") == 0) tls_open();
+        else if (strcmp(argv[i], "threads") == 0) loops_n = os_cpu_count();
+        else return 2;
+    }
+    signal(SIGPIPE, SIG_IGN);
+    struct loop *loops = loops_start(argv[2], loops_n);
+    int l = socket(AF_INET, SOCK_STREAM, 0), one = 1;
+    setsockopt(l, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+    struct sockaddr_in a = {.sin_family = AF_INET,
+                            .sin_port = htons((uint16_t)atoi(argv[1])),
+                            .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int send_bytes = 262144; /* left to itself the kernel buffers more than a processor's cache holds */
+    setsockopt(l, SOL_SOCKET, SO_SNDBUF, &send_bytes, sizeof send_bytes);
+    if (bind(l, (struct sockaddr *)&a, sizeof a) || listen(l, 512)) fail("listen");
+    for (int turn = 0;; turn = (turn + 1) % loops_n) {
+        struct conn *c = xcalloc(1, sizeof *c);
+        if ((c->fd = accept4(l, NULL, NULL, SOCK_NONBLOCK)) < 0) fail("accept");
+        setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+        c->in = xmalloc(IN_BYTES);
+        if (tls) {
+            c->tls = SSL_new(tls);
+            SSL_set_fd(c->tls, c->fd);
+            SSL_set_accept_state(c->tls);
+        }
+        epoll_ctl(loops[turn].ep, EPOLL_CTL_ADD, c->fd,
+                  &(struct epoll_event){.events = EPOLLIN, .data.ptr = c});
     }
 }

@@ -98,7 +98,7 @@ static void cause_report(struct arena *a, const struct exam_broker *b, const str
     if (!local) strbuf_printf(out, " (%s waiting)", text_of_bytes(waiting).text);
     strbuf_add_cstr(out, ": ");
     text_add_plain(out, v->block->why);
-    strbuf_add_char(out, '.');
+    if (out->s[out->n - 1] != '?') strbuf_add_char(out, '.');
     if (copy || local) disks_add(b, out);
     strbuf_add_char(out, '\n');
 }

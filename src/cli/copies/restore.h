@@ -50,9 +50,11 @@ struct backup_part *restore_part_of(const struct restore *r, const struct kp_bac
  * has. */
 int restore_groups(struct restore *r) MUST_USE;
 
-/* Reads the manifests in a store of tiered storage, and sets r->tiers and the plan's topics. Close it in any
- * case. */
+/* Reads the manifests in a store of tiered storage, and sets r->tiers and the names of the plan's topics.
+ * Close it in any case. */
 int restore_tiers_open(struct restore *r, struct store *store, const struct selection *selection) MUST_USE;
+/* Chooses the segments of each topic, once r->topics says what the cluster has. */
+int restore_tiers_plan(struct restore *r) MUST_USE;
 /* Returns a line for each gap and each segment that is left out. */
 const char *restore_tiers_warnings(const struct restore_tiers *t);
 /* As backup_plan_replay. */

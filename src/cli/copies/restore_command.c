@@ -355,6 +355,7 @@ static int tiers_plan_and_run(struct restore_tool *t, struct store *store)
         strbuf_add_cstr(&t->admin.why, "--from-tiers needs a moldau cluster, because it keeps the offsets");
         rc = ERR_UNSUPPORTED_VERSION;
     }
+    if (rc == 0) rc = restore_tiers_plan(r);
     for (int32_t i = 0; rc == 0 && i < r->topics_n; i++) settings_choose(t, &r->topics[i]);
     if (rc == 0 && connects) rc = t->method->check(r);
     if (rc) return rc;

@@ -165,19 +165,25 @@ static int partition_plan(struct restore_tiers *t, struct backup_part *part, con
     return 0;
 }
 
-/* v has the segments of one topic id. */
-static int topic_plan(struct restore_tiers *t, struct backup_topic *topic, const struct segment *v, size_t n,
-                      struct strbuf *why)
+static struct kp_backup_point_topic *topic_describe(struct restore_tiers *t, const struct tiered_event *e)
 {
     struct kp_backup_point_topic *stored = arena_zalloc(t->arena, 1, sizeof *stored);
-    *stored = (struct kp_backup_point_topic){.name = v->event.id.topic,
-                                             .id = v->event.id.topic_id,
+    *stored = (struct kp_backup_point_topic){.name = e->id.topic,
+                                             .id = e->id.topic_id,
                                              .replication_factor = REPLICAS,
                                              .settings_n = 1,
                                              .settings = arena_alloc(t->arena, sizeof *stored->settings)};
     /* The store does not know the topic's retention, and the default might delete all that was restored. */
     *stored->settings = (struct kp_backup_point_setting){slice_cstr("retention.ms"), slice_cstr("-1"), false};
-    *topic = (struct backup_topic){.stored = stored, .parts_n = v[n - 1].event.id.partition + 1};
+    return stored;
+}
+
+/* v has the segments of one topic id. */
+static int topic_plan(struct restore_tiers *t, struct backup_topic *topic, const struct segment *v, size_t n,
+                      struct strbuf *why)
+{
+    topic->stored = topic_describe(t, &v->event);
+    topic->parts_n = v[n - 1].event.id.partition + 1;
     topic->parts = arena_zalloc(t->arena, (size_t)topic->parts_n, sizeof *topic->parts);
     for (int32_t i = 0; i < topic->parts_n; i++)
         topic->parts[i] = (struct backup_part){.topic = topic, .index = i, .oldest_ms = -1};
@@ -189,21 +195,35 @@ static int topic_plan(struct restore_tiers *t, struct backup_topic *topic, const
     return rc;
 }
 
-/* v has the segments of one name. If the topic was created again, the id with the latest upload is chosen. */
+/* v has the segments of one name. If the topic was created again, the id with the latest upload is chosen.
+ * That is not the id of the destination, which may have been uploading to this store since an earlier run. */
 static int name_plan(struct restore_tiers *t, struct backup_topic *topic, const struct segment *v, size_t n,
                      struct strbuf *why)
 {
-    size_t first = 0;
-    for (size_t i = 0; i < n; i++)
-        if (v[i].event.time_ms > v[first].event.time_ms) first = i;
+    const struct restore_topic *to = topic->arg;
+    size_t first = 0, sources_n = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (uuid_eq(v[i].event.id.topic_id, to->id)) continue;
+        if (sources_n++ == 0 || v[i].event.time_ms > v[first].event.time_ms) first = i;
+    }
     struct uuid id = v[first].event.id.topic_id;
     size_t end = first;
     while (first > 0 && uuid_eq(v[first - 1].event.id.topic_id, id)) first--;
     while (end < n && uuid_eq(v[end].event.id.topic_id, id)) end++;
-    if (end - first < n)
-        warn(t, "an earlier topic named %.*s has %s, which will not be restored",
-             SLICE_ARGS(v->event.id.topic), text_of_count((int64_t)(n - (end - first)), "segment").text);
+    if (end - first < sources_n)
+        warn(t,
+             "an earlier topic named %.*s has %s, which will not be restored unless the URL names its folder",
+             SLICE_ARGS(v->event.id.topic),
+             text_of_count((int64_t)(sources_n - (end - first)), "segment").text);
     return topic_plan(t, topic, v + first, end - first, why);
+}
+
+/* Returns the first segment after `at` whose topic has another name. */
+static size_t name_end(const struct restore_tiers *t, size_t at)
+{
+    struct slice name = t->segments[at].event.id.topic;
+    while (at < t->segments_n && slice_eq(t->segments[at].event.id.topic, name)) at++;
+    return at;
 }
 
 int restore_tiers_open(struct restore *r, struct store *store, const struct selection *selection)
@@ -214,17 +234,29 @@ int restore_tiers_open(struct restore *r, struct store *store, const struct sele
     int rc = catalog_read(t, selection, why);
     const struct segment *v = t->segments;
     size_t n = t->segments_n, names = 0;
-    for (size_t i = 0; i < n; i++) names += !i || !slice_eq(v[i].event.id.topic, v[i - 1].event.id.topic);
+    for (size_t i = 0; i < n; i = name_end(t, i)) names++;
     r->plan.topics = arena_zalloc(t->arena, names, sizeof *r->plan.topics);
-    for (size_t i = 0, k = 0; i < n && rc == 0; i = k) {
-        while (k < n && slice_eq(v[k].event.id.topic, v[i].event.id.topic)) k++;
-        rc = name_plan(t, &r->plan.topics[r->plan.topics_n++], v + i, k - i, why);
-    }
+    for (size_t i = 0; i < n; i = name_end(t, i))
+        r->plan.topics[r->plan.topics_n++].stored = topic_describe(t, &v[i].event);
     if (rc || names) return rc;
     fputs(strbuf_cstr(&t->warnings), stdout);
     strbuf_printf(why, "%s has no readable segment%s", store_url(store),
                   selection->topics ? " of such a topic" : "");
     return ERR_NOENT;
+}
+
+int restore_tiers_plan(struct restore *r)
+{
+    struct restore_tiers *t = r->tiers;
+    struct backup_topic *topic = r->plan.topics;
+    int rc = 0;
+    for (size_t i = 0, end; i < t->segments_n && rc == 0; i = end, topic++) {
+        struct restore_topic *to = topic->arg;
+        end = name_end(t, i);
+        rc = name_plan(t, topic, t->segments + i, end - i, &r->admin->why);
+        to->ranges = arena_zalloc(t->arena, (size_t)topic->parts_n, sizeof *to->ranges);
+    }
+    return rc;
 }
 
 const char *restore_tiers_warnings(const struct restore_tiers *t)

@@ -97,8 +97,10 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
                     f->replica >= 0 || f->r->version < FETCH_FROM_FOLLOWERS, &p);
     if (x->err) return;
     x->err = f->replica < 0 && p->cfg.hidden ? ERR_REPLICA_NOT_AVAILABLE : check_last_epoch(x, p);
-    if (x->err == 0 && f->replica >= 0 && x->diverging.epoch == -1 && must_skip(b, p, f, x->want))
+    if (x->err == 0 && f->replica >= 0 && x->diverging.epoch == -1 && must_skip(b, p, f, x->want)) {
         x->err = ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+        p->home->remote->await_follower(p);
+    }
     if (x->err) return;
     if (x->diverging.epoch == -1 && !held_back(b, p, f->replica)) {
         int64_t max = min_i64(x->want->max_bytes, fs->budget);

@@ -26,6 +26,8 @@ struct part_remote {
     /* Empties a follower's log and begins it after the leader's last uploaded record, which has this offset
      * and epoch. May also return ERR_BUSY, as part_restart_at does. */
     int (*seed)(struct part *p, int64_t offset, int32_t epoch);
+    /* The leader is telling a follower to do that. */
+    void (*await_follower)(struct part *p);
 };
 
 static inline bool part_tiered(const struct part *p)

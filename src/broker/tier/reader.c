@@ -268,5 +268,6 @@ static int64_t remote_copied_end(struct part *p)
     return end > v.start_offset && tier_segment_at(&v, end - 1, &usable) ? end : -1;
 }
 
-const struct part_remote tier_remote = {remote_read,     remote_aborted,    remote_find_time,
-                                        remote_max_time, remote_copied_end, tier_seed};
+const struct part_remote tier_remote = {remote_read,        remote_aborted,    remote_find_time,
+                                        remote_max_time,    remote_copied_end, tier_seed,
+                                        tier_await_follower};

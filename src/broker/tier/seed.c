@@ -128,6 +128,22 @@ static void seeding_begin(struct tier_part *tp, const struct part *p, struct tie
     tier_job_submit(&tp->tiers->workers, &x->job);
 }
 
+/* The catalog may never have the leader's newest upload, but it soon has one that the leader named earlier.
+ */
+static struct tier_seed seed_choose(struct tier_part *tp, const struct part *p, int64_t *offset,
+                                    int32_t epoch)
+{
+    struct tier_seed seed = tier_seed_for(&tp->catalog, *offset, epoch);
+    struct tier_seed_wish *w = &tp->seed_wish;
+    int64_t now = tier_now_ns(tp->tiers);
+    if (seed.last) return seed;
+    if (now >= w->until_ns || w->leader_epoch != p->leader_epoch || w->offset < log_end_offset(p->log) ||
+        w->offset > *offset)
+        *w = (struct tier_seed_wish){*offset, now + (int64_t)KEPT_MS * 1000000, epoch, p->leader_epoch};
+    *offset = w->offset;
+    return tier_seed_for(&tp->catalog, w->offset, w->epoch);
+}
+
 /* While the leader uploads quickly, it names a later offset each time. One that was downloaded for the same
  * leader is as good, if it is still ahead of this log. */
 int tier_seed(struct part *p, int64_t offset, int32_t epoch)
@@ -146,7 +162,7 @@ int tier_seed(struct part *p, int64_t offset, int32_t epoch)
         return rc;
     }
     tier_seeding_free(x);
-    struct tier_seed seed = tier_seed_for(&tp->catalog, offset, epoch);
+    struct tier_seed seed = seed_choose(tp, p, &offset, epoch);
     if (seed.last) seeding_begin(tp, p, seed, offset);
     else if (!list_linked(&tp->in_due)) tier_poke(tp);
     return PART_PENDING;

@@ -17,6 +17,7 @@
 #define SOON_MS 100
 /* After tiering is switched on again, deletions that were decided while it was off may still arrive. */
 #define REENABLED_HOLD_MS 30000
+#define AWAIT_NS_MAX (60 * 1000000000ll)
 
 /* ---- the start offset ---- */
 static void raise_start(struct part *p, int64_t offset, const char *why)
@@ -161,9 +162,20 @@ static void roll(struct tier_part *tp, struct part *p, int64_t now_ms)
     tier_poke_in(tp, 0);
 }
 
+/* A follower needs a few requests to the store before it fetches again. With a short local retention, its
+ * offset would be remote by then every time. One that never succeeds must not fill the disk, so each wait is
+ * followed by as long a pause. */
+void tier_await_follower(struct part *p)
+{
+    struct tier_part *tp = tier_part_of(p->home->shard->broker->tiers, p->topic_id, p->index);
+    int64_t now = tier_now_ns(tp->tiers), wait_ns = min_i64(p->home->lag_max_ns, AWAIT_NS_MAX);
+    if (!tp->await_until_ns || now >= tp->await_until_ns + wait_ns) tp->await_until_ns = now + wait_ns;
+}
+
 static void drop_uploaded(struct tier_part *tp, struct part *p)
 {
     const struct tier_view v = tier_view(tp, p);
+    if (!p->isr || p->isr->in_sync_n > p->isr->n) tp->await_until_ns = 0;
     if (!is_past_local_retention(p, v.now_ms)) return;
     if (log_segments_n(p->log) == 1) {
         roll(tp, p, v.now_ms);
@@ -177,7 +189,10 @@ static void drop_uploaded(struct tier_part *tp, struct part *p)
     else if (tier_now_ns(tp->tiers) < tp->hold_until_ns)
         tp->local_delete =
             (struct tier_block){"reenabled", "tiering was switched on again a moment ago", false};
-    else if (log_recovery_point(p->log) < end && !p->full) {
+    else if (tier_now_ns(tp->tiers) < tp->await_until_ns && !p->full) {
+        tp->local_delete = (struct tier_block){"follower_joining", "a follower is catching up", false};
+        tier_poke_in(tp, 10 * SOON_MS);
+    } else if (log_recovery_point(p->log) < end && !p->full) {
         part_tick(p, v.now_ms, false);
         tier_poke_in(tp, SOON_MS);
     } else if (is_anchored(tp, p)) {

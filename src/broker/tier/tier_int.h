@@ -29,6 +29,7 @@ struct tier_part {
     int32_t opened_epoch;   /* earlier segments may be foreign */
     bool was_off;           /* its topic was seen with remote segments but without tiering */
     int64_t hold_until_ns;  /* local segments stay until then */
+    int64_t await_until_ns; /* the same while a follower is out of sync; 0: none has skipped records */
     int64_t below_start_ns; /* since when local segments lie below the start offset; 0: none do */
     struct tier_anchor *anchor;
 
@@ -39,6 +40,10 @@ struct tier_part {
     struct tier_total unremoved; /* segments that are being deleted, and whose objects are still there */
     struct tier_purge *purge;
     struct tier_seeding *seeding;
+    struct tier_seed_wish { /* what the leader named when the catalog did not have it yet */
+        int64_t offset, until_ns;
+        int32_t epoch, leader_epoch;
+    } seed_wish;
 
     /* ---- reader.c ---- */
     struct tier_trail {
@@ -122,6 +127,8 @@ void tier_checkpoint_free(struct tier_checkpoint *c);
 void tier_step(struct tier_part *tp, bool current);
 /* Takes a lone broker's partition offline if its log has lost records that the catalog has. */
 void tier_check_end(struct tier_part *tp, struct part *p);
+/* Keeps the local segments for a while, so that a follower that skips the uploaded ones finds the rest. */
+void tier_await_follower(struct part *p);
 void tier_anchor_free(struct tier_anchor *a);
 /* p is NULL unless this node may upload for it. */
 void tier_upload_step(struct tier_part *tp, struct part *p);

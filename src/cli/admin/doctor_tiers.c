@@ -56,7 +56,8 @@ static int blocked_order(const void *a, const void *b)
 /* These come and go within moments while all is well. */
 static bool is_routine(const struct kp_describe_log_dirs_response_tier_block *b)
 {
-    static const char *const codes[] = {"queued", "not_synced", "not_uploaded", "not_replicated", "copy_lag"};
+    static const char *const codes[] = {"queued",         "not_synced", "not_uploaded",
+                                        "not_replicated", "copy_lag",   "follower_joining"};
     for (size_t i = 0; i < NELEMS(codes); i++)
         if (slice_eq_cstr(b->code, codes[i])) return !b->is_fault;
     return false;

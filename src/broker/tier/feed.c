@@ -176,9 +176,12 @@ static void lane_synced(struct lane *lane)
 /* Steps that need no current catalog: retention must go on, and readers must get their answer. */
 static void step_stale(struct list *due)
 {
-    LIST_FOREACH(l, due)
-    {
+    struct list left, *l; /* a step may poke any other partition, which takes that out of its list */
+    list_init(&left);
+    list_splice(&left, due);
+    while ((l = list_pop_front(&left)) != NULL) {
         struct tier_part *tp = LIST_ENTRY(l, struct tier_part, in_due);
+        list_push_back(due, l);
         if (tp->stepped_stale) continue;
         tp->stepped_stale = true;
         tier_step(tp, false);

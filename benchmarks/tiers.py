@@ -117,6 +117,7 @@ def directory(system: Any, name: str, mb: int, seconds: int) -> dict[str, float]
 class Relay(socketserver.ThreadingTCPServer):
     """Passes connections on to a port. It counts GET requests, and delays each."""
     daemon_threads = True
+    request_queue_size = 128  # a connection that finds the queue full is tried again after a second
 
     def __init__(self, port: int) -> None:
         super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)

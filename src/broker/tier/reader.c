@@ -2,6 +2,8 @@
 #include "tier/cache.h"
 #include "tier/tier_int.h"
 
+#define OUTLINES_AHEAD 2
+#define DIRECTORY_WINDOWS_AHEAD 3
 #define MISS_AGAIN_MS 5000
 #define TELL_AGAIN_MS 600000
 
@@ -110,6 +112,23 @@ static int trail_extend(struct tier_part *tp, int64_t offset, int64_t next_offse
     return reads;
 }
 
+/* For S3 there are more windows than threads, so that those do not idle while the reader waits for a slow
+ * one. A directory responds at once, and more would only lengthen its disk's queue. */
+static int windows_ahead_max(const struct tiers *t)
+{
+    bool is_s3 = strncasecmp(t->b->node->tiers->store.url, "s3://", strlen("s3://")) == 0;
+    return is_s3 ? 2 * tier_workers_max(&t->workers, TIER_WORK_READ) : DIRECTORY_WINDOWS_AHEAD;
+}
+
+/* An outline takes two requests in a row, so it is loaded well before its windows are due. */
+static void outlines_ahead(struct source x, const struct tier_view *v)
+{
+    for (int i = 0; i < OUTLINES_AHEAD && x.end < v->local_start_offset; i++) {
+        if ((x.segment = tier_segment_at(v, x.end, &x.end)) == NULL) return;
+        (void)entry_of(&x, (struct tier_key){.kind = TIER_OUTLINE}, NULL, true);
+    }
+}
+
 /* Loads the windows from this offset on. An outline that is missing counts as one of them. */
 static void read_ahead(struct source x, const struct tier_view *v, int64_t offset, int windows)
 {
@@ -192,9 +211,8 @@ static int remote_read(struct part *p, const struct part_read *r, struct log_ran
     if (rc || !out->seg) return rc;
     e->consumed |= out->pos + out->bytes == w->file.size;
     int reads = trail_extend(x.tp, r->offset, out->next_offset);
-    if (reads)
-        read_ahead(x, &v, r->offset,
-                   1 + (int)min_i64(2 * reads, tier_workers_max(&t->workers, TIER_WORK_READ)));
+    if (reads > 1) outlines_ahead(x, &v);
+    if (reads) read_ahead(x, &v, r->offset, 1 + (int)min_i64(4 * reads, windows_ahead_max(t)));
     return 0;
 }
 

@@ -8,7 +8,7 @@
 #define TEMPORARY ".part-"
 #define DEPTH_MAX 32
 #define DIRECT_BYTES_MIN (256 << 10)
-#define COPY_BYTES (8 << 20) /* between two checks for a cancellation */
+#define COPY_BYTES (2 << 20) /* at a time; other threads cannot map memory while these are mapped in */
 
 struct dir_store {
     struct store store;

@@ -165,16 +165,20 @@ bool tier_cache_load(struct tier_cache *c, const struct tier_entry *model)
 {
     struct broker *b = c->tiers->b;
     struct tier_workers *w = &c->tiers->workers;
-    bool may = model->ahead ? tier_workers_idle(w, TIER_WORK_READ)
-                            : w->lines[TIER_WORK_READ].queued_n <
-                                  conf_i64(&b->conf, CONF_REMOTE_LOG_READER_MAX_PENDING_TASKS);
+    int64_t queued = w->lines[TIER_WORK_READ].queued_n;
+    int64_t queued_max = conf_i64(&b->conf, CONF_REMOTE_LOG_READER_MAX_PENDING_TASKS);
+    bool may = model->ahead ? 2 * queued < queued_max && tier_workers_have_room(w, TIER_WORK_READ)
+                            : queued < queued_max;
     if (!may || !make_room(c, model)) {
         free(model->name);
         return false;
     }
     struct tier_entry *e = memcpy(xmalloc(sizeof *e), model, sizeof *e);
-    e->job = (struct tier_job){
-        .kind = TIER_WORK_READ, .charge = is_window(e) ? e->bytes : 0, .run = tier_entry_run, .done = loaded};
+    e->job = (struct tier_job){.kind = TIER_WORK_READ,
+                               .ahead = e->ahead,
+                               .charge = is_window(e) ? e->bytes : 0,
+                               .run = tier_entry_run,
+                               .done = loaded};
     e->cache = c;
     e->dir = b->node->tier_cache_dir;
     e->used_ns = tier_now_ns(c->tiers);

@@ -168,7 +168,11 @@ void tier_job_submit(struct tier_workers *w, struct tier_job *j)
     j->place = w->b->node->tiers;
     atomic_store(&j->cancelled, false);
     strbuf_reset(&j->why);
-    list_push_back(&line->queued, &j->link);
+    struct list *before = &line->queued;
+    while (!j->ahead && before->prev != &line->queued &&
+           LIST_ENTRY(before->prev, struct tier_job, link)->ahead)
+        before = before->prev;
+    list_insert_before(before, &j->link);
     line->queued_n++;
     line_advance(line);
 }
@@ -219,9 +223,9 @@ int tier_workers_max(const struct tier_workers *w, enum tier_work kind)
     return (int)min_i64(conf_i64(&w->b->conf, settings[kind]), THREADS_MAX);
 }
 
-bool tier_workers_idle(const struct tier_workers *w, enum tier_work kind)
+bool tier_workers_have_room(const struct tier_workers *w, enum tier_work kind)
 {
-    return !w->lines[kind].queued_n && w->lines[kind].running_n < tier_workers_max(w, kind);
+    return !w->lines[kind].asking && w->lines[kind].queued_n < tier_workers_max(w, kind);
 }
 
 void tier_workers_trim(struct tier_workers *w)

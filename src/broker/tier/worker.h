@@ -18,6 +18,7 @@ enum tier_work {
 /* Caller-owned. Zero it, set the first four fields, and submit it; again after done, if need be. */
 struct tier_job {
     enum tier_work kind;
+    bool ahead;     /* nobody waits for it, so others go before it */
     int64_t charge; /* bytes that count towards the quota of its kind */
     /* On a thread. Returns 0, or ERR_* with a sentence in why. */
     int (*run)(struct tier_job *j);
@@ -66,8 +67,8 @@ void tier_workers_stop(struct tier_workers *w);
 void tier_workers_fini(struct tier_workers *w);
 /* Returns how many jobs of a kind may run at a time on one shard. */
 int tier_workers_max(const struct tier_workers *w, enum tier_work kind);
-/* Whether a job of this kind would start at once. */
-bool tier_workers_idle(const struct tier_workers *w, enum tier_work kind);
+/* Whether a job of this kind would start as soon as those that run have ended. */
+bool tier_workers_have_room(const struct tier_workers *w, enum tier_work kind);
 
 void tier_job_submit(struct tier_workers *w, struct tier_job *j);
 /* Ends it soon. One that has not started is no longer busy, and its done is not called. */

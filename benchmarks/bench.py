@@ -542,11 +542,11 @@ def evict(files):
 
 
 def disk_read_rate(files):
-    """MB/s at which the disk delivers these files to as many plain readers as there are partitions."""
+    """MB/s at which the disk delivers these files to as many direct readers as there are partitions."""
     evict(files)
     at = time.perf_counter()
-    for reader in [subprocess.Popen(["cat", "/dev/null", *files[i::PARTITIONS]], stdout=subprocess.DEVNULL) for i in range(PARTITIONS)]:
-        reader.wait()
+    subprocess.run(["xargs", "-P%d" % PARTITIONS, "-I{}", "dd", "if={}", "of=/dev/null", "bs=4M", "iflag=direct", "status=none"],
+                   input="\n".join(files), text=True, check=True)
     return sum(map(os.path.getsize, files)) / 1e6 / (time.perf_counter() - at)
 
 

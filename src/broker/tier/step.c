@@ -243,7 +243,7 @@ void tier_check_end(struct tier_part *tp, struct part *p)
     char why[200];
     if (uploaded > tp->opened_end) {
         snprintf(why, sizeof why,
-                 "the store has offsets up to %lld, but the log ended at %lld; restore --from-tiers can "
+                 "the store has offset %lld, but the log ended at %lld; restore --from-tiers can "
                  "rebuild the topic",
                  (long long)uploaded - 1, (long long)tp->opened_end);
         part_fault(p, "damaged", "the comparison with tiered storage", why);

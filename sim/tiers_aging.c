@@ -374,6 +374,8 @@ static void switch_tiering(struct probe *to, bool on)
     struct kp_incremental_alter_configs_request_alter_configs_resource resource = {2, slice_cstr(topic.name),
                                                                                    &config, 1};
     topic.off = true;
+    /* The remote records go even while no replica is running, which aging_turned would miss. */
+    for (int i = 0; i < PARTS; i++) topic.parts[i].released = topic.parts[i].end_offset;
     probe_call(to, KP_API_INCREMENTAL_ALTER_CONFIGS, 1,
                &(struct kp_incremental_alter_configs_request){&resource, 1, false}, switched);
 }

@@ -568,8 +568,6 @@ def cold():
         while sum(os.path.getsize(f) for p in range(PARTITIONS) for f in logs_of(s, "old", p)) < scaled(4 << 30):
             s.load("produce", topic="old", batch=16384, seconds=1, conns=4)
         oldest = [f for p in range(PARTITIONS) for f in logs_of(s, "old", p)[:-1]]
-        if name == "moldau":
-            rows["cold MB/s"]["floor"] = rows["MB/s read from the disk"]["floor"] = disk_read_rate(oldest)
         s.load("produce", topic="new", batch=16384, seconds=seconds)
         alone = s.load("produce", topic="new", batch=16384, seconds=seconds)
         evict(oldest)
@@ -587,6 +585,8 @@ def cold():
         from_disk = (disk_read_mb(s.pid) - from_disk) / (seconds + 1)
         stop.set()
         evicter.join()
+        if name == "moldau":  # afterwards, so that both brokers begin with the same page cache
+            rows["cold MB/s"]["floor"] = rows["MB/s read from the disk"]["floor"] = disk_read_rate(oldest)
         if alone and beside:
             for k, v in zip(rows, (alone["p99_ms"], beside["p99_ms"], beside["p99_ms"] / alone["p99_ms"], read.get("mb_s"),
                                    alone["mb_s"], beside["mb_s"], from_disk)):

@@ -139,7 +139,7 @@ struct tier_entry *tier_cache_find(struct tier_cache *c, const struct tier_key *
         drop(c, e);
         return NULL;
     }
-    e->ahead = false;
+    e->ahead = e->job.ahead = false;
     e->read = !e->job.busy;
     e->used_ns = tier_now_ns(c->tiers);
     list_remove(&e->lru);

@@ -57,7 +57,7 @@ static void embedded_main(void *arg)
     struct server *sv = &b->server;
     struct os_pool *pool = os_linux_pool_new(POOL_THREADS);
     b->loop = os_linux_new(pool);
-    sv->log_files_max = (int)min_i64(os_log_files_max(), LOG_FILES_MAX);
+    sv->log_files_max = (int)min_i64(os_log_files_max(pool), LOG_FILES_MAX);
     sv->listen_early = true;
     sv->on_ready = embedded_ready_cb;
     b->rc = server_open(sv, &b->loop, 1, &b->why);

@@ -20,6 +20,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define SHARDS_MAX 64
+/* Each shard syncs a journal of its own, so the threads for that must grow with the shards. Separate pools
+ * also share no lock. */
+#define POOL_SHARDS 2
 #define POOL_THREADS 4
 
 static void complain_lines(struct strbuf *b)
@@ -161,12 +165,20 @@ static void shard_main(void *arg)
     server_end_shard(k->server, k->shard->id);
 }
 
+static int shards_wanted(const struct conf *c)
+{
+    int64_t n = conf_i64(c, CONF_MOLDAU_SHARDS);
+    if (n > SHARDS_MAX)
+        logline(LOG_WARN, "server", "moldau.shards is %lld, but at most %d shards are used", (long long)n,
+                SHARDS_MAX);
+    return (int)min_i64(n > 0 ? n : os_cpu_count(), SHARDS_MAX);
+}
+
 int server_run(struct server *sv)
 {
     struct strbuf why;
     strbuf_init(&why);
-    int64_t shards = conf_i64(&sv->conf, CONF_MOLDAU_SHARDS);
-    int n = (int)(shards > 0 ? min_i64(shards, 64) : min_i64(os_cpu_count(), 64));
+    int n = shards_wanted(&sv->conf), pools_n = (n + POOL_SHARDS - 1) / POOL_SHARDS;
     /* The signal mask and the sandbox are inherited, so they come before any thread. */
     server_prepare(sv, NULL);
     if (sandbox_enter(&sv->secure_conf, &why)) {
@@ -178,10 +190,11 @@ int server_run(struct server *sv)
     os_files_private();
     os_tune_heap();
     os_reserve_descriptors();
-    struct os_pool *pool = os_linux_pool_new(POOL_THREADS);
+    struct os_pool *pools[SHARDS_MAX / POOL_SHARDS] = {os_linux_pool_new(POOL_THREADS)};
+    for (int i = 1; i < pools_n; i++) pools[i] = os_linux_pool_beside(pools[0]);
     struct os **loops = xcalloc((size_t)n, sizeof(struct os *));
-    for (int i = 0; i < n; i++) loops[i] = os_linux_new(pool);
-    sv->log_files_max = os_log_files_max();
+    for (int i = 0; i < n; i++) loops[i] = os_linux_new(pools[i / POOL_SHARDS]);
+    sv->log_files_max = os_log_files_max(pools[0]);
     if (server_open(sv, loops, n, &why)) {
         server_complain(strbuf_cstr(&why));
         strbuf_fini(&why);
@@ -202,7 +215,7 @@ int server_run(struct server *sv)
     web_stop(web);
     free(threads);
     free(loops);
-    os_linux_pool_free(pool); /* syncs that run come to their end */
+    while (pools_n > 0) os_linux_pool_free(pools[--pools_n]); /* syncs that run come to their end */
     warnings_free(sv->brokers[0].warnings);
     sv->brokers[0].warnings = NULL;
     if (server_close(sv)) {

@@ -57,6 +57,8 @@ struct os_pool {
     int extra_n, extra_cap, extra_free;
     bool first_idle;
     bool stopping;
+    struct os_pool *first; /* possibly itself; only that one has the next three */
+    int pools_n;
     atomic_int conns_n; /* connections of all loops */
     int conns_max;
     int threads_n;

@@ -119,7 +119,7 @@ void os_listener_buffers(struct os *os, struct os_sock *listener, int64_t send_b
 }
 int os_accept(struct os *os, struct os_sock *listener, char *peer, size_t peer_n)
 {
-    struct os_pool *pool = os->pool;
+    struct os_pool *pool = os->pool->first;
     struct sockaddr_storage sa;
     socklen_t n = sizeof sa;
     if (pool->conns_n >= pool->conns_max) { /* the logs' share of files is not for connections */
@@ -223,7 +223,7 @@ int os_connect(struct os *os, struct os_sock *s, const char *address, uint16_t p
     int e = errno;
     freeaddrinfo(a);
     if (rc && fd >= 0) close(fd);
-    if (rc == 0) os->pool->conns_n++;
+    if (rc == 0) os->pool->first->conns_n++;
     errno = e;
     return rc;
 }
@@ -290,7 +290,7 @@ void os_sock_close(struct os *os, struct os_sock *s)
     if (os->visited) os->stale = true;
     forget_unheard(os, s);
     close(s->fd);
-    os->pool->conns_n--;
+    os->pool->first->conns_n--;
     s->fd = -1;
     s->in_poll = false;
 }

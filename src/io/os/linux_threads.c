@@ -126,7 +126,7 @@ static pthread_t start_thread(void *(*run)(void *), void *arg)
     }
     return t;
 }
-#define LOG_FILES_MAX 800
+#define POOL_LOG_FILES 800
 #define FILES_FOR_A_MOMENT 64
 #define CONNS_MIN 16
 
@@ -137,10 +137,19 @@ static int files_limit(void)
     return (int)r.rlim_cur;
 }
 
-int os_log_files_max(void)
+/* Further pools get files only if that takes little from the connections. */
+int os_log_files_max(const struct os_pool *first)
 {
-    int half = files_limit() / 2;
-    return half < LOG_FILES_MAX ? half : LOG_FILES_MAX;
+    int limit = files_limit();
+    return (int)max_i64(min_i64(limit / 2, POOL_LOG_FILES),
+                        min_i64(limit / 8, (int64_t)first->pools_n * POOL_LOG_FILES));
+}
+
+static void pool_join(struct os_pool *p, struct os_pool *first)
+{
+    p->first = first;
+    first->pools_n++;
+    first->conns_max = (int)max_i64(files_limit() - os_log_files_max(first) - FILES_FOR_A_MOMENT, CONNS_MIN);
 }
 
 /* Once there are threads, each doubling of the table waits for an RCU grace period, and every loop that opens
@@ -164,12 +173,17 @@ struct os_pool *os_linux_pool_new(int threads)
     p->durability.tail = &p->durability.head;
     p->rest.tail = &p->rest.head;
     p->threads_n = threads;
-    int left = files_limit() - os_log_files_max() - FILES_FOR_A_MOMENT;
-    p->conns_max = left > CONNS_MIN ? left : CONNS_MIN;
+    pool_join(p, p);
     for (int i = 0; i < threads; i++) {
         p->threads[i] = (struct os_pool_thread){.pool = p, .i = i};
         p->threads[i].t = start_thread(pool_main, &p->threads[i]);
     }
+    return p;
+}
+struct os_pool *os_linux_pool_beside(struct os_pool *first)
+{
+    struct os_pool *p = os_linux_pool_new(first->threads_n);
+    pool_join(p, first);
     return p;
 }
 void os_linux_pool_free(struct os_pool *p)

@@ -213,6 +213,9 @@ void os_flush_posts(struct os *os);
 struct os_pool;
 /* At least two: the first does nothing but what durability waits for. */
 struct os_pool *os_linux_pool_new(int threads);
+/* A further pool of the same size for other loops, which counts its connections with the first. Call it
+ * before any loop runs, and free the first pool last. */
+struct os_pool *os_linux_pool_beside(struct os_pool *first);
 void os_linux_pool_free(struct os_pool *p);
 struct os *os_linux_new(struct os_pool *pool);
 void os_linux_free(struct os *os);
@@ -234,8 +237,8 @@ struct os_thread *os_thread_start_masked(void (*run)(void *arg), void *arg);
 void os_thread_join(struct os_thread *t);
 int os_cpu_count(void);
 /* So many files the logs may keep open; the rest of the process's limit is for connections, and some for what
- * is open for a moment. */
-int os_log_files_max(void);
+ * is open for a moment. It grows with the number of pools. */
+int os_log_files_max(const struct os_pool *first);
 /* Enlarges the kernel's table of open files. Call it before the first thread starts. */
 void os_reserve_descriptors(void);
 int64_t os_resident_bytes(void);

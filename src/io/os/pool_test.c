@@ -3,6 +3,7 @@
 #include "os/os.h"
 
 #include <semaphore.h>
+#include <sys/resource.h>
 
 TEST_MAIN
 
@@ -50,4 +51,26 @@ TEST(a_sync_does_not_wait_for_reads)
     CHECK_INT(n, READS + 1);
     os_linux_free(os);
     os_linux_pool_free(pool);
+}
+
+static int log_files_with(rlim_t limit, int pools_n)
+{
+    struct rlimit was;
+    struct os_pool *pools[2] = {os_linux_pool_new(2)};
+    if (pools_n > 1) pools[1] = os_linux_pool_beside(pools[0]);
+    bool set =
+        !getrlimit(RLIMIT_NOFILE, &was) && !setrlimit(RLIMIT_NOFILE, &(struct rlimit){limit, was.rlim_max});
+    int files = set ? os_log_files_max(pools[0]) : -1;
+    if (set) setrlimit(RLIMIT_NOFILE, &was);
+    while (pools_n > 0) os_linux_pool_free(pools[--pools_n]);
+    return files;
+}
+
+TEST(further_pools_get_files_only_under_a_high_limit)
+{
+    CHECK_INT(log_files_with(1024, 2), 512);
+    CHECK_INT(log_files_with(4096, 2), 800);
+    CHECK_INT(log_files_with(8000, 2), 1000);
+    CHECK_INT(log_files_with(16000, 2), 1600);
+    CHECK_INT(log_files_with(16000, 1), 800);
 }

@@ -286,6 +286,18 @@ static bool tail_batch(void *arg, const uint8_t *batch, const struct batch_head 
     return o->scan_cb && h->last_offset >= o->replay_from && o->scan_cb(o->scan_arg, batch, h, aborted);
 }
 
+/* A segment that is going to be read is opened first, which saves a lookup of its name. */
+static int load_size(struct log_seg *s, bool to_be_read)
+{
+    char path[LOG_PATH_MAX];
+    struct os_stat st;
+    if (!to_be_read) log_path(s->log, s->base_offset, "log", path, sizeof path);
+    int rc = to_be_read ? log_seg_open(s) : os_stat(s->os, path, &st);
+    if (rc == 0 && to_be_read) rc = os_fstat(s->os, s->fd, &st);
+    if (rc == 0) s->size = st.size;
+    return rc;
+}
+
 /* Reads one segment (unclean: verifies and rebuilds). *stop says that later segments must go. */
 static int open_seg(struct log *l, int i, bool verify, bool has_txns, struct log_open_opts *o, int64_t *next,
                     bool *stop)
@@ -293,13 +305,9 @@ static int open_seg(struct log *l, int i, bool verify, bool has_txns, struct log
     struct log_seg *s = l->segs[i];
     bool last = i == l->segs_n - 1, damaged = false;
     const char *why = NULL;
-    char path[LOG_PATH_MAX];
-    struct os_stat st;
     int64_t end = 0;
-    log_path(l, s->base_offset, "log", path, sizeof path);
-    int rc = os_stat(l->os, path, &st);
+    int rc = load_size(s, last);
     if (rc) return rc;
-    s->size = st.size;
     if (!verify && (rc = log_index_load(s, &damaged)) != 0) return rc;
     if ((!verify || !o->scan_cb) && (rc = load_txns(s, has_txns, o, INT64_MAX, &damaged)) != 0) return rc;
     if (!verify && !damaged && !last && o->replay_from >= l->segs[i + 1]->base_offset) return 0;

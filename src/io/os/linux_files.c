@@ -45,6 +45,13 @@ const char *os_why(void)
     return strerror(errno);
 }
 
+/* The first read after each write would otherwise update the inode, and could wait for the file system's
+ * journal. Only a file's owner may ask for this. */
+static int open_without_atime(const char *path, int flags)
+{
+    int fd = open(path, flags | O_NOATIME);
+    return fd < 0 && errno == EPERM ? open(path, flags) : fd;
+}
 int os_open(struct os *os, const char *path, int flags)
 {
     (void)os;
@@ -54,7 +61,7 @@ int os_open(struct os *os, const char *path, int flags)
     if (flags & OS_EXCL) f |= O_EXCL;
     if (flags & OS_TRUNCATE) f |= O_TRUNC;
     if (flags & OS_APPEND) f |= O_APPEND;
-    int fd = open(path, f, 0644);
+    int fd = flags & OS_CREATE ? open(path, f, 0644) : open_without_atime(path, f);
     return fd < 0 ? err_of(errno) : fd;
 }
 void os_close(struct os *os, int fd)
@@ -265,8 +272,13 @@ int os_sync_tree(struct os *os, const char *path)
 int os_list_dir(struct os *os, const char *path, os_dir_cb *cb, void *arg)
 {
     (void)os;
-    DIR *d = opendir(path);
-    if (!d) return err_of(errno);
+    int fd = open_without_atime(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return err_of(errno);
+    DIR *d = fdopendir(fd);
+    if (!d) {
+        close(fd);
+        return err_of(errno);
+    }
     int rc = 0;
     for (struct dirent *e; rc == 0 && (errno = 0, e = readdir(d)) != NULL;) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;

@@ -301,6 +301,12 @@ ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off)
     if (world_chance(world.faults.cold_read)) return err(ERR_BUSY);
     return os_pread(os, fd, p, n, off);
 }
+int os_cache_range(struct os *os, int fd, int64_t off, int64_t bytes)
+{
+    uint8_t byte;
+    ASSERT(off >= 0 && bytes > 0);
+    return (int)min_i64(os_pread(os, fd, &byte, 1, off), 0);
+}
 ssize_t os_pread_direct(struct os *os, int fd, void *p, size_t n, int64_t off)
 {
     memset((uint8_t *)p + n, 0xdb, OS_DIRECT_SLACK_BYTES);

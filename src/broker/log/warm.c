@@ -43,12 +43,8 @@ static void warm_run(struct os_job *j)
     struct log_warm *w = CONTAINER_OF(j, struct log_warm, job);
     int fd = w->seg ? w->seg->fd : os_open(w->os, w->path, OS_READ);
     if (fd < 0) return; /* removed meanwhile, or out of files: the next try says so */
-    void *scratch = xmalloc(WARM_BYTES);
-    ssize_t r = 1;
-    for (int64_t at = 0; r > 0 && at < max_i64(w->n, 1); at += WARM_BYTES)
-        r = os_pread(w->os, fd, scratch, WARM_BYTES, w->pos + at);
-    if (r < 0) w->tries = INT16_MAX; /* the look-up meets the error itself */
-    free(scratch);
+    if (os_cache_range(w->os, fd, w->pos, max_i64(w->n, WARM_BYTES)))
+        w->tries = INT16_MAX; /* the look-up meets the error itself */
     if (!w->seg) os_close(w->os, fd);
 }
 

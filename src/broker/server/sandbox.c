@@ -116,6 +116,7 @@ static void add_system(struct reach *r)
         "/dev/urandom", "/run/systemd/resolve", /* where /etc/resolv.conf leads */
         "/run/resolvconf"};
     for (size_t i = 0; i < NELEMS(parts); i++) add(r, slice_cstr(parts[i]), false);
+    add(r, slice_cstr(OS_NULL_DEVICE), true);
     const char *libraries = getenv("LD_LIBRARY_PATH");
     while (libraries && *libraries) {
         size_t n = strcspn(libraries, ":");

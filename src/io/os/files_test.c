@@ -1,8 +1,9 @@
-/* Reads past the page cache give the same bytes as ordinary ones. */
+/* Reading past the page cache and into it. */
 #include "base/prng.h"
 #include "base/test.h"
 #include "os/os.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 
 TEST_MAIN
@@ -30,4 +31,21 @@ TEST(a_direct_read_takes_any_range_and_address)
     }
     CHECK_INT(os_pread(NULL, fd, bytes + 1, 7, 3), 7);
     os_close(NULL, fd);
+}
+
+TEST(a_cached_range_is_read_without_waiting)
+{
+    static uint8_t bytes[4 << 20];
+    char path[] = "/tmp/moldau-files-test-XXXXXX";
+    int fd = mkstemp(path), unreadable = open(path, O_WRONLY);
+    CHECK(fd >= 0 && os_unlink(NULL, path) == 0 && os_pwrite(NULL, fd, bytes, sizeof bytes, 0) == 0);
+    for (int64_t n = 3; n < (int64_t)sizeof bytes; n *= 100) {
+        int64_t off = (int64_t)sizeof bytes - n;
+        CHECK_INT(os_settle(NULL, fd), 0);
+        CHECK_INT(os_cache_range(NULL, fd, off, 2 * n), 0);
+        CHECK_INT(os_pread_cached(NULL, fd, bytes, (size_t)n, off), n);
+        CHECK_INT(os_cache_range(NULL, unreadable, off, n), ERR_IO);
+    }
+    os_close(NULL, fd);
+    os_close(NULL, unreadable);
 }

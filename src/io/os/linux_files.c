@@ -95,6 +95,22 @@ ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off)
     if (errno == EOPNOTSUPP || errno == ENOSYS || errno == EPERM) return os_pread(os, fd, p, n, off);
     return err_of(errno);
 }
+/* Sending to the null device copies nothing. Whatever that leaves is read, which also names any error. */
+int os_cache_range(struct os *os, int fd, int64_t off, int64_t bytes)
+{
+    uint8_t scratch[16384];
+    off_t at = off, end = off + bytes;
+    int null_fd = bytes > (int64_t)sizeof scratch ? open(OS_NULL_DEVICE, O_WRONLY | O_CLOEXEC) : -1;
+    if (null_fd >= 0) {
+        (void)!sendfile(null_fd, fd, &at, (size_t)bytes);
+        close(null_fd);
+    }
+    for (ssize_t r = 1; r > 0 && at < end; at += r) {
+        r = os_pread(os, fd, scratch, min_size(sizeof scratch, (size_t)(end - at)), at);
+        if (r < 0) return (int)r;
+    }
+    return 0;
+}
 ssize_t os_pread_direct(struct os *os, int fd, void *p, size_t n, int64_t off)
 {
     const size_t block = OS_DIRECT_SLACK_BYTES / 3, before = (size_t)off % block;

@@ -50,6 +50,10 @@ void os_close(struct os *os, int fd);
 ssize_t os_pread(struct os *os, int fd, void *p, size_t n, int64_t off) MUST_USE;
 /* Like os_pread, but gives ERR_BUSY instead of waiting for a disk. */
 ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off) MUST_USE;
+/* Brings a range into the page cache, if possible without copying it. It may reach past the end of the file.
+ * Blocks. A sandbox should let it write to OS_NULL_DEVICE. */
+#define OS_NULL_DEVICE "/dev/null"
+int os_cache_range(struct os *os, int fd, int64_t off, int64_t bytes) MUST_USE;
 /* Like os_pread, but past the page cache if possible, for bytes that are not read again. It overwrites up to
  * OS_DIRECT_SLACK_BYTES behind p + n. Nobody else may use fd meanwhile. */
 #define OS_DIRECT_SLACK_BYTES ((size_t)3 * 4096)

@@ -46,19 +46,19 @@ static void on_release(struct os_msg *m, void *owner)
     free(rel);
 }
 
-static void give_back(struct req *r)
+static void give_back(struct fetch *f)
 {
-    struct fetch *f = r->cleanup_arg;
-    struct shard *home = r->net->shard;
+    struct shard *home = f->r->net->shard;
     for (int s = 0; s < home->n; s++) {
-        struct release *rel = NULL;
-        for (int i = 0; f->shards[s].used && i < f->parts_n; i++) {
-            struct fetch_part *x = &f->parts[i];
-            if (x->shard != s || !x->range.seg) continue;
-            if (!rel) rel = xcalloc(1, sizeof *rel + (size_t)f->parts_n * sizeof rel->segs[0]);
+        struct fetch_shard *fs = &f->shards[s];
+        if (!fs->found.files_n) continue;
+        struct release *rel = xcalloc(1, sizeof *rel + (size_t)fs->found.files_n * sizeof rel->segs[0]);
+        for (struct fetch_part *x = fs->parts; rel->n < fs->found.files_n; x++) {
+            if (!x->range.seg) continue;
             rel->segs[rel->n++] = x->range.seg;
+            x->range = (struct log_range){0};
         }
-        if (!rel) continue;
+        fs->found.files_n = 0;
         rel->msg.run = on_release;
         shard_send(home, s, &rel->msg);
     }
@@ -66,8 +66,9 @@ static void give_back(struct req *r)
 
 static void fetch_free(struct req *r)
 {
-    give_back(r);
-    buf_put(((struct fetch *)r->cleanup_arg)->parts_memory);
+    struct fetch *f = r->cleanup_arg;
+    give_back(f);
+    buf_put(f->parts_memory);
 }
 
 static void free_copies(struct fetch *f)
@@ -116,8 +117,9 @@ static bool belongs(struct fetch *f, struct fetch_want *w, int64_t bytes)
 {
     const struct fetch_part *x = w->part;
     if (!f->session || (x && x->err == 0 && x->nearer >= 0)) return true;
-    return fetch_session_changed(w, x ? x->err : w->err, x ? x->high_watermark : -1, x ? x->log_start : -1,
-                                 bytes > 0, x && x->diverging.epoch != -1, f->incremental);
+    return fetch_session_changed(f->session, w, x ? x->err : w->err, x ? x->high_watermark : -1,
+                                 x ? x->log_start : -1, bytes > 0, x && x->diverging.epoch != -1,
+                                 f->incremental);
 }
 
 /* How much of what was read for w the answer has room for; called in their order, with what is left of
@@ -136,12 +138,12 @@ static void fetch_count(const struct fetch *f, const struct fetch_want *w, int64
 {
     const struct fetch_part *x = w->part;
     struct broker *b = req_broker(f->r);
-    int64_t *counts = traffic_of(b->traffic, &b->image, x->topic_id);
+    int64_t *counts = traffic_of(b->traffic, &b->image, w->topic_id);
     counts[TRAFFIC_FETCHES]++;
     counts[TRAFFIC_FAILED_FETCHES] += traffic_is_failure(x->err);
     if (f->replica >= 0) b->traffic->replication_bytes_out += bytes;
     else if (bytes) {
-        traffic_add(b->traffic, &b->image, x->topic_id, w->index,
+        traffic_add(b->traffic, &b->image, w->topic_id, w->index,
                     (struct partition_traffic){.bytes_out = bytes});
         activity_add(b->activity, f->client, 0, 0, bytes);
     }
@@ -152,8 +154,9 @@ static void fill(struct fetch *f, struct kp_fetch_response *out)
 {
     struct req *r = f->r;
     out->session_id = f->session_id;
-    out->responses = arena_zalloc(&r->arena, (size_t)f->wants_n, sizeof *out->responses);
-    struct kp_fetch_response_partition_data *pd = arena_zalloc(&r->arena, (size_t)f->wants_n, sizeof *pd);
+    /* Not cleared: an incremental response uses few of them. */
+    out->responses = arena_alloc(&r->arena, (size_t)f->wants_n * sizeof *out->responses);
+    struct kp_fetch_response_partition_data *pd = arena_alloc(&r->arena, (size_t)f->wants_n * sizeof *pd);
     int64_t left = f->max_bytes;
     bool first = true;
     for (int i = 0; i < f->wants_n; i++) {
@@ -167,16 +170,15 @@ static void fill(struct fetch *f, struct kp_fetch_response *out)
             t && (r->version >= 13 ? uuid_eq(t->topic_id, w->topic_id) : slice_eq(t->topic, w->topic));
         if (!same) {
             t = &out->responses[out->responses_n++];
-            t->topic = w->topic;
-            t->topic_id = w->topic_id;
-            t->partitions = pd;
+            *t = (struct kp_fetch_response_fetchable_topic){
+                .topic = w->topic, .topic_id = w->topic_id, .partitions = pd};
         }
         t->partitions_n++;
         tell_part(f, w, bytes, pd);
         bool moved =
             pd->error_code == KERR_NOT_LEADER_OR_FOLLOWER || pd->error_code == KERR_FENCED_LEADER_EPOCH;
         if (moved && w->part && r->version >= LEADERS_TOLD)
-            PUT_LED_BY(r, image_topic_by_id(&req_broker(r)->image, w->part->topic_id), w->index, pd, out);
+            PUT_LED_BY(r, image_topic_by_id(&req_broker(r)->image, w->topic_id), w->index, pd, out);
         pd++;
     }
 }
@@ -201,7 +203,7 @@ static void tell(struct fetch *f, bool held)
     free_copies(f);
     if (unmade) fetch_session_unmake(req_broker(r), f->session);
     else if (f->session) fetch_session_done(req_broker(r), f->session);
-    for (int i = 0; i < f->parts_n; i++) aborted_txns_fini(&f->parts[i].aborted);
+    for (int i = 0; f->committed && i < f->parts_n; i++) aborted_txns_fini(&f->parts[i].aborted);
     req_reply(r);
 }
 
@@ -241,7 +243,7 @@ static void wait_more(struct fetch *f)
     f->r->cancel_arg = f;
     timer_set(home, &f->timer, f->wake_ns);
     for (int s = 0; s < home->n; s++) {
-        if (!f->shards[s].used) continue;
+        if (!f->shards[s].parts_n) continue;
         f->shards[s].watch.run = fetch_on_watch;
         shard_send(home, s, &f->shards[s].watch);
     }
@@ -253,14 +255,11 @@ static bool enough(struct fetch *f)
     bool pending = false;
     if (f->r->conn->closing || f->wants_n == 0) return true;
     if (f->parts_n < f->wants_n) return true; /* there are errors to tell */
-    for (int i = 0; i < f->parts_n; i++) {
-        const struct fetch_part *x = &f->parts[i];
-        total += x->range.bytes;
-        /* A changed log start or high watermark is news for an incremental session only with data: as Kafka,
-         * wait. */
-        if (x->err || x->diverging.epoch != -1 || x->nearer >= 0) return true;
-        if (x->remote && x->range.bytes) return true; /* no append would add to it */
-        pending |= x->pending;
+    for (int s = 0; s < f->r->net->shard->n; s++) {
+        const struct fetch_found *found = &f->shards[s].found;
+        if (found->urgent) return true;
+        total += found->bytes;
+        pending |= found->pending;
     }
     f->share = (f->min_bytes - total + f->parts_n - 1) / f->parts_n;
     int64_t now = os_mono_ns(f->r->net->shard->os);
@@ -273,16 +272,15 @@ static bool enough(struct fetch *f)
 static void all_read(struct fetch *f)
 {
     f->state = DRAINING;
-    for (int i = 0; i < f->parts_n; i++)
-        if (f->parts[i].notify_out) return; /* the last of them comes back here */
+    for (int s = 0; s < f->r->net->shard->n; s++)
+        if (f->shards[s].notify_out) return; /* the last of them comes back here */
     if (enough(f)) {
         answer(f);
         return;
     }
     /* Not enough: hold no files while waiting. */
-    give_back(&(struct req){.net = f->r->net, .cleanup_arg = f});
+    give_back(f);
     free_copies(f);
-    for (int i = 0; i < f->parts_n; i++) f->parts[i].range = (struct log_range){0};
     wait_more(f);
 }
 
@@ -300,7 +298,7 @@ static void read_all(struct fetch *f)
     f->state = READING;
     f->waiting = 1;
     for (int s = 0; s < home->n; s++) {
-        if (!f->shards[s].used) continue;
+        if (!f->shards[s].parts_n) continue;
         f->waiting++;
         f->shards[s].read.run = fetch_on_read;
         f->shards[s].read.apart = false;
@@ -312,10 +310,10 @@ static void read_all(struct fetch *f)
 static void on_fired(struct os_msg *m, void *owner)
 {
     (void)owner;
-    struct fetch_part *x = CONTAINER_OF(m, struct fetch_part, notify);
-    struct fetch *f = x->fetch;
-    ASSERT(x->magic == FETCH_MAGIC && f->magic == FETCH_MAGIC && x->notify_out);
-    x->notify_out = false;
+    struct fetch_shard *fs = CONTAINER_OF(m, struct fetch_shard, notify);
+    struct fetch *f = fs->fetch;
+    ASSERT(f->magic == FETCH_MAGIC && fs->notify_out);
+    fs->notify_out = false;
     if (f->state == WATCHING) read_all(f);
     else if (f->state == DRAINING) all_read(f);
 }
@@ -366,11 +364,34 @@ static void fetch_alloc_parts(struct fetch *f, size_t n)
 {
     size_t bytes = n * sizeof *f->parts;
     if (bytes < BUF_POOL_MIN / 2) {
-        f->parts = arena_zalloc(&f->r->arena, n, sizeof *f->parts);
+        f->parts = arena_alloc(&f->r->arena, bytes);
         return;
     }
     f->parts_memory = buf_pool_new(&f->r->net->bufs, bytes);
-    f->parts = memset(f->parts_memory->data, 0, bytes);
+    f->parts = (void *)f->parts_memory->data;
+}
+
+/* Gives each shard its stretch of the parts, whose length has been counted. */
+static void deal_parts(struct fetch *f)
+{
+    const struct fetch_want **wants =
+        arena_alloc(&f->r->arena, (size_t)f->parts_n * sizeof(struct fetch_want *));
+    fetch_alloc_parts(f, (size_t)f->parts_n);
+    for (int s = 0, at = 0; at < f->parts_n; s++) {
+        struct fetch_shard *fs = &f->shards[s];
+        fs->fetch = f;
+        fs->parts = f->parts + at;
+        fs->wants = wants + at;
+        at += fs->parts_n;
+        f->shards_used += fs->parts_n > 0;
+    }
+    for (int i = 0; i < f->wants_n; i++) {
+        struct fetch_want *w = &f->wants[i];
+        if (w->err) continue;
+        struct fetch_shard *fs = &f->shards[w->shard];
+        w->part = &fs->parts[fs->at];
+        fs->wants[fs->at++] = w;
+    }
 }
 
 /* Which of the wants exist, and where. Their order is that of the answer. */
@@ -378,7 +399,7 @@ static void find_parts(struct fetch *f)
 {
     struct req *r = f->r;
     struct broker *b = req_broker(r);
-    int n = 0;
+    f->shards = arena_zalloc(&r->arena, (size_t)b->shard->n, sizeof *f->shards);
     const struct image_topic *asked = NULL; /* the last one, and what it said */
     bool may = false;
     for (int i = 0; i < f->wants_n; i++) {
@@ -400,28 +421,17 @@ static void find_parts(struct fetch *f)
         if (!may) w->err = ERR_TOPIC_AUTHORIZATION_FAILED;
         else if (!t) w->err = r->version >= 13 ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
         else if (w->index < 0 || w->index >= t->parts_n) w->err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
-        else w->topic_id = t->id;
-        n += w->err == 0;
+        else {
+            w->topic_id = t->id;
+            w->shard = broker_part_shard(b, t->id, w->index);
+            f->shards[w->shard].parts_n++;
+            f->parts_n++;
+        }
         f->room -= REPLY_PART_BYTES + (int64_t)w->topic.n;
     }
-    fetch_alloc_parts(f, (size_t)n);
-    f->shards = arena_zalloc(&r->arena, (size_t)b->shard->n, sizeof *f->shards);
-    for (int i = 0; i < f->wants_n; i++) {
-        struct fetch_want *w = &f->wants[i];
-        if (w->err) continue;
-        struct fetch_part *x = w->part = &f->parts[f->parts_n++];
-        x->magic = FETCH_MAGIC;
-        x->want = w;
-        x->fetch = f;
-        x->topic_id = w->topic_id;
-        x->shard = broker_part_shard(b, x->topic_id, w->index);
-        f->shards_used += !f->shards[x->shard].used;
-        f->shards[x->shard].used = true;
-        f->shards[x->shard].fetch = f;
-    }
+    deal_parts(f);
 }
 
-/* in goes with this call. */
 /* Consumers are sent to replicas in their own rack (KIP-392). */
 static bool near_ones_serve(const struct conf *c)
 {
@@ -434,6 +444,7 @@ static int32_t fetch_replica_id(const struct req *r, const struct kp_fetch_reque
     return r->version >= 15 ? in->replica_state.replica_id : in->replica_id;
 }
 
+/* in goes with this call. */
 static void begin(struct req *r, const struct kp_fetch_request *in, struct fetch_session *session)
 {
     struct broker *b = req_broker(r);

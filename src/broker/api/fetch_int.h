@@ -11,49 +11,51 @@
 #define FETCH_MAGIC 0x46455443u
 
 struct fetch;
-/* A partition that exists. While READ or WATCH is on its way it belongs to the shard of the partition. */
+struct fetch_shard;
+/* A partition that exists. Its shard fills it in, and owns it while READ or WATCH is on its way. */
 struct fetch_part {
-    uint32_t magic;
-    struct fetch_want *want;
-    struct fetch *fetch;
-    struct uuid topic_id;
-    int shard;
+    /* What a response says of every partition comes first, since another core reads it. */
     int err;
-    int64_t high_watermark, last_stable, log_start;
-    int64_t seen;           /* what a watch is for: more than this, */
-    struct log_place after; /* and so much behind this */
     int32_t nearer; /* a replica in the consumer's rack, from which it shall read; -1: it reads here */
-    int32_t leader_epoch;
+    int64_t high_watermark, last_stable, log_start;
     struct kp_fetch_response_epoch_end_offset diverging; /* epoch -1: it does not */
     struct log_range range; /* bytes > 0: it has records. They are in `copy`, or else in seg */
-    const uint8_t *copy;
     struct aborted_txns
         aborted; /* of the range, for readers of committed records; made there, freed at home */
+    const uint8_t *copy;
     struct req_file file;
-    struct part_watch watch;
+    const struct fetch_want *want;
+    struct fetch_shard *owner;
+    struct part_watch watch; /* for anything beyond what the last READ saw */
     bool watching;
-    bool remote;       /* its offset is in tiered storage */
-    bool pending;      /* and is being downloaded */
-    uint32_t arrivals; /* of the partition, at that READ */
+    bool remote;    /* its offset is in tiered storage */
+    bool pending;   /* and is being downloaded */
     bool unchanged; /* nothing has come since the last READ, whose results still hold */
-    struct os_msg notify;
-    bool notify_out; /* on its way home */
 };
+/* A shard's share of a fetch. No shard looks at the partitions of another. */
 struct fetch_shard {
-    struct os_msg read, watch;
+    struct fetch *fetch;
+    const struct fetch_want **wants; /* in the order of the response */
+    struct fetch_part *parts;        /* one for each; the first READ initializes them */
+    int parts_n;
+    struct shard *shard; /* NULL before that READ */
+    struct os_msg read, watch, notify;
+    bool notified;   /* since the last WATCH */
+    bool notify_out; /* on its way home */
     struct log_warm lookup;
     struct os_job warm; /* brings cold ranges into the page cache, so that sendfile does not wait in a loop */
-    struct os *os;
-    struct shard *shard;
-    char why[96]; /* the last read of warm that failed */
-    uint8_t *copies; /* of small ranges; made on that shard, freed at home */
-    struct fetch *fetch;
-    bool used;
-    int id;
+    char why[96];       /* the last read of warm that failed */
+    uint8_t *copies;    /* of small ranges; made on that shard, freed at home */
     /* READ under way: the next partition, what may still be taken, and whether nobody has taken yet. */
     int at;
     int64_t budget;
     bool first;
+    struct fetch_found {
+        int64_t bytes;
+        int files_n;  /* ranges that hold a segment */
+        bool urgent;  /* something is to be told at once */
+        bool pending; /* something is being downloaded */
+    } found;          /* by the last READ */
 };
 struct fetch {
     uint32_t magic;
@@ -93,7 +95,7 @@ struct fetch {
 };
 
 /* Messages to the shard of partitions. READ takes back the watches and fills range, err and the offsets;
- * read_done runs at home. WATCH makes every partition of that shard tell, by fired, that it has got its share
+ * read_done runs at home. After WATCH the shard tells once, by fired, that a partition has got its share
  * of what READ lacked. */
 void fetch_on_read(struct os_msg *m, void *owner);
 void fetch_on_watch(struct os_msg *m, void *owner);

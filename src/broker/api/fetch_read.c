@@ -92,9 +92,9 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
     x->high_watermark = x->last_stable = x->log_start = -1;
     x->nearer = -1;
     x->remote = x->pending = false;
-    x->err =
-        hosted_part(b, x->topic_id, x->want->index, x->want->leader_epoch < 0 ? -1 : x->want->leader_epoch,
-                    f->replica >= 0 || f->r->version < FETCH_FROM_FOLLOWERS, &p);
+    x->err = hosted_part(b, x->want->topic_id, x->want->index,
+                         x->want->leader_epoch < 0 ? -1 : x->want->leader_epoch,
+                         f->replica >= 0 || f->r->version < FETCH_FROM_FOLLOWERS, &p);
     if (x->err) return;
     x->err = f->replica < 0 && p->cfg.hidden ? ERR_REPLICA_NOT_AVAILABLE : check_last_epoch(x, p);
     if (x->err == 0 && f->replica >= 0 && x->diverging.epoch == -1 && must_skip(b, p, f, x->want)) {
@@ -102,7 +102,8 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
         p->home->remote->await_follower(p);
     }
     if (x->err) return;
-    if (x->diverging.epoch == -1 && !held_back(b, p, f->replica)) {
+    bool caught_up = x->want->offset == log_end_offset(p->log); /* as most partitions of a fetch are */
+    if (!caught_up && x->diverging.epoch == -1 && !held_back(b, p, f->replica)) {
         int64_t max = min_i64(x->want->max_bytes, fs->budget);
         const struct part_read read = {.offset = x->want->offset,
                                        .isolation = f->replica >= 0 ? PART_READ_REPLICA
@@ -120,7 +121,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
         }
         x->remote = part_is_remote(p, read.offset);
         x->pending = x->err == PART_PENDING;
-        x->arrivals = p->arrivals;
+        x->watch.arrivals = p->arrivals;
         if (x->pending) x->err = 0;
         if (x->err && x->err != ERR_OFFSET_OUT_OF_RANGE) x->err = ERR_KAFKA_STORAGE_ERROR;
         if (x->err == 0 && x->range.seg && max < 0)
@@ -138,9 +139,12 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
         return;
     }
     x->high_watermark = p->high_watermark;
-    x->after = f->min_bytes > 1 ? log_place_after(p->log, x->want->offset, &x->range) : (struct log_place){-1, 0};
-    x->seen = f->replica >= 0 ? log_flushed_offset(p->log) : p->high_watermark;
-    x->leader_epoch = p->leader_epoch;
+    x->watch.place =
+        f->min_bytes > 1 ? log_place_after(p->log, x->want->offset, &x->range) : (struct log_place){-1, 0};
+    x->watch.offset = x->pending        ? INT64_MAX
+                      : f->replica >= 0 ? log_flushed_offset(p->log)
+                                        : p->high_watermark;
+    x->watch.leader_epoch = p->leader_epoch;
     x->last_stable = part_last_stable_offset(p);
     x->log_start = log_start_offset(p->log);
     /* A consumer at its end would wait here for ever, while others write to another leader. */
@@ -161,22 +165,21 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
 #define COPY_RANGE_BYTES_MAX ((int64_t)32 << 10)
 #define COPY_FETCH_BYTES_MAX ((int64_t)128 << 10)
 
-static bool range_is_small(const struct fetch_part *x, const struct shard *s, int64_t room)
+static bool range_is_small(const struct fetch_part *x, int64_t room)
 {
-    return x->shard == s->id && x->range.seg && x->range.bytes <= min_i64(room, COPY_RANGE_BYTES_MAX);
+    return x->range.seg && x->range.bytes <= min_i64(room, COPY_RANGE_BYTES_MAX);
 }
 
 static void copy_small_ranges(struct fetch_shard *fs, struct shard *s)
 {
-    struct fetch *f = fs->fetch;
-    int64_t room = COPY_FETCH_BYTES_MAX / f->shards_used, total = 0;
-    for (int i = 0; i < f->parts_n; i++)
-        if (range_is_small(&f->parts[i], s, room - total)) total += f->parts[i].range.bytes;
+    int64_t room = COPY_FETCH_BYTES_MAX / fs->fetch->shards_used, total = 0;
+    for (int i = 0; i < fs->parts_n; i++)
+        if (range_is_small(&fs->parts[i], room - total)) total += fs->parts[i].range.bytes;
     if (!total) return;
     uint8_t *to = fs->copies = xmalloc((size_t)total);
-    for (int i = 0; i < f->parts_n; i++) {
-        struct fetch_part *x = &f->parts[i];
-        if (!range_is_small(x, s, total)) continue;
+    for (int i = 0; i < fs->parts_n && total; i++) {
+        struct fetch_part *x = &fs->parts[i];
+        if (!range_is_small(x, total)) continue;
         if (os_pread_cached(s->os, x->range.seg->fd, to, (size_t)x->range.bytes, x->range.pos) != x->range.bytes)
             continue;
         log_seg_put(x->range.seg);
@@ -187,7 +190,7 @@ static void copy_small_ranges(struct fetch_shard *fs, struct shard *s)
     }
 }
 
-#define WARM_STEP ((size_t)64 * 1024)
+#define PROBE_STEP_BYTES ((int64_t)256 << 10)
 
 /* Or refused: then the pool meets the error, and the answer tells it. A byte at each step tells; the kernel
  * reads ahead, so a gap between two cached steps is rare and only slow.
@@ -195,7 +198,7 @@ static void copy_small_ranges(struct fetch_shard *fs, struct shard *s)
 static bool is_cold(struct os *os, const struct log_range *r)
 {
     uint8_t c;
-    for (int64_t at = 0; at < r->bytes; at += 4 * (int64_t)WARM_STEP)
+    for (int64_t at = 0; at < r->bytes; at += PROBE_STEP_BYTES)
         if (os_pread_cached(os, r->seg->fd, &c, 1, r->pos + at) < 0) return true;
     return os_pread_cached(os, r->seg->fd, &c, 1, r->pos + r->bytes - 1) < 0;
 }
@@ -203,53 +206,84 @@ static bool is_cold(struct os *os, const struct log_range *r)
 static void warm_run(struct os_job *j)
 {
     struct fetch_shard *fs = CONTAINER_OF(j, struct fetch_shard, warm);
-    struct fetch *f = fs->fetch;
-    uint8_t *scratch = xmalloc(WARM_STEP);
-    for (int i = 0; i < f->parts_n; i++) {
-        struct fetch_part *x = &f->parts[i];
-        if (x->shard != fs->id || !x->range.seg) continue;
-        for (int64_t at = 0; at < x->range.bytes; at += (int64_t)WARM_STEP)
-            if (os_pread(fs->os, x->range.seg->fd, scratch,
-                         (size_t)min_i64((int64_t)WARM_STEP, x->range.bytes - at),
-                         x->range.pos + at) < 0) { /* told in the answer instead of a broken connection */
-                x->err = ERR_KAFKA_STORAGE_ERROR;
-                snprintf(fs->why, sizeof fs->why, "%s", os_why());
-            }
+    for (int i = 0; i < fs->parts_n; i++) {
+        struct fetch_part *x = &fs->parts[i];
+        if (!x->range.seg ||
+            os_cache_range(fs->shard->os, x->range.seg->fd, x->range.pos, x->range.bytes) == 0)
+            continue;
+        x->err = ERR_KAFKA_STORAGE_ERROR; /* told in the answer instead of a broken connection */
+        snprintf(fs->why, sizeof fs->why, "%s", os_why());
     }
-    free(scratch);
+}
+
+static struct fetch_found sum_up(const struct fetch_shard *fs)
+{
+    struct fetch_found found = {0};
+    for (int i = 0; i < fs->parts_n; i++) {
+        const struct fetch_part *x = &fs->parts[i];
+        found.bytes += x->range.bytes;
+        found.files_n += x->range.seg != NULL;
+        /* As in Kafka, a changed log start or high watermark is told only along with records. No append would
+         * add to remote records. */
+        found.urgent |= x->err || x->diverging.epoch != -1 || x->nearer >= 0 || (x->remote && x->range.bytes);
+        found.pending |= x->pending;
+    }
+    return found;
 }
 
 static void send_home(struct fetch_shard *fs, struct shard *s)
 {
+    fs->found = sum_up(fs);
     fs->read.run = fs->fetch->read_done;
     /* Sending that much in a visit would leave one core idle, and this shard's clients waiting. */
-    fs->read.apart = fs->fetch->max_bytes - fs->budget >= NET_BULK_BYTES;
+    fs->read.apart = fs->found.bytes >= NET_BULK_BYTES;
     shard_send(s, fs->fetch->r->net->shard->id, &fs->read);
+}
+
+static struct part *part_of(const struct fetch_part *x)
+{
+    return parts_find(&x->owner->shard->broker->parts, x->want->topic_id, x->want->index);
 }
 
 static void warm_done(struct os_job *j, void *owner)
 {
     struct fetch_shard *fs = CONTAINER_OF(j, struct fetch_shard, warm);
-    struct fetch *f = fs->fetch;
-    for (int i = 0; i < f->parts_n; i++) {
-        struct fetch_part *x = &f->parts[i];
-        if (x->shard != fs->id || !x->range.seg) continue;
-        struct part *p = parts_find(&fs->shard->broker->parts, x->topic_id, x->want->index);
+    for (int i = 0; i < fs->parts_n; i++) {
+        struct fetch_part *x = &fs->parts[i];
+        if (!x->range.seg) continue;
+        struct part *p = part_of(x);
         if (p) part_note_read(p, x->err ? ERR_IO : 0, fs->why);
         if (x->err) drop_range(x);
     }
     send_home(fs, owner);
 }
 
-static void take_back_watches(struct fetch *f, const struct shard *s)
+/* Most of a wide fetch's time goes into waiting for memory, so the loads of many partitions are made to
+ * overlap. */
+#define PREFETCH_DISTANCE 8
+
+static void init_parts(struct fetch_shard *fs, struct shard *s)
 {
+    const struct part *recent[PREFETCH_DISTANCE] = {0};
+    fs->shard = s;
+    for (int i = 0; i < fs->parts_n; i++) {
+        const struct fetch_want *w = fs->wants[i];
+        const struct part **p = &recent[i % PREFETCH_DISTANCE];
+        if (*p) log_prefetch((*p)->log);
+        *p = parts_prefetch(&s->broker->parts, w->topic_id, w->index);
+        fs->parts[i] = (struct fetch_part){.want = w, .owner = fs};
+    }
+}
+
+static void take_back_watches(struct fetch_shard *fs, const struct shard *s)
+{
+    const struct fetch *f = fs->fetch;
     /* A follower's read also reports its progress, and one at the deadline notices a leader that is cut off. */
     bool may_skip = f->replica < 0 && f->min_bytes <= 1 && os_mono_ns(s->os) < f->deadline_ns;
-    for (int i = 0; i < f->parts_n; i++) {
-        struct fetch_part *x = &f->parts[i];
-        if (x->shard != s->id) continue;
-        x->unchanged = may_skip && x->watching && x->want->offset >= x->seen;
-        if (!x->unchanged) parts_prefetch(&s->broker->parts, x->topic_id, x->want->index);
+    for (int i = 0; i < fs->parts_n; i++) {
+        struct fetch_part *x = &fs->parts[i];
+        if (i + PREFETCH_DISTANCE < fs->parts_n) __builtin_prefetch(x[PREFETCH_DISTANCE].watch.link.next);
+        x->unchanged = may_skip && x->watching && x->want->offset >= x->watch.offset;
         if (!x->watching) continue;
         part_unwatch(&x->watch);
         x->watching = false;
@@ -265,26 +299,23 @@ static void looked_up(struct log_warm *w, void *owner)
 static void read_on(struct fetch_shard *fs, struct shard *s)
 {
     struct fetch *f = fs->fetch;
-    bool cold = false;
-    for (; fs->at < f->parts_n; fs->at++) {
-        struct fetch_part *x = &f->parts[fs->at];
-        if (x->shard != s->id || x->unchanged) continue;
+    for (; fs->at < fs->parts_n; fs->at++) {
+        struct fetch_part *x = &fs->parts[fs->at];
+        if (x->unchanged) continue;
         read_part(s->broker, f, x, fs, fs->lookup.tries < LOG_WARM_TRIES + f->parts_n);
         if (x->err != ERR_BUSY) continue;
         fs->lookup.again = looked_up;
-        log_warm(parts_find(&s->broker->parts, x->topic_id, x->want->index)->log, &fs->lookup);
+        log_warm(part_of(x)->log, &fs->lookup);
         return;
     }
-    copy_small_ranges(fs, s);
-    for (int i = 0; i < f->parts_n && !cold; i++)
-        if (f->parts[i].shard == s->id && f->parts[i].range.seg) cold = is_cold(s->os, &f->parts[i].range);
+    bool records = !fs->first, cold = false;
+    if (records) copy_small_ranges(fs, s);
+    for (int i = 0; records && i < fs->parts_n && !cold; i++)
+        if (fs->parts[i].range.seg) cold = is_cold(s->os, &fs->parts[i].range);
     if (!cold) {
         send_home(fs, s);
         return;
     }
-    fs->id = s->id;
-    fs->os = s->os;
-    fs->shard = s;
     fs->warm.run = warm_run;
     fs->warm.done = warm_done;
     os_submit(s->os, &fs->warm);
@@ -296,8 +327,9 @@ void fetch_on_read(struct os_msg *m, void *owner)
     struct fetch_shard *fs = CONTAINER_OF(m, struct fetch_shard, read);
     struct fetch *f = fs->fetch;
     ASSERT(f->magic == FETCH_MAGIC);
-    take_back_watches(f, s);
-    fs->at = f->cancelled ? f->parts_n : 0;
+    if (fs->shard) take_back_watches(fs, s);
+    else init_parts(fs, s);
+    fs->at = 0;
     fs->budget = f->max_bytes;
     fs->first = true;
     if (f->cancelled) send_home(fs, s);
@@ -307,34 +339,31 @@ void fetch_on_read(struct os_msg *m, void *owner)
 static void watch_fired(struct part_watch *w, struct shard *s)
 {
     struct fetch_part *x = CONTAINER_OF(w, struct fetch_part, watch);
+    struct fetch_shard *fs = x->owner;
+    int home = fs->fetch->r->net->shard->id;
     x->watching = false;
-    x->notify_out = true;
-    x->notify.run = x->fetch->fired;
-    if (s->id == x->fetch->r->net->shard->id) {
-        /* At home the message would run inside part_flush, whose lists must not change under it: queue it. */
-        os_post(s->os, s->os, &x->notify);
-    } else shard_send(s, x->fetch->r->net->shard->id, &x->notify);
+    if (fs->notified) return;
+    fs->notified = fs->notify_out = true;
+    fs->notify.run = fs->fetch->fired;
+    /* At home the message would run inside part_flush, whose lists must not change under it: queue it. */
+    if (s->id == home) os_post(s->os, s->os, &fs->notify);
+    else shard_send(s, home, &fs->notify);
 }
 
 void fetch_on_watch(struct os_msg *m, void *owner)
 {
-    struct shard *s = owner;
     struct fetch_shard *fs = CONTAINER_OF(m, struct fetch_shard, watch);
     struct fetch *f = fs->fetch;
     ASSERT(f->magic == FETCH_MAGIC);
-    for (int i = 0; i < f->parts_n; i++) {
-        struct fetch_part *x = &f->parts[i];
-        if (x->shard != s->id) continue;
-        struct part *p = parts_find(&s->broker->parts, x->topic_id, x->want->index);
+    fs->notified = false;
+    for (int i = 0; i < fs->parts_n; i++) {
+        struct fetch_part *x = &fs->parts[i];
+        struct part *p = part_of(x);
         x->watch.fire = watch_fired;
-        x->watch.offset = x->pending ? INT64_MAX : x->seen; /* anything beyond what the read saw */
         x->watch.remote = x->pending;
-        x->watch.arrivals = x->arrivals;
         x->watch.follower = f->replica >= 0;
-        x->watch.leader_epoch = x->leader_epoch;
-        x->watch.place = x->after;
         x->watch.least_bytes = f->share;
         x->watching = p && part_watch(p, &x->watch);
-        if (!x->watching) watch_fired(&x->watch, s);
+        if (!x->watching) watch_fired(&x->watch, owner);
     }
 }

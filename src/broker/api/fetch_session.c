@@ -27,7 +27,6 @@ struct fetch_session_part {
     struct slice topic; /* heap; null when the session speaks ids */
     int32_t index, leader_epoch, last_epoch, max_bytes;
     int64_t offset, high_watermark, log_start;
-    bool served; /* got records from the fetch under way */
 };
 struct fetch_session {
     struct os_msg back; /* on its way home */
@@ -312,7 +311,7 @@ static void wants_of_request(struct req *r, const struct kp_fetch_request *in, s
     struct slice *names = arena_zalloc(&tmp, (size_t)asked.topics_n, sizeof *names);
     for (int32_t i = 0; i < asked.topics_n; i++)
         names[i] = arena_slice_dup(&r->arena, in->topics[asked.topics[i].first].topic);
-    *wants = arena_zalloc(&r->arena, (size_t)asked.parts_n, sizeof **wants);
+    *wants = arena_alloc(&r->arena, (size_t)asked.parts_n * sizeof **wants);
     *n = asked.parts_n;
     for (int32_t i = 0; i < asked.parts_n; i++) {
         const struct kp_fetch_request_partition *q = asked.parts[i].in;
@@ -330,7 +329,7 @@ static void wants_of_request(struct req *r, const struct kp_fetch_request *in, s
 
 static void wants_of_session(struct req *r, struct fetch_session *s, struct fetch_want **wants, int *n)
 {
-    struct fetch_want *w = *wants = arena_zalloc(&r->arena, s->parts.n, sizeof *w);
+    struct fetch_want *w = *wants = arena_alloc(&r->arena, s->parts.n * sizeof *w);
     *n = (int)s->parts.n;
     LIST_FOREACH(l, &s->order)
     {
@@ -384,33 +383,24 @@ int32_t fetch_session_id(const struct fetch_session *s)
     return s->id;
 }
 
-bool fetch_session_changed(struct fetch_want *w, int err, int64_t high_watermark, int64_t log_start,
-                           bool records, bool diverges, bool incremental)
+bool fetch_session_changed(struct fetch_session *s, struct fetch_want *w, int err, int64_t high_watermark,
+                           int64_t log_start, bool records, bool diverges, bool incremental)
 {
     struct fetch_session_part *p = w->in_session;
     bool changed =
         err || records || diverges || p->high_watermark != high_watermark || p->log_start != log_start;
     p->high_watermark = err ? -1 : high_watermark;
     p->log_start = err ? -1 : log_start;
-    p->served = records && incremental;
+    /* When an answer has room for a few partitions only, the next one begins with those that waited. */
+    if (records && incremental) {
+        list_remove(&p->in_order);
+        list_push_back(&s->order, &p->in_order);
+    }
     return changed || !incremental;
 }
 
-/* Those that were served go behind the others, both keeping their order: when an answer has room for a few
- * partitions only, the next one begins with those that waited. */
 void fetch_session_done(struct broker *b, struct fetch_session *s)
 {
-    struct list served;
-    list_init(&served);
-    LIST_FOREACH(l, &s->order)
-    {
-        struct fetch_session_part *p = LIST_ENTRY(l, struct fetch_session_part, in_order);
-        if (!p->served) continue;
-        p->served = false;
-        list_remove(l);
-        list_push_back(&served, l);
-    }
-    list_splice(&s->order, &served);
     give_back(b, s);
 }
 void fetch_session_unmake(struct broker *b, struct fetch_session *s)

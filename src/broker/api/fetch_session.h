@@ -19,6 +19,7 @@ struct fetch_want {
     struct fetch_session_part *in_session; /* NULL without a session */
     /* for fetch.c: */
     int err; /* there is no such partition */
+    int shard;
     struct fetch_part *part;
 };
 struct fetch_session;
@@ -42,11 +43,11 @@ int fetch_session_open(struct broker *b, struct req *r, const struct kp_fetch_re
                        struct fetch_want **wants, int *n) MUST_USE;
 int32_t fetch_session_id(const struct fetch_session *s);
 /* Whether a partition belongs into the answer; remembers what it said. records: it gets some; diverges: the
- * answer names where its log parts from the fetcher's. */
-bool fetch_session_changed(struct fetch_want *w, int err, int64_t high_watermark, int64_t log_start,
-                           bool records, bool diverges, bool incremental);
-/* The answer is built. Partitions that got records go to the end of the session's order; it goes back to its
- * shard, and may be evicted from now on. */
+ * answer names where its log parts from the fetcher's. One that gets records goes to the end of the session's
+ * order. */
+bool fetch_session_changed(struct fetch_session *s, struct fetch_want *w, int err, int64_t high_watermark,
+                           int64_t log_start, bool records, bool diverges, bool incremental);
+/* The answer is built. The session goes back to its shard, and may be evicted from now on. */
 void fetch_session_done(struct broker *b, struct fetch_session *s);
 /* Instead, for the fetch that made it: its answer does not tell of the session. */
 void fetch_session_unmake(struct broker *b, struct fetch_session *s);

@@ -70,17 +70,18 @@ static bool any_part(const void *v, const void *k)
     return true;
 }
 
-void parts_prefetch(const struct parts *ps, struct uuid topic_id, int32_t index)
+const struct part *parts_prefetch(const struct parts *ps, struct uuid topic_id, int32_t index)
 {
     const struct part *p = map_get(&ps->map, hash_part(topic_id, index), NULL, any_part);
-    if (!p) return;
+    if (!p) return NULL;
     __builtin_prefetch(&p->topic_id);
+    __builtin_prefetch(&p->index);
     __builtin_prefetch(&p->cfg.hidden);
     __builtin_prefetch(&p->log);
-    __builtin_prefetch(&p->high_watermark);
+    __builtin_prefetch(&p->producers.ended_n);
+    __builtin_prefetch(&p->leader_epoch);
     __builtin_prefetch(&p->watches);
-    __builtin_prefetch(&p->arrivals);
-    __builtin_prefetch(&p->read_found);
+    return p;
 }
 
 bool parts_idle(const struct parts *ps)

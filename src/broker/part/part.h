@@ -225,8 +225,9 @@ void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t 
 /* Frees all partitions; their files stay. No request or job may be under way. */
 void parts_fini(struct parts *ps);
 struct part *parts_find(const struct parts *ps, struct uuid topic_id, int32_t index);
-/* A hint: begins to load what a fetch reads of this partition into the processor's cache. */
-void parts_prefetch(const struct parts *ps, struct uuid topic_id, int32_t index);
+/* A hint: begins to load what a fetch reads of this partition into the processor's cache. The result, which
+ * may be NULL or another partition, is good for further hints only. */
+const struct part *parts_prefetch(const struct parts *ps, struct uuid topic_id, int32_t index);
 /* Writes this turn's appends, moves high watermarks, releases those who wait. */
 void parts_end_of_turn(struct parts *ps);
 bool parts_idle(const struct parts *ps);

@@ -43,19 +43,20 @@ struct os {
 
 struct os_queue {
     struct os_job *head, **tail;
+    int n;
 };
-/* Two lanes. The first thread takes durability's jobs only, every other one has a lane that it prefers, so
- * neither kind waits for ever. */
+/* Two lanes. Syncers take only durability's jobs: there is one at first, and more are started when such jobs
+ * have to wait. Every other thread has a lane that it prefers, so neither kind waits for ever. */
 struct os_pool {
     pthread_mutex_t lock;
-    pthread_cond_t more, more_durability; /* the first thread waits for the second */
+    pthread_cond_t more, more_durability; /* syncers wait for the second */
     struct os_queue durability, rest;
     /* Threads for lengthy jobs are started when none is free, and stay. */
     pthread_cond_t more_lengthy;
     struct os_queue lengthy;
     pthread_t *extra;
     int extra_n, extra_cap, extra_free;
-    bool first_idle;
+    int syncers_idle, syncers_added;
     bool stopping;
     struct os_pool *first; /* possibly itself; only that one has the next three */
     int pools_n;
@@ -64,9 +65,9 @@ struct os_pool {
     int threads_n;
     struct os_pool_thread {
         struct os_pool *pool;
-        int i;
+        int i; /* 0: a syncer */
         pthread_t t;
-    } threads[];
+    } threads[]; /* threads_n, and then the added syncers */
 };
 
 /* Tries again to watch the sockets in os->unheard. */

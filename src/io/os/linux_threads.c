@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 /* ---- pool ---- */
+#define SYNCERS_ADDED_MAX 4
+
 static void job_done(struct os_msg *m, void *owner)
 {
     struct os_job *j = CONTAINER_OF(m, struct os_job, msg);
@@ -23,6 +25,7 @@ static struct os_job *take_job(struct os_queue *q)
 {
     struct os_job *j = q->head;
     if (j && !(q->head = j->next)) q->tail = &q->head;
+    q->n -= j != NULL;
     return j;
 }
 /* The next job of thread i; NULL when the pool stops and there is none. */
@@ -33,9 +36,9 @@ static struct os_job *next_job(struct os_pool *p, int i)
     pthread_mutex_lock(&p->lock);
     for (;;) {
         if ((j = take_job(a)) != NULL || (i > 0 && (j = take_job(b)) != NULL) || p->stopping) break;
-        if (i == 0) p->first_idle = true;
+        p->syncers_idle += i == 0;
         pthread_cond_wait(i == 0 ? &p->more_durability : &p->more, &p->lock);
-        if (i == 0) p->first_idle = false;
+        p->syncers_idle -= i == 0;
     }
     pthread_mutex_unlock(&p->lock);
     return j;
@@ -95,6 +98,16 @@ static bool reserve_extra(struct os_pool *p)
     p->extra_n++;
     return true;
 }
+/* With the lock held. A disk serves the syncs of several files at once. */
+static bool add_syncer(struct os_pool *p)
+{
+    if (p->stopping || p->syncers_added == SYNCERS_ADDED_MAX) return false;
+    struct os_pool_thread *t = &p->threads[p->threads_n + p->syncers_added];
+    t->pool = p;
+    if (try_thread(&t->t, pool_main, t)) return false;
+    p->syncers_added++;
+    return true;
+}
 void os_submit(struct os *os, struct os_job *j)
 {
     struct os_pool *p = os->pool;
@@ -106,11 +119,11 @@ void os_submit(struct os *os, struct os_job *j)
     struct os_queue *q = extra ? &p->lengthy : j->durability ? &p->durability : &p->rest;
     *q->tail = j;
     q->tail = &j->next;
-    bool for_first = j->durability && p->first_idle;
-    if (for_first) p->first_idle = false; /* the next job must wake another thread */
+    q->n++;
+    bool for_syncer = q == &p->durability && (q->n <= p->syncers_idle || add_syncer(p));
     pthread_mutex_unlock(&p->lock);
     /* After unlocking, or the woken thread would go to sleep again on the lock. */
-    pthread_cond_signal(extra ? &p->more_lengthy : for_first ? &p->more_durability : &p->more);
+    pthread_cond_signal(extra ? &p->more_lengthy : for_syncer ? &p->more_durability : &p->more);
 }
 void os_yield(void)
 {
@@ -164,7 +177,7 @@ void os_reserve_descriptors(void)
 struct os_pool *os_linux_pool_new(int threads)
 {
     ASSERT(threads > 1);
-    struct os_pool *p = xcalloc(1, sizeof *p + (size_t)threads * sizeof p->threads[0]);
+    struct os_pool *p = xcalloc(1, sizeof *p + (size_t)(threads + SYNCERS_ADDED_MAX) * sizeof p->threads[0]);
     pthread_mutex_init(&p->lock, NULL);
     pthread_cond_init(&p->more, NULL);
     pthread_cond_init(&p->more_durability, NULL);
@@ -194,7 +207,7 @@ void os_linux_pool_free(struct os_pool *p)
     pthread_cond_broadcast(&p->more_durability);
     pthread_cond_broadcast(&p->more_lengthy);
     pthread_mutex_unlock(&p->lock);
-    for (int i = 0; i < p->threads_n; i++) pthread_join(p->threads[i].t, NULL);
+    for (int i = 0; i < p->threads_n + p->syncers_added; i++) pthread_join(p->threads[i].t, NULL);
     for (int i = 0; i < p->extra_n; i++) pthread_join(p->extra[i], NULL);
     free(p->extra);
     pthread_cond_destroy(&p->more_lengthy);

@@ -2,6 +2,7 @@
 #include "base/test.h"
 #include "os/os.h"
 
+#include <pthread.h>
 #include <semaphore.h>
 #include <sys/resource.h>
 
@@ -51,6 +52,35 @@ TEST(a_sync_does_not_wait_for_reads)
     CHECK_INT(n, READS + 1);
     os_linux_free(os);
     os_linux_pool_free(pool);
+}
+
+static pthread_barrier_t all_syncing;
+
+static void meet_run(struct os_job *j)
+{
+    (void)j;
+    pthread_barrier_wait(&all_syncing);
+}
+
+TEST(more_syncs_run_at_once_than_the_pool_begins_with_threads)
+{
+    struct os_pool *pool = os_linux_pool_new(THREADS);
+    struct os *os = os_linux_new(pool);
+    struct os_job syncs[2 * THREADS];
+    int n;
+    sem_init(&ended, 0, 0);
+    pthread_barrier_init(&all_syncing, NULL, NELEMS(syncs));
+    for (int round = 0; round < 100; round++) {
+        for (size_t i = 0; i < NELEMS(syncs); i++) {
+            syncs[i] = (struct os_job){.durability = true, .run = meet_run, .done = job_ended};
+            os_submit(os, &syncs[i]);
+        }
+        while (os_linux_busy(os)) os_turn(os, INT64_MAX, NULL);
+    }
+    sem_getvalue(&ended, &n);
+    CHECK_INT(n, 100 * 2 * THREADS);
+    os_linux_pool_free(pool);
+    os_linux_free(os);
 }
 
 static int log_files_with(rlim_t limit, int pools_n)

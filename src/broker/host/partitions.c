@@ -231,6 +231,10 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
         logline(LOG_WARN, t->name,
                 "partition %d has lost its log directory; recreating it in %s from the other replicas", index,
                 b->node->dirs[u.dir].path);
+    else if (before && before->dir < 0 && log_end_offset(p->log) == 0)
+        logline(LOG_WARN, t->name,
+                "partition %d starts empty in %s; the records in its missing log directory are abandoned",
+                index, b->node->dirs[u.dir].path);
     else if (before)
         logline(LOG_INFO, t->name, "partition %d is open%s", index,
                 before->no_room ? ": space is available again" : " again");

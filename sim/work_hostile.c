@@ -12,6 +12,7 @@
  *     middle. */
 #include "work_int.h"
 #include "kp/batch_head.h"
+#include "kp/elect_leaders.h"
 #include "kp/header.h"
 #include "kp/random.h"
 
@@ -268,6 +269,11 @@ static void look(struct arena *a, int16_t version, const struct kp_field *f, uin
     }
     if (strcmp(f->name, "ResourceType") == 0 && f->type == KP_I8) touches |= *at != 2 && *at != 32;
 }
+/* It names no topic, and yet orders the broker to abandon the records of every missing log directory. */
+static bool elects_all_uncleanly(const struct kp_elect_leaders_request *q)
+{
+    return q->election_type == 1 && q->topic_partitions_n < 0;
+}
 static bool harmless(const struct kp_writer *w)
 {
     static const int16_t of_the_cluster[] = {KP_API_ALTER_CLIENT_QUOTAS, KP_API_UPDATE_FEATURES,
@@ -283,8 +289,10 @@ static bool harmless(const struct kp_writer *w)
     arena_init(&a);
     void *message = arena_zalloc(&a, 1, m->shape->size);
     touches = false;
-    if (m->read(&r, &a, h.request_api_version, message) == 0)
+    if (m->read(&r, &a, h.request_api_version, message) == 0) {
         walk(&a, h.request_api_version, m->shape, message, look);
+        touches |= h.request_api_key == KP_API_ELECT_LEADERS && elects_all_uncleanly(message);
+    }
     arena_fini(&a);
     return !touches;
 }

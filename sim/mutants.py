@@ -47,6 +47,7 @@ MUTANTS = [
     ("offsets-before-the-end", "src/broker/grp/grp_offset.c", "    if (producer_id >= 0) txn_store(s, o, producer_id, v);\n", "    if (producer_id < -1) txn_store(s, o, producer_id, v);\n", 80),
     ("taken-from-its-reader", "src/broker/grp/grp_reconcile.c", "        if (grp_owner_of(g, tp)) waits = true;", "        if (false && grp_owner_of(g, tp)) waits = true;", 80),
     ("revocation-not-awaited", "src/broker/grp/grp_reconcile.c", "if (revoking.n && still_owns(owned, &revoking)) {", "if (false && still_owns(owned, &revoking)) {", 80),
+    ("newcomer-gets-too-little", "src/broker/grp/grp_reconcile.c", "grp_tps_of(taken, n);", "grp_tps_of(taken, n / 2);", 80),
     ("shares-not-logged", "src/broker/grp/grp_consumer_record.c", "if (all || m->dirty & DIRTY_CURRENT) log_current", "if (all) log_current", 200),
     ("split-transaction-stays", "src/kafka/backup/plan.c", "rc == 0 && p->transactional ?", "rc == 0 && p->transactional && false ?", 8, "--backup"),
     ("ended-partition-ignored", "src/kafka/backup/settle.c", "if (!p->held_back) return false;", "if (p) return false;", 16, "--backup"),

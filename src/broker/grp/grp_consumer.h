@@ -68,6 +68,11 @@ struct grp_consumer {
     uint64_t version;                /* of the topics when that was last looked at */
     struct list members;             /* struct grp_reader, oldest first */
     size_t members_n;
+    /* The last target, if the uniform assignor made it for members that all read alike; otherwise zero. */
+    struct grp_even {
+        int32_t epoch;
+        size_t members_n, partitions_n;
+    } even;
     struct map by_id, by_instance, owners;
     struct list regexes;
     struct list changed;     /* the members that are dirty */
@@ -129,6 +134,10 @@ struct grp_owned {
 enum { GRP_MOVED = 1, GRP_REASSIGNED = 2 }; /* something about m changed; also what it is assigned */
 int grp_reconcile(struct grp_group *g, struct grp_reader *m, const struct grp_owned *owned);
 void grp_assign_target(struct grp_ctx *c, struct grp_group *g);
+/* A shortcut for the most common change: m has joined members that all read what it reads, and the topics are
+ * as they were. Begins the next epoch with the target that grp_assign_target would make. Returns false, and
+ * does nothing, in any other case. */
+bool grp_assign_newcomer(struct grp_ctx *c, struct grp_group *g, struct grp_reader *m);
 
 /* grp_heartbeat.c: a member's way on after it said something. reads: its subscription or the group's assignor
  * has changed. GRP_MOVED... */

@@ -185,7 +185,7 @@ static struct req *send(struct world *w, struct client *c, int32_t epoch, bool a
     q.member_epoch = epoch;
     if (all) {
         q.rebalance_timeout_ms = 8000;
-        q.server_assignor = slice_cstr(c->assignor);
+        if (c->assignor) q.server_assignor = slice_cstr(c->assignor);
         q.subscribed_topic_names = reads;
         q.subscribed_topic_names_n = 0;
         for (int t = 0; t < TOPICS; t++)
@@ -512,8 +512,9 @@ static void settle(struct world *w, uint64_t seed)
                wanted, owned);
     ASSERT(strcmp(grp_consumer_state(g), "Stable") == 0 && owned == wanted);
 }
-/* classic: so many of the clients speak the classic protocol. */
-static void run(uint64_t seed, int classic)
+/* classic: so many of the clients speak the classic protocol. alike: all begin with one subscription, and
+ * name no assignor. */
+static void run(uint64_t seed, int classic, bool alike)
 {
     struct world *w = xcalloc(1, sizeof *w);
     w->seed = seed;
@@ -530,6 +531,10 @@ static void run(uint64_t seed, int classic)
         else w->c[i].lives = i * 1000;
         w->c[i].reads = 1 + (unsigned)below(w, (1u << TOPICS) - 1);
         w->c[i].assignor = below(w, 2) ? "range" : "uniform";
+        if (alike) {
+            w->c[i].reads = (1u << TOPICS) - 1;
+            w->c[i].assignor = NULL;
+        }
         begin_anew(&w->c[i], true);
         if (CLIENTS - i > classic) continue;
         w->c[i].classic = true;
@@ -554,15 +559,20 @@ TEST(random_members_share_and_never_collide)
 {
     const char *seeds = getenv("GRP_SEEDS"), *one = getenv("GRP_SEED");
     uint64_t n = seeds ? strtoull(seeds, NULL, 10) : 200;
-    if (one) run(strtoull(one, NULL, 10), 0);
-    for (uint64_t seed = 1; !one && seed <= n; seed++) run(seed, 0);
+    if (one) run(strtoull(one, NULL, 10), 0, false);
+    for (uint64_t seed = 1; !one && seed <= n; seed++) run(seed, 0, false);
+}
+/* Checked builds compare each such target with the assignor's. */
+TEST(newcomers_take_their_share_from_members_that_read_alike)
+{
+    for (uint64_t seed = 1; seed <= 200; seed++) run(seed, (int)(seed % 3), true);
 }
 TEST(classic_members_come_along)
 {
     const char *seeds = getenv("GRP_SEEDS"), *one = getenv("GRP_SEED");
     uint64_t n = seeds ? strtoull(seeds, NULL, 10) : 200;
     for (uint64_t seed = one ? strtoull(one, NULL, 10) : 1; seed <= n || one; seed++) {
-        run(seed, 1 + (int)(seed % (CLIENTS - 1)));
+        run(seed, 1 + (int)(seed % (CLIENTS - 1)), false);
         if (one) break;
     }
 }

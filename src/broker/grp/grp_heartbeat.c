@@ -193,7 +193,7 @@ static void look_at_topics(struct grp_ctx *c, struct grp_group *g, bool subscrip
 int grp_advance(struct grp_ctx *c, struct grp_group *g, struct grp_reader *m, const struct grp_owned *owned,
                 bool reads)
 {
-    look_at_topics(c, g, reads);
+    if (!reads || !grp_assign_newcomer(c, g, m)) look_at_topics(c, g, reads);
     if (g->consumer->epoch > g->consumer->assignment_epoch) grp_assign_target(c, g);
     int moved = grp_reconcile(g, m, owned);
     if (moved) grp_dirty(g, m, DIRTY_CURRENT);

@@ -139,35 +139,91 @@ enum grp_assignor grp_assignor_of(const struct grp_shard *s, const struct grp_gr
     return best;
 }
 
-void grp_assign_target(struct grp_ctx *c, struct grp_group *g)
+/* Returns whether any member has another target now. */
+static bool run_assignor(struct grp_ctx *c, struct grp_group *g)
 {
     struct grp_consumer *k = g->consumer;
     struct assign_member *v = xcalloc(k->members_n + 1, sizeof *v);
     struct grp_reader **who = xcalloc(k->members_n + 1, sizeof(struct grp_reader *));
     struct reads r = read_topics(c, g);
     const uint32_t *topics = NULL;
-    size_t n = 0, topics_n = 0;
+    size_t n = 0, topics_n = 0, subscriptions_n = 0, partitions_n = 0;
+    bool changed = false, uniform = grp_assignor_of(c->s, g) == GRP_UNIFORM;
     LIST_FOREACH(l, &k->members)
     {
         struct grp_reader *m = who[n] = LIST_ENTRY(l, struct grp_reader, in_group);
-        if (!grp_reads_alike(n ? who[n - 1] : NULL, m)) topics = topics_of(c, g, &r, m, &topics_n);
+        if (!grp_reads_alike(n ? who[n - 1] : NULL, m)) {
+            topics = topics_of(c, g, &r, m, &topics_n);
+            subscriptions_n++;
+        }
         v[n++] = (struct assign_member){.id = m->id,
                                         .instance_id = m->instance_id,
                                         .topics = topics,
                                         .topics_n = topics_n,
                                         .has = &m->target};
     }
-    if (grp_assignor_of(c->s, g) == GRP_UNIFORM) grp_assign_uniform(&c->e->arena, v, n, r.v, r.n);
+    if (uniform) grp_assign_uniform(&c->e->arena, v, n, r.v, r.n);
     else grp_assign_range(&c->e->arena, v, n, r.v, r.n);
     for (size_t i = 0; i < n; i++) {
+        partitions_n += v[i].gets.n;
         if (grp_tps_equal(&who[i]->target, &v[i].gets)) continue;
         grp_tps_set(&who[i]->target, &v[i].gets);
         grp_dirty(g, who[i], DIRTY_TARGET);
+        changed = true;
     }
-    k->assignment_epoch = k->epoch;
-    k->assigned_ms = c->now_ms;
-    k->dirty |= DIRTY_ASSIGNMENT;
+    k->even =
+        uniform && subscriptions_n == 1 ? (struct grp_even){k->epoch, n, partitions_n} : (struct grp_even){0};
     free(r.v);
     free(v);
     free(who);
+    return changed;
+}
+
+static void note_assigned(const struct grp_ctx *c, struct grp_consumer *k)
+{
+    k->assignment_epoch = k->epoch;
+    k->assigned_ms = c->now_ms;
+    k->dirty |= DIRTY_ASSIGNMENT;
+}
+
+void grp_assign_target(struct grp_ctx *c, struct grp_group *g)
+{
+    run_assignor(c, g);
+    note_assigned(c, g->consumer);
+}
+
+static bool is_only_news(const struct grp_ctx *c, const struct grp_consumer *k, const struct grp_reader *m)
+{
+    if (!k->even.members_n || k->even.epoch != k->epoch || k->members_n != k->even.members_n + 1)
+        return false;
+    if (!c->ev->world || c->ev->world->version != k->version) return false;
+    return k->members.prev == &m->in_group && !m->target.n && !m->assignor.p &&
+           grp_reads_alike(LIST_ENTRY(m->in_group.prev, struct grp_reader, in_group), m);
+}
+
+bool grp_assign_newcomer(struct grp_ctx *c, struct grp_group *g, struct grp_reader *m)
+{
+    struct grp_consumer *k = g->consumer;
+    if (!is_only_news(c, k, m)) return false;
+    size_t share = k->even.partitions_n / k->members_n, larger_n = k->even.partitions_n % k->members_n, n = 0;
+    struct grp_tp *taken = xcalloc(share + 1, sizeof *taken);
+    /* The oldest members have the larger shares, and each keeps its first partitions. */
+    for (struct list *l = k->members.next; n < share && l != &m->in_group; l = l->next) {
+        struct grp_reader *old = LIST_ENTRY(l, struct grp_reader, in_group);
+        bool larger = larger_n && old->target.n > share;
+        larger_n -= larger;
+        while (old->target.n > share + larger && n < share) {
+            taken[n++] = old->target.v[--old->target.n];
+            grp_dirty(g, old, DIRTY_TARGET);
+        }
+    }
+    grp_tps_free(&m->target);
+    m->target = grp_tps_of(taken, n);
+    if (n) grp_dirty(g, m, DIRTY_TARGET);
+    k->even.epoch = ++k->epoch;
+    k->even.members_n++;
+    k->dirty |= DIRTY_EPOCH;
+    note_assigned(c, k);
+    VERIFY(!run_assignor(c, g));
+    return true;
 }

@@ -105,6 +105,19 @@ static inline void receive(int fd, void *to, size_t n)
         if ((r = recv(fd, at, n, 0)) <= 0) give_up("the broker closed the connection");
 }
 
+/* If set, it is called between a request and its response (fibers.h). */
+static void (*await_input)(void);
+
+/* Receives the beginning of the only response that is due: at least its length, and normally all of it. */
+static inline size_t receive_head(int fd, uint8_t *to, size_t room)
+{
+    if (await_input) await_input();
+    ssize_t got = recv(fd, to, room, 0);
+    if (got <= 0) give_up("the broker closed the connection");
+    if (got < 4) receive(fd, to + got, 4 - (size_t)got);
+    return max_size((size_t)got, 4);
+}
+
 /* A connection that asks one thing after the other. An answer's parts live until the next one. */
 struct asker {
     int fd;
@@ -131,17 +144,13 @@ static inline struct kp_reader asker_ask(struct asker *a)
     end_frame(&a->out);
     if (send(a->fd, a->out.p, a->out.n, MSG_NOSIGNAL) != (ssize_t)a->out.n)
         give_up("a request could not be sent");
-    receive(a->fd, a->in, 4);
-    size_t n = load_be32(a->in);
-    if (n < 5 || n > 64 << 20) give_up("an answer of a strange length");
-    if (n > a->in_cap) {
-        free(a->in);
-        a->in = xmalloc(a->in_cap = n);
-    }
-    receive(a->fd, a->in, n);
+    size_t got = receive_head(a->fd, a->in, a->in_cap), n = (size_t)load_be32(a->in) + 4;
+    if (n < max_size(got, 9) || n > 64 << 20) give_up("an answer of a strange length");
+    if (n > a->in_cap) a->in = xrealloc(a->in, a->in_cap = n);
+    receive(a->fd, a->in + got, n - got);
     arena_fini(&a->arena);
     arena_init(&a->arena);
-    return kp_reader_of(slice_of(a->in + 5, n - 5));
+    return kp_reader_of(slice_of(a->in + 9, n - 9));
 }
 /* In a flexible version: name is the request's in kp/. */
 #define ASK(a, key, version, name, q, r)                                                                     \

@@ -41,11 +41,12 @@ import listeners
 import mirrors
 import restoring
 import rounds
+import scaling
 import tiers
-from warm import warm_up
+from warm import touch_memory, warm_up
 CASE_NAMES = ["produce", "latency", "fetch", "start", "memory", "tools", "perf", "packages", "compaction", "recovery", "many", "times", "cold", "lag", "registry", "console", "experiments", "tls", "acls", "transactions", "rebalance", "streams", "share", "offsets"]
 CASE_NAMES += clients.CASE_NAMES + listeners.CASE_NAMES + clusters.CASE_NAMES + balancing.CASE_NAMES + restoring.CASE_NAMES + mirrors.CASE_NAMES
-CASE_NAMES += tiers.CASE_NAMES
+CASE_NAMES += tiers.CASE_NAMES + scaling.CASE_NAMES
 USAGE = "usage: ./bench [--quick] [--no-kafka] [--scale=N] [--rounds=N] [CASE...]\ncases: %s" % " ".join(CASE_NAMES)
 for a in sys.argv[1:]:
     if a in ("--help", "-h"):
@@ -148,7 +149,7 @@ class System:
                 pass
             if self.process.poll() is not None:
                 raise SystemExit("%s ended at start; see %s/log" % (self.name, self.dir))
-            time.sleep(0.0005)
+            time.sleep(max(0.0005, (time.perf_counter() - self.started) / 50))  # polling takes a core's time, too
         raise SystemExit(self.name + " did not start")
 
     def topic(self, name):
@@ -255,9 +256,10 @@ def produce():
     if QUICK:
         sizes = [(b, 4) for b in (1024, 16384, 262144)]
     kinds = {"acks=1": (1, "floor", "moldau", "kafka"), "acks=all, neither syncs": (-1, "floor", "moldau-unsynced", "kafka"),
-             "acks=all, defaults": (-1, "floor-sync", "moldau", "kafka"), "acks=all, both sync": (-1, "floor-sync", "moldau", "kafka-sync")}
+             "acks=all, defaults": (-1, "floor-sync", "moldau", "kafka"), "acks=all, both sync": (-1, "floor-sync", "moldau", "kafka-sync"),
+             "acks=all, the floor has a file for each partition": (-1, "floor-sync-files", "moldau", None)}
     runs = [("floor", 1), ("moldau", 1), ("moldau-unsynced", -1), ("moldau", -1), ("floor-sync", -1)]
-    runs += [("floor-threads", 1), ("floor-sync-threads", -1)]
+    runs += [("floor-threads", 1), ("floor-sync-threads", -1), ("floor-sync-files", -1), ("floor-sync-files-threads", -1)]
     runs += [] if NO_KAFKA else [("kafka", 1), ("kafka", -1), ("kafka-sync", -1)]
     kafka = None if NO_KAFKA else System("kafka", log_segment_delete_delay_ms=1000)
     resident, got = {}, {}
@@ -271,6 +273,7 @@ def produce():
         if name == "kafka" and size == sizes[0]:  # each kind of acks runs other code
             s.warm("produce", topic=topic, acks=acks, batch=1024, conns=4)
         os.sync()
+        touch_memory(500 if size[0] == 1024 else 2000)
         # not so much that the kernel makes writers wait for the disk, which is another benchmark
         r = s.load("produce", topic=topic, acks=acks, batch=size[0], conns=size[1], seconds=1 if QUICK else 3, limit=2000) or {}
         if size[1] == 64 or name not in resident:
@@ -319,7 +322,7 @@ def latency():
 
 def fetch():
     got = {}
-    for name in ["floor-threads"] + systems():
+    for name in ["floor-files", "floor-files-threads"] + systems(floor=False):  # in one file, the readers would share pages
         s = System(name)
         s.topic("t")
         s.load("produce", topic="t", batch=16384, seconds=2, conns=8)
@@ -328,7 +331,7 @@ def fetch():
         os.sync()
         got[name] = s.load("fetch", topic="t", batch=16384, seconds=SECONDS)
         s.stop()
-    got["floor"] = best_floor(got["floor"], got["floor-threads"])
+    got["floor"] = best_floor(got["floor-files"], got["floor-files-threads"])
     table("fetch of cached data, 1 MB", "", [
         (k, {n: (got.get(n) or {}).get(k) for n in systems()}) for k in ("cpu_s_gb", "mb_s")])
 
@@ -571,6 +574,7 @@ def cold():
         s.load("produce", topic="new", batch=16384, seconds=seconds)
         alone = s.load("produce", topic="new", batch=16384, seconds=seconds)
         evict(oldest)
+        touch_memory()
         from_disk = disk_read_mb(s.pid)
         reader = subprocess.Popen([LOAD, "127.0.0.1:%d" % s.port, "fetch", "topic=old", "batch=16384", "partitions=%d" % PARTITIONS,
                                    "conns=%d" % PARTITIONS, "seconds=%d" % (seconds + 1)], stdout=subprocess.PIPE, text=True)
@@ -673,8 +677,8 @@ def transactions():
 
 
 def rebalance():
-    """Members that all join at once, until each has its share; they ask every 20 ms. Wanted: at most a third of Apache Kafka's
-    time. The best of three groups, the first of which warms up the JIT."""
+    """Members that all join at once, until each has its share; they ask every 20 ms. The floor is the CPU time of the one
+    thread that runs them. The best of three groups, the first of which warms up the JIT."""
     kinds = [(n, consumer) for n in (100, 1000) for consumer in (0, 1)]
     got = {}
     for name in systems(floor=False):
@@ -684,8 +688,10 @@ def rebalance():
             runs = [s.program(MEMBERS, topic="t%d" % n, members=n, consumer=consumer, beat=20, turn=turn, pid=s.pid) for turn in range(3)]
             got[name, (n, consumer)] = {k: min(r[k] for r in runs) for k in runs[0]}
         s.stop()
+    for kind in kinds:
+        got["floor", kind] = {"stable_ms": got["moldau", kind]["own_ms"], "cpu_s": None}
     for key, title in (("stable_ms", "ms until the group is stable"), ("cpu_s", "seconds of CPU")):
-        table("rebalance", title, [("%d members, %s protocol" % (n, "consumer" if c else "classic"), {x: got[x, (n, c)][key] for x in systems(floor=False)})
+        table("rebalance", title, [("%d members, %s protocol" % (n, "consumer" if c else "classic"), {x: got[x, (n, c)][key] for x in systems()})
                                    for n, c in kinds])
 
 
@@ -869,7 +875,7 @@ def packages_in_containers(files):
 
 sys.stdout.reconfigure(line_buffering=True)  # each table as it is there
 for case in CASES:
-    module = next((m for m in (clients, listeners, balancing, restoring, mirrors, clusters, tiers) if case in m.CASE_NAMES), None)
+    module = next((m for m in (clients, listeners, balancing, restoring, mirrors, clusters, tiers, scaling) if case in m.CASE_NAMES), None)
     # These cases compare nothing that drifts, or repeat their measurements themselves.
     once = module is listeners or case in ("packages", "experiments", "lag", "console")
     rounds.run((lambda: getattr(module, case)(System, QUICK, not NO_KAFKA)) if module else globals()[case], 1 if once else ROUNDS)

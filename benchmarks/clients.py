@@ -3,15 +3,13 @@
 # mypy: disable-error-code="import-not-found, import-untyped, no-untyped-call"
 import itertools
 import os
-import re
 import resource
 import subprocess
-import urllib.request
 from collections.abc import Callable
 from typing import Any
 
 import rounds
-from broker import ROOT, free_port
+from broker import ROOT
 from warm import warm_up
 
 CASE_NAMES = ["records", "messaging", "fanout", "connections"]
@@ -27,23 +25,9 @@ def systems(kafka: bool) -> list[str]:
 
 
 def started(system: Any, name: str, partitions: int) -> Any:
-    metrics = free_port()
-    s = system(name, group_initial_rebalance_delay_ms=0, **({"moldau_metrics_listener": f"127.0.0.1:{metrics}"} if name == "moldau" else {}))
-    s.metrics_port = metrics
+    s = system(name, group_initial_rebalance_delay_ms=0)
     s.create({"t": partitions})
     return s
-
-
-def shard_counters(s: Any, name: str) -> list[float]:
-    with urllib.request.urlopen(f"http://127.0.0.1:{s.metrics_port}/metrics?partitions=false") as page:
-        return [float(x) for x in re.findall(rf"\nmoldau_shard_{name}_total\S+ (\S+)", page.read().decode())]
-
-
-def note_shards(s: Any, rows: Rows) -> None:
-    """What limits scaling to more cores: work that crosses shards, and work that only shard 0 can do."""
-    local, remote, busy = (shard_counters(s, name) for name in ("local_messages", "remote_messages", "busy_seconds"))
-    rows["messages that cross shards (%)"] = {"moldau": 100 * sum(remote) / (sum(local) + sum(remote))}
-    rows["shard 0's part of all busy time (%)"] = {"moldau": 100 * busy[0] / sum(busy)}
 
 
 def steady_load(s: Any, **keys: int) -> dict[str, float]:
@@ -70,8 +54,6 @@ def records(system: Any, quick: bool, kafka: bool) -> None:
         s = started(system, name, 300)
         note_load(rows, "without keys: ", name, steady_load(s, records=n, rate=100000))
         note_load(rows, "with keys: ", name, steady_load(s, records=n // 10, rate=10000, keys=100000))
-        if name == "moldau":
-            note_shards(s, rows)
         s.stop()
     rounds.table(f"{n:,} JSON records through librdkafka: zstd, linger.ms=5, 300 partitions, one consumer", rows.items())
 

@@ -9,7 +9,7 @@ import time
 from broker import MOLDAU, ROOT, sh, until
 from cluster import Cluster
 from rounds import table
-from warm import warm_up
+from warm import touch_memory, warm_up
 from writing import create, describe, in_sync
 
 LOAD = ROOT + "/build/bench/load"
@@ -45,6 +45,15 @@ def systems(kafka):
     return [("moldau", ())] + ([("kafka", (1, 2, 3, 100))] if kafka else [])
 
 
+def cpu_of_one_broker(system, quick):
+    s = system("moldau")
+    s.topic("t")
+    touch_memory()
+    r = s.load("produce", topic="t", batch=16384, seconds=2 if quick else 10, limit=12000)
+    s.stop()
+    return r["cpu_s_gb"]
+
+
 def replicas(system, quick, kafka):
     """acks=all with three replicas and min.insync.replicas=2, one broker leading. Wanted: at most a fifth of Apache Kafka's CPU
     a GB, at most a third of its p99 at a fixed rate, an idle broker of 16 MB or less."""
@@ -65,14 +74,17 @@ def replicas(system, quick, kafka):
                 return json.loads(p.stdout)
             if name == "kafka":
                 warm_up(lambda: load("produce", seconds=4, limit=500)["mb_s"])
+            touch_memory()
             before, had = cpu_seconds(c), written_gb(c.brokers[0])
             r = load("produce", seconds=2 if quick else 10, limit=4000)
             until("followers that have it all", lambda: len({written_gb(b) for b in c.brokers}) == 1)
             spent, gb = cpu_seconds(c) - before, written_gb(c.brokers[0]) - had
             p = load("rate", mb=10, seconds=2 if quick else 10)
             got[name] = {"cpu": spent / gb, "mb_s": r["mb_s"], "p99": p["p99_ms"], "p50": p["p50_ms"], "idle": idle}
-    rows = [("CPU seconds of all nodes a GB", "cpu"), ("MB/s", "mb_s"), ("10 MB/s: p50, ms", "p50"), ("10 MB/s: p99, ms", "p99"), ("an idle broker, MB", "idle")]
-    table("three replicas, acks=all", [(label, {n: g[key] for n, g in got.items()}) for label, key in rows])
+    got["moldau"]["brokers"] = got["moldau"]["cpu"] / cpu_of_one_broker(system, quick)
+    rows = [("CPU seconds of all nodes a GB", "cpu"), ("the same, relative to one broker with acks=1", "brokers"),
+            ("MB/s", "mb_s"), ("10 MB/s: p50, ms", "p50"), ("10 MB/s: p99, ms", "p99"), ("an idle broker, MB", "idle")]
+    table("three replicas, acks=all", [(label, {n: g.get(key) for n, g in got.items()}) for label, key in rows])
 
 
 def failover(system, quick, kafka):

@@ -8,6 +8,7 @@
  *   floor PORT FILE tls     the same as the first, through OpenSSL, with the key and certificate in
  *                           $BENCH_PEM
  *   floor ... threads       any of these with a thread and a file for each core
+ *   floor ... files         any of these with a file for each partition, as a broker has
  *   floor scan FILE...      reads logs and checks the CRC of each batch, as the least recovery has to do
  *
  * The batches of one receive are written with one call, and their answers are sent with one. */
@@ -33,6 +34,7 @@
 
 #define IN_BYTES ((size_t)1 << 20)
 #define RESERVE_BYTES (8 << 20)
+#define PARTITIONS 8
 
 struct conn {
     int fd;
@@ -40,6 +42,7 @@ struct conn {
     uint8_t *in;
     size_t have;
     /* a fetch answer under way */
+    int file;
     off_t file_at;
     size_t file_left;
     bool blocked; /* it waits for room in the socket */
@@ -49,10 +52,18 @@ struct conn {
 };
 
 static bool syncing;
-static _Thread_local int log_fd;
-static _Thread_local off_t log_end, reserved_end;
-static _Thread_local struct iovec unwritten[1024];
-static _Thread_local int unwritten_n;
+static struct log {
+    int fd;
+    _Atomic off_t end, reserved_end;
+} * logs;
+static bool by_partition;
+static _Thread_local struct log *own_log;
+/* What this thread has for each partition, or else only for its own file. */
+static _Thread_local struct pending {
+    struct iovec unwritten[256];
+    int unwritten_n;
+    bool unsynced;
+} pending[PARTITIONS];
 static _Thread_local int ep;
 
 static void fail(const char *what)
@@ -115,17 +126,35 @@ static const uint8_t *after_header(const uint8_t *f)
     return f + 8 + 2 + load_be16(f + 8);
 }
 
+static int slot_of(const uint8_t *partition)
+{
+    return by_partition ? (int)(load_be32(partition) % PARTITIONS) : 0;
+}
+
+static struct log *log_of(int slot)
+{
+    return by_partition ? &logs[slot] : own_log;
+}
+
 static void log_write(void)
 {
-    for (; reserved_end < log_end; reserved_end += RESERVE_BYTES)
-        os_reserve(NULL, log_fd, reserved_end, RESERVE_BYTES);
-    if (unwritten_n && (writev(log_fd, unwritten, unwritten_n) < 0)) fail("write");
-    unwritten_n = 0;
+    for (int i = 0; i < PARTITIONS; i++) {
+        struct log *l = log_of(i);
+        if (!pending[i].unwritten_n) continue;
+        for (; l->reserved_end < l->end; l->reserved_end += RESERVE_BYTES)
+            os_reserve(NULL, l->fd, l->reserved_end, RESERVE_BYTES);
+        if (writev(l->fd, pending[i].unwritten, pending[i].unwritten_n) < 0) fail("write");
+        pending[i].unwritten_n = 0;
+        pending[i].unsynced = syncing;
+    }
 }
 
 static void log_sync(void)
 {
-    if (syncing && fdatasync(log_fd)) fail("sync");
+    for (int i = 0; i < PARTITIONS; i++) {
+        if (pending[i].unsynced && fdatasync(log_of(i)->fd)) fail("sync");
+        pending[i].unsynced = false;
+    }
 }
 
 static void answers_send(struct conn *c)
@@ -145,12 +174,14 @@ static void produce(struct conn *c, const uint8_t *f, size_t n)
         fprintf(stderr, "floor: a bad batch\n");
         exit(1);
     }
-    if (unwritten_n == NELEMS(unwritten) || c->held_n + 512 > sizeof c->held) {
+    struct pending *x = &pending[slot_of(q)];
+    struct log *l = log_of(slot_of(q));
+    if (x->unwritten_n == NELEMS(x->unwritten) || c->held_n + 512 > sizeof c->held) {
         log_write();
         log_sync();
         answers_send(c);
     }
-    unwritten[unwritten_n++] = (struct iovec){(void *)(uintptr_t)batch, len};
+    x->unwritten[x->unwritten_n++] = (struct iovec){(void *)(uintptr_t)batch, len};
     uint8_t *out = c->held + c->held_n, *o = out + 4;
     store_be32(o, load_be32(f + 4));
     store_be32(o + 4, 1);
@@ -159,13 +190,13 @@ static void produce(struct conn *c, const uint8_t *f, size_t n)
     store_be32(o, 1);
     memcpy(o + 4, q, 4);
     store_be16(o + 8, 0);
-    store_be64(o + 10, (uint64_t)log_end);
+    store_be64(o + 10, (uint64_t)l->end);
     store_be64(o + 18, UINT64_MAX);
     store_be64(o + 26, 0);
     store_be32(o + 34, 0);
     o += 38;
     store_be32(out, (uint32_t)(o - out - 4));
-    log_end += len;
+    l->end += len;
     c->held_n += (size_t)(o - out);
 }
 
@@ -177,7 +208,7 @@ static void fetch(struct conn *c, const uint8_t *f)
     /* The load asks by byte position here; whole batches are its own business. */
     off_t at = (off_t)load_be64(q + 8);
     size_t want = load_be32(q + 24);
-    off_t file_end = log_end;
+    off_t file_end = log_of(slot_of(q))->end;
     size_t n = at >= file_end ? 0 : min_size((size_t)(file_end - at), want);
     uint8_t out[512], *o = out + 4;
     store_be32(o, load_be32(f + 4));
@@ -197,6 +228,7 @@ static void fetch(struct conn *c, const uint8_t *f)
     o += 46;
     store_be32(out, (uint32_t)((size_t)(o - out) - 4 + n));
     send_all(c, out, (size_t)(o - out), n ? MSG_MORE : 0);
+    c->file = log_of(slot_of(q))->fd;
     c->file_at = at;
     c->file_left = n;
 }
@@ -204,7 +236,7 @@ static void fetch(struct conn *c, const uint8_t *f)
 static void drain(struct conn *c)
 {
     while (c->file_left) {
-        ssize_t r = give_file(c, log_fd);
+        ssize_t r = give_file(c, c->file);
         if (r == 0 || (r < 0 && errno != EAGAIN)) c->file_left = 0; /* the client has left */
         if (r <= 0) break;
         c->file_left -= (size_t)r;
@@ -265,14 +297,15 @@ static void scan(const char *path, uint8_t *b)
 }
 
 struct loop {
-    int ep, log_fd;
+    int ep;
+    struct log *log;
 };
 
 static void *loop_run(void *arg)
 {
     const struct loop *loop = arg;
     ep = loop->ep;
-    log_fd = loop->log_fd;
+    own_log = loop->log;
     for (;;) {
         struct epoll_event evs[64];
         int n = epoll_wait(ep, evs, 64, -1);
@@ -296,12 +329,16 @@ static void *loop_run(void *arg)
 static struct loop *loops_start(const char *file, int n)
 {
     struct loop *loops = xcalloc((size_t)n, sizeof *loops);
-    for (int i = 0; i < n; i++) {
+    logs = xcalloc((size_t)n + PARTITIONS, sizeof *logs);
+    for (int i = 0; i < (by_partition ? PARTITIONS : n); i++) {
         char path[4200];
-        pthread_t thread;
         snprintf(path, sizeof path, "%s-%d", file, i);
-        loops[i] = (struct loop){epoll_create1(0), open(path, O_RDWR | O_CREAT | O_TRUNC, 0644)};
-        if (loops[i].log_fd < 0 || pthread_create(&thread, NULL, loop_run, &loops[i])) fail(path);
+        if ((logs[i].fd = open(path, O_RDWR | O_CREAT | O_TRUNC, 0644)) < 0) fail(path);
+    }
+    for (int i = 0; i < n; i++) {
+        pthread_t thread;
+        loops[i] = (struct loop){epoll_create1(0), &logs[i]};
+        if (pthread_create(&thread, NULL, loop_run, &loops[i])) fail("a thread");
     }
     return loops;
 }
@@ -319,6 +356,7 @@ int main(int argc, char **argv)
         if (strcmp(argv[i], "sync") == 0) syncing = true;
         else if (strcmp(argv[i], "tls") == 0) tls_open();
         else if (strcmp(argv[i], "threads") == 0) loops_n = os_cpu_count();
+        else if (strcmp(argv[i], "files") == 0) by_partition = true;
         else return 2;
     }
     signal(SIGPIPE, SIG_IGN);

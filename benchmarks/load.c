@@ -215,7 +215,9 @@ int main(int argc, char **argv)
         struct conn *c = &conns[i];
         c->fd = connect_to(argv[1]);
         c->in = xmalloc(65536);
-        c->partition = (int)(i % o.partitions);
+        /* Brokers deal out both connections and partitions in turn. In plain order, chance would decide
+         * whether all requests cross shards or none; in this one, half of them do on two shards. */
+        c->partition = (int)((i ^ i >> 1) % o.partitions);
     }
     usleep(100000); /* connections settle before the CPU clock starts */
     double cpu = cpu_of(o.pid);

@@ -1,5 +1,5 @@
 /* Members that all join a group at once: the time until each has its share, and nobody moves any more. A
- * member has a thread and a connection; it asks at once whenever it has something to say, and else each
+ * member has its own connection; it asks at once whenever it has something to say, and else each
  * `beat` ms.
  *
  *   members HOST:PORT key=value...
@@ -7,15 +7,12 @@
  * for its CPU)
  *
  * Prints one JSON object. */
-#include "bench.h"
+#include "fibers.h"
 #include "kp/consumer_group_heartbeat.h"
 #include "kp/find_coordinator.h"
 #include "kp/heartbeat.h"
 #include "kp/join_group.h"
 #include "kp/sync_group.h"
-
-#include <pthread.h>
-#include <stdatomic.h>
 
 static struct {
     const char *topic;
@@ -23,13 +20,12 @@ static struct {
 } o = {"t", 100, 0, 500, 0, 0};
 
 struct member {
-    pthread_t thread;
+    struct fiber fiber;
     struct asker link;
     char id[128], group[64];
     int32_t epoch;
-    atomic_int settled; /* the generation in which it has its share; 0: it has none */
+    int settled; /* the generation in which it has its share; 0: it has none */
 };
-static atomic_bool over;
 
 static void find(struct member *m)
 {
@@ -87,8 +83,8 @@ static void classic(struct member *m)
     struct kp_heartbeat_request q;
     struct kp_heartbeat_response r;
     join(m);
-    while (!over) {
-        usleep((useconds_t)o.beat * 1000);
+    for (;;) {
+        fiber_sleep_ms(o.beat);
         kp_heartbeat_request_init(&q);
         q.group_id = slice_cstr(m->group);
         q.generation_id = m->epoch;
@@ -96,7 +92,7 @@ static void classic(struct member *m)
         ASK(&m->link, 12, 4, heartbeat, &q, &r);
         if (!r.error_code) continue;
         m->settled = 0;
-        if (!over) join(m);
+        join(m);
     }
 }
 
@@ -110,7 +106,7 @@ static void consumer(struct member *m)
     int32_t *owned = xcalloc((size_t)o.members, sizeof *owned);
     bool news = true;
     has.partitions = owned;
-    while (!over) {
+    for (;;) {
         kp_consumer_group_heartbeat_request_init(&q);
         q.group_id = slice_cstr(m->group);
         q.member_id = slice_cstr(m->id);
@@ -132,17 +128,15 @@ static void consumer(struct member *m)
                 memcpy(owned, r.assignment->topic_partitions[0].partitions,
                        (size_t)has.partitions_n * sizeof *owned);
             }
-        } else usleep((useconds_t)o.beat * 1000);
+        } else fiber_sleep_ms(o.beat);
         m->settled = has.partitions_n == 1;
     }
-    free(owned);
 }
 
-static void *run(void *arg)
+static void run(void *arg)
 {
     if (o.consumer) consumer(arg);
     else classic(arg);
-    return NULL;
 }
 static bool all_settled(const struct member *all)
 {
@@ -161,25 +155,22 @@ int main(int argc, char **argv)
     if (argc < 2) return 2;
     take_options(argv + 2, argc - 2, &o.topic, options, NELEMS(options));
     struct member *all = xcalloc((size_t)o.members, sizeof *all);
-    pthread_attr_t small;
-    pthread_attr_init(&small);
-    pthread_attr_setstacksize(&small, 256 << 10);
     for (long i = 0; i < o.members; i++) {
         struct member *m = &all[i];
         snprintf(m->group, sizeof m->group, "bench-%ld-%ld-%ld", o.members, o.consumer, o.turn);
         if (o.consumer) snprintf(m->id, sizeof m->id, "member-%ld", i);
         asker_open(&m->link, argv[1]);
+        fiber_add(&m->fiber, m->link.fd, run, m);
     }
-    find(&all[0]);
-    double cpu = cpu_of(o.pid);
+    for (long i = 0; i < o.members; i++) find(&all[i]); /* as real members do before they join */
+    double cpu = cpu_of(o.pid), own = cpu_of(getpid());
     int64_t start = now_ns();
-    for (long i = 0; i < o.members; i++)
-        if (pthread_create(&all[i].thread, &small, run, &all[i])) give_up("a thread could not be started");
     while (!all_settled(all)) {
         if (now_ns() - start > 120000000000) give_up("the group is not stable after two minutes");
-        usleep(1000);
+        fibers_turn();
     }
-    printf("{\"stable_ms\": %.1f, \"cpu_s\": %.3f}\n", (double)(now_ns() - start) / 1e6, cpu_of(o.pid) - cpu);
+    printf("{\"stable_ms\": %.1f, \"cpu_s\": %.3f, \"own_ms\": %.1f}\n", (double)(now_ns() - start) / 1e6,
+           cpu_of(o.pid) - cpu, 1000 * (cpu_of(getpid()) - own));
     fflush(stdout);
     _exit(0);
 }

@@ -7,10 +7,7 @@
  *   pid=N (broker, for its CPU)
  *
  * Prints one JSON object. */
-#include "bench.h"
-
-#include <pthread.h>
-#include <stdatomic.h>
+#include "fibers.h"
 
 static struct {
     const char *topic;
@@ -18,23 +15,22 @@ static struct {
 } o = {"t", 1000, 100, 1, 50, 0, 0, 0};
 
 struct client {
-    pthread_t thread;
+    struct fiber fiber;
     int fd;
     struct i64s took;
 };
-static atomic_long next;
+static long next;
 static int64_t end_ns;
 
 /* The answer's last two bytes, which are an error in those that are asked for here. */
 static int16_t ask(int fd, struct kp_writer *w)
 {
-    uint8_t head[4], in[65536];
+    static uint8_t in[65536];
     end_frame(w);
     if (send(fd, w->p, w->n, MSG_NOSIGNAL) != (ssize_t)w->n) give_up("a request could not be sent");
-    receive(fd, head, 4);
-    size_t n = load_be32(head);
-    if (n > sizeof in || n < 6) give_up("an answer of a strange length");
-    receive(fd, in, n);
+    size_t got = receive_head(fd, in, sizeof in), n = (size_t)load_be32(in) + 4;
+    if (n > sizeof in || n < max_size(got, 10)) give_up("an answer of a strange length");
+    receive(fd, in + got, n - got);
     return (int16_t)load_be16(in + n - 2);
 }
 static void name_group(struct kp_writer *w, long group)
@@ -72,22 +68,21 @@ static int16_t commit(int fd, struct kp_writer *w, long i)
     }
     return ask(fd, w);
 }
-static void *run(void *arg)
+static void run(void *arg)
 {
     struct client *c = arg;
     struct kp_writer w;
     kp_writer_init(&w, 4096);
     for (;;) {
-        long i = atomic_fetch_add(&next, 1);
+        long i = next++;
         int64_t at = now_ns();
         if (o.seconds ? at >= end_ns : i >= o.commits) break;
-        for (int16_t error; (error = commit(c->fd, &w, i)) != 0; usleep(1000))
+        for (int16_t error; (error = commit(c->fd, &w, i)) != 0; fiber_sleep_ms(1))
             if (error != KERR_COORDINATOR_LOAD_IN_PROGRESS && error != KERR_NOT_COORDINATOR)
                 give_up("the broker refused a commit");
         i64s_add(&c->took, now_ns() - at);
     }
     kp_writer_fini(&w);
-    return NULL;
 }
 static void ask_all(int fd, struct kp_writer *w)
 {
@@ -119,10 +114,10 @@ int main(int argc, char **argv)
     end_ns = start + o.seconds * 1000000000;
     if (!o.commits && !o.seconds) ask_all(all[0].fd, &w);
     else {
-        for (long i = 0; i < o.clients; i++)
-            if (pthread_create(&all[i].thread, NULL, run, &all[i])) give_up("a thread could not be started");
+        for (long i = 0; i < o.clients; i++) fiber_add(&all[i].fiber, all[i].fd, run, &all[i]);
+        while (fibers_turn()) {
+        }
         for (long i = 0; i < o.clients; i++) {
-            pthread_join(all[i].thread, NULL);
             for (int k = 0; k < all[i].took.n; k++) i64s_add(&took, all[i].took.v[k]);
         }
     }

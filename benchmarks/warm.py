@@ -1,8 +1,17 @@
-"""Warms Apache Kafka up before it is measured."""
+"""Warms up Apache Kafka, and the machine, before a measurement."""
+import mmap
+import os
 from collections.abc import Callable
 
 GAIN = 1.03
 ROUNDS_MIN, ROUNDS_MAX = 7, 20  # a pause of the machine must not end it after three
+
+
+def touch_memory(mb: int = 2000) -> None:
+    """A virtual machine may hand its free pages back to the host, and their first use then costs more than all else that a write does.
+    Without this, the system that happens to run right after another one's files were removed has an advantage."""
+    half_of_free = os.sysconf("SC_AVPHYS_PAGES") // 2 * mmap.PAGESIZE
+    mmap.mmap(-1, min(mb << 20, half_of_free), flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
 
 
 def warm_up(throughput: Callable[[], float]) -> None:

@@ -108,9 +108,23 @@ void api_answer_here(struct req *r)
     handlers[i].handle(r);
 }
 
+static bool is_transactional(const struct req *r)
+{
+    if (r->key == KP_API_PRODUCE && r->version >= 3) { /* it begins with the transactional id */
+        struct kp_reader in = kp_reader_of(r->body);
+        return kp_read_string(&in, KP_NULLABLE | (r->version >= 9 ? KP_COMPACT : 0)).p != NULL;
+    }
+    return r->key == KP_API_TXN_OFFSET_COMMIT || r->key == KP_API_END_TXN ||
+           r->key == KP_API_ADD_PARTITIONS_TO_TXN || r->key == KP_API_ADD_OFFSETS_TO_TXN;
+}
+
 void api_dispatch(struct req *r)
 {
     if (!login_allows(r) || !api_admit(r)) return;
     if (r->bare) api_sasl_authenticate(r);
+    /* The client may be in its next transaction by now, and without KIP-890 this would become a part of it.
+     */
+    else if (r->conn->left && is_transactional(r))
+        req_kill(r, "the client left before its transactional request was read; the request is dropped");
     else api_handle(r);
 }

@@ -603,7 +603,7 @@ static bool read_some(struct conn *c)
     struct os *os = n->shard->os;
     if (!c->in && n->held_bytes >= n->held_max && !c->awaited) {
         list_push_back(&n->parked, &c->in_parked);
-        os_sock_interest(os, &c->sock, c->sock.interest & ~(unsigned)OS_READABLE);
+        os_sock_interest(os, &c->sock, (c->sock.interest & ~(unsigned)OS_READABLE) | OS_CLOSED);
         return false;
     }
     input_begin(c);
@@ -668,7 +668,7 @@ static void conn_resume(struct conn *c, bool read)
         if (list_linked(&c->in_more)) return;
     }
     if (frame_waits(c) || list_linked(&c->in_parked)) return;
-    os_sock_interest(c->net->shard->os, &c->sock, c->sock.interest | OS_READABLE);
+    os_sock_interest(c->net->shard->os, &c->sock, (c->sock.interest & ~(unsigned)OS_CLOSED) | OS_READABLE);
     if (!has_input(c)) return;
     if (read) conn_input(c);
     else if (!list_linked(&c->in_more)) list_push_back(&c->net->more, &c->in_more);
@@ -676,16 +676,18 @@ static void conn_resume(struct conn *c, bool read)
 
 static void unmute(struct timer *t, struct shard *s)
 {
+    (void)s;
     struct conn *c = CONTAINER_OF(t, struct conn, unmute);
     c->muted = false;
-    os_sock_interest(s->os, &c->sock, c->sock.interest & ~(unsigned)OS_CLOSED);
     conn_resume(c, true);
 }
-/* The client of a muted connection has left. What it sent before has its turn when the time is up, since
- * acks=0 has no other answer than that; if that is nothing, the connection ends now. */
+/* The client of a connection that is not being read has left. What it sent before has its turn later, since
+ * acks=0 has no other answer than that; if that is nothing, a muted connection ends now. */
 static void conn_left(struct conn *c)
 {
-    struct os *os = c->net->shard->os;
+    c->left = true;
+    os_sock_interest(c->net->shard->os, &c->sock, c->sock.interest & ~(unsigned)OS_CLOSED);
+    if (!c->muted) return;
     input_begin(c);
     size_t room = input_room(c);
     ssize_t got = room ? conn_recv(c, c->in->data + c->in_n, room) : 1;
@@ -694,7 +696,6 @@ static void conn_left(struct conn *c)
         return;
     }
     if (room) c->in_n += (size_t)got;
-    os_sock_interest(os, &c->sock, c->sock.interest & ~(unsigned)OS_CLOSED);
 }
 
 /* Reads so many of them again as there is room for, if their next requests are like their last. */

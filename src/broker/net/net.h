@@ -131,6 +131,7 @@ struct conn {
     int64_t fetched_ns;                     /* when a Fetch was last answered; 0: none was */
     int64_t asked_way_ns; /* when an isolated broker first told it whom to ask; 0: it has not */
     bool muted;           /* not read before `unmute` */
+    bool left;            /* its client closed it while it was muted or parked */
     struct timer unmute;
     int64_t owed_ns; /* metered: reading and sending took so long since its last request */
 };

@@ -40,6 +40,7 @@ MUTANTS = [
     ("sessions-by-wall-clock", "src/broker/coord/groups.c", "ev->mono_ms = os_mono_ns(s->os) / 1000000;", "ev->mono_ms = ev->now_ms;", 200),
     ("session-of-its-shard", "src/broker/api/fetch_session.c", "shard_send(b->shard, home_of(b, l->id), &l->msg);", "shard_send(b->shard, b->shard->id, &l->msg);", 40),
     ("notice-not-awaited", "src/broker/api/fetch.c", "if (f->shards[s].notify_out) return;", "if (false && f->shards[s].notify_out) return;", 400),
+    ("late-record-joins-next-transaction", "src/broker/net/net.c", "c->left = true;", "", 400),
     ("repeats-in-front", "src/broker/part/part.c", "        part_wait_in_order(&p->wait_sync, a);\n        part_make", "        list_push_front(&p->wait_sync, &a->link);\n        part_make", 200),
     ("forgetful-client-loses", "src/broker/part/producers.c", "if (forgot(e, h, b->last_offset)) return ERR_UNKNOWN_PRODUCER_ID;", "", 80),
     ("end-forgotten", "src/broker/txn/txn.c", "        if (t->now.state == TXN_PREPARE_COMMIT || t->now.state == TXN_PREPARE_ABORT) mark(c, t);\n        watch_time", "        watch_time", 400),

@@ -120,6 +120,9 @@ def mutants(names, seconds):
         if found and "ended by -11" in found:  # a planted bug breaks promises; a crash is another one of ours
             failed += 1
             print("FAIL %s: %s" % (name, found), flush=True)
+        elif found and not (plain := run(SIM, first + outs.index(found), seconds, *more)).startswith("ok"):
+            failed += 1
+            print("FAIL %s: its seed also fails without it: %s" % (name, plain), flush=True)
         elif found:
             passed += 1
             print("ok %s: %s" % (name, found), flush=True)

@@ -218,6 +218,7 @@ static void answer(struct fetch *f)
     struct req *r = f->r;
     int64_t left = f->max_bytes, bytes = 0;
     bool first = true;
+    for (int s = 0; s < r->net->shard->n; s++) VERIFY(!f->shards[s].notify_out);
     timer_cancel(r->net->shard, &f->timer);
     if (!req_metered(r) || r->conn->closing) {
         tell(f, false);

@@ -32,6 +32,7 @@ static void rise(void *arg, uint64_t tag)
     struct peer *n = arg;
     (void)tag;
     if (n->machine->up || world.failed) return;
+    if (n->struck_until_ns == INT64_MAX) return; /* it has been lost since this start was planned */
     if (machine_start(n->machine, &n->conf)) return;
     int64_t well_ns = max_i64(n->machine->full_until_ns, n->machine->sick_until_ns);
     if (world.now_ns < well_ns) world_at(well_ns + (int64_t)world_below(3 * SIM_S), rise, n, 0);

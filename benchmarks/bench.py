@@ -463,9 +463,11 @@ def compaction():
 
 
 def bare_read(dirs):
-    """Seconds to read every log and check its batches' CRCs in one thread."""
+    """Seconds to read every log and check its batches' CRCs, on all cores."""
     at = time.perf_counter()
-    subprocess.run([ROOT + "/build/bench/floor", "scan"] + [f for d in dirs for f in glob.glob(d + "/*/*.log")], check=True)
+    files, cores = [f for d in dirs for f in glob.glob(d + "/*/*.log")], len(os.sched_getaffinity(0))
+    subprocess.run(["xargs", "-0", "-P%d" % cores, "-n%d" % (len(files) // cores + 1), ROOT + "/build/bench/floor", "scan"],
+                   input="\0".join(files), text=True, check=True)
     return time.perf_counter() - at
 
 

@@ -97,7 +97,7 @@ bool share_state_ops_for_topics(struct grp_ctx *c, struct grp_group *g)
     struct share_group *k = g->of_kind;
     if (k->version == c->ev->world->version) return false;
     struct grp_state_ops *x = state_ops_new(c, g, HEARTBEAT_STATE_OPS_MAX);
-    struct grp_topic cut;
+    struct grp_topic cut = {0};
     int32_t cut_at = 0;
     partitions_prune(c, k);
     MAP_FOREACH(it, struct grp_name, name, &g->topics.map)

@@ -58,7 +58,7 @@ static struct log {
 } * logs;
 static bool by_partition;
 static _Thread_local struct log *own_log;
-/* What this thread has for each partition, or else only for its own file. */
+/* This thread's unwritten batches, by partition. With one file, only the first slot is used. */
 static _Thread_local struct pending {
     struct iovec unwritten[256];
     int unwritten_n;

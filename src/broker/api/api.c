@@ -122,8 +122,7 @@ void api_dispatch(struct req *r)
 {
     if (!login_allows(r) || !api_admit(r)) return;
     if (r->bare) api_sasl_authenticate(r);
-    /* The client may be in its next transaction by now, and without KIP-890 this would become a part of it.
-     */
+    /* Without KIP-890, a late request could become a part of the client's next transaction. */
     else if (r->conn->left && is_transactional(r))
         req_kill(r, "the client left before its transactional request was read; the request is dropped");
     else api_handle(r);

@@ -14,7 +14,7 @@ struct fetch;
 struct fetch_shard;
 /* A partition that exists. Its shard fills it in, and owns it while READ or WATCH is on its way. */
 struct fetch_part {
-    /* What a response says of every partition comes first, since another core reads it. */
+    /* The response's fields come first and together, since another core reads them. */
     int err;
     int32_t nearer; /* a replica in the consumer's rack, from which it shall read; -1: it reads here */
     int64_t high_watermark, last_stable, log_start;

@@ -127,7 +127,7 @@ int log_read(struct log *l, int64_t offset, int64_t limit, int64_t max_bytes, bo
              struct log_range *out)
 {
     *out = (struct log_range){0};
-    if (offset == l->end_offset) return 0; /* as for most partitions of a fetch: no segment is touched */
+    if (offset == l->end_offset) return 0; /* no segment is touched */
     if (offset < log_local_start_offset(l) || offset > l->end_offset) return ERR_OFFSET_OUT_OF_RANGE;
     limit = min_i64(limit, l->flushed_offset);
     if (offset >= limit || (max_bytes <= 0 && !at_least_one)) return 0;

@@ -681,8 +681,8 @@ static void unmute(struct timer *t, struct shard *s)
     c->muted = false;
     conn_resume(c, true);
 }
-/* The client of a connection that is not being read has left. What it sent before has its turn later, since
- * acks=0 has no other answer than that; if that is nothing, a muted connection ends now. */
+/* The client of a connection that is not being read has left. Its requests still start later, because an
+ * acks=0 producer may leave after sending. A muted connection without any ends now. */
 static void conn_left(struct conn *c)
 {
     c->left = true;

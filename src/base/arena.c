@@ -1,4 +1,5 @@
 #include "base/arena.h"
+#include "base/poison.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -6,12 +7,25 @@
 
 #define ALIGN 16u
 #define CHUNK_MIN 1008u /* with its header, it still comes from malloc's thread cache */
+/* Under ASan, at least this many poisoned bytes follow each allocation. */
+#define GAP (POISONING ? 16u : 0u)
+/* Under ASan, a reset moves a chunk of up to this size, so that old pointers stay invalid when it is refilled. */
+#define MOVED_BYTES_MAX (64u << 10)
 
 struct arena_chunk {
     struct arena_chunk *next;
     size_t bytes;
 };
 _Static_assert(sizeof(struct arena_chunk) == 16, "chunk data must stay aligned");
+
+/* Makes a late reader of the chunk fail in checked builds. */
+static void chunk_retire(struct arena_chunk *c)
+{
+#if defined(MOLDAU_VERIFY) && !POISONING
+    memset(c + 1, 0xdb, c->bytes);
+#endif
+    poison(c, sizeof *c, c->bytes);
+}
 
 void arena_init(struct arena *a)
 {
@@ -20,6 +34,7 @@ void arena_init(struct arena *a)
 
 void arena_init_with(struct arena *a, void *mem, size_t n)
 {
+    if (POISONING) n = 0; /* the memory may be on the stack, which must not be poisoned */
     uintptr_t p = ((uintptr_t)mem + ALIGN - 1) & ~(uintptr_t)(ALIGN - 1);
     *a = (struct arena){.cur = (uint8_t *)p, .end = (uint8_t *)mem + n};
     if (a->cur > a->end) a->cur = a->end;
@@ -29,9 +44,7 @@ void arena_fini(struct arena *a)
 {
     for (struct arena_chunk *c = a->head, *next; c; c = next) {
         next = c->next;
-#ifdef MOLDAU_VERIFY
-        memset(c + 1, 0xdb, c->bytes); /* who still reads it shall notice */
-#endif
+        chunk_retire(c);
         free(c);
     }
     *a = (struct arena){0};
@@ -49,18 +62,17 @@ void arena_reset(struct arena *a)
     *a = (struct arena){0};
     if (!keep) return;
     keep->next = NULL;
-#ifdef MOLDAU_VERIFY
-    memset(keep + 1, 0xdb, keep->bytes);
-#endif
+    if (POISONING && keep->bytes <= MOVED_BYTES_MAX) keep = xrealloc(keep, sizeof *keep + keep->bytes);
+    chunk_retire(keep);
     *a = (struct arena){keep, (uint8_t *)(keep + 1), (uint8_t *)(keep + 1) + keep->bytes, keep->bytes};
 }
 
 void *arena_alloc(struct arena *a, size_t n)
 {
     ASSERT(n < SIZE_MAX / 2);
-    n = (max_size(n, 1) + ALIGN - 1) & ~(size_t)(ALIGN - 1);
-    if ((size_t)(a->end - a->cur) < n) {
-        size_t want = max_size(n, min_size(max_size(CHUNK_MIN, a->total_bytes), 1u << 20));
+    size_t step = (max_size(n, 1) + GAP + ALIGN - 1) & ~(size_t)(ALIGN - 1);
+    if ((size_t)(a->end - a->cur) < step) {
+        size_t want = max_size(step, min_size(max_size(CHUNK_MIN, a->total_bytes), 1u << 20));
         struct arena_chunk *c = xmalloc(sizeof *c + want);
         c->next = a->head;
         c->bytes = want;
@@ -68,9 +80,11 @@ void *arena_alloc(struct arena *a, size_t n)
         a->total_bytes += want;
         a->cur = (uint8_t *)(c + 1);
         a->end = a->cur + want;
+        poison(c, sizeof *c, want);
     }
     void *p = a->cur;
-    a->cur += n;
+    a->cur += step;
+    unpoison(p, 0, n);
     return p;
 }
 

@@ -1,6 +1,10 @@
 #include "base/buf.h"
+#include "base/poison.h"
 
 #include <stdlib.h>
+
+/* The pool does not need these fields of an idle buffer, so they are poisoned with its data. */
+#define IDLE_HEAD_BYTES offsetof(struct buf, pool)
 
 struct buf *buf_new(size_t cap)
 {
@@ -21,6 +25,8 @@ struct buf *buf_pool_new(struct buf_pool *p, size_t cap)
     if (b) {
         c->free = b->next;
         if (--c->n < c->least) c->least = c->n;
+        unpoison(b, 0, IDLE_HEAD_BYTES);
+        unpoison(b->data, 0, cap);
         b->refs = 1;
         return b;
     }
@@ -28,6 +34,7 @@ struct buf *buf_pool_new(struct buf_pool *p, size_t cap)
     b->pool = p;
     b->class = i;
     p->all_n++;
+    poison(b->data, cap, b->cap - cap);
     return b;
 }
 
@@ -50,7 +57,7 @@ void buf_put(struct buf *b)
         drop(b);
         return;
     }
-#ifdef MOLDAU_VERIFY
+#if defined(MOLDAU_VERIFY) && !POISONING
     /* A late reader must notice. Buffers fill from the start, so the rest still has the last poison. */
     for (size_t at = 0; at < b->cap && load_be64(b->data + at) != UINT64_C(0xdbdbdbdbdbdbdbdb); at += 1024)
         memset(b->data + at, 0xdb, 1024);
@@ -59,6 +66,8 @@ void buf_put(struct buf *b)
     b->next = c->free;
     c->free = b;
     c->n++;
+    poison(b->data, 0, b->cap);
+    poison(b, 0, IDLE_HEAD_BYTES);
 }
 
 bool buf_pool_trim(struct buf_pool *p)

@@ -36,7 +36,8 @@ struct buf_pool {
     int all_n; /* in use or not */
     bool closed;
 };
-/* A buffer for at least cap bytes; beyond the largest class it is like buf_new's. */
+/* A buffer for at least cap bytes; beyond the largest class it is like buf_new's. A caller that uses
+ * more than it requested must unpoison those bytes. */
 struct buf *buf_pool_new(struct buf_pool *p, size_t cap) __attribute__((returns_nonnull));
 /* Frees the buffers that lay unused since the last call. False: none is left, nor in use. */
 bool buf_pool_trim(struct buf_pool *p);

@@ -19,10 +19,13 @@ void strbuf_fini(struct strbuf *b)
 
 static void reserve(struct strbuf *b, size_t more)
 {
-    if (b->cap - b->n > more) return;
-    size_t cap = max_size(b->cap * 2, b->n + more + 1);
-    b->cap = max_size(cap, 64);
-    b->s = xrealloc(b->s, b->cap);
+    if (b->cap - b->n <= more) {
+        size_t cap = max_size(b->cap * 2, b->n + more + 1);
+        b->cap = max_size(cap, 64);
+        b->s = xrealloc(b->s, b->cap);
+        poison(b->s, b->n, b->cap - b->n);
+    }
+    unpoison(b->s, b->n, more + 1);
 }
 
 void strbuf_add(struct strbuf *b, const void *p, size_t n)

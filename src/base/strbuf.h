@@ -1,8 +1,10 @@
-/* A growing text or byte buffer on the heap, always zero-terminated once written to. */
+/* A growing text or byte buffer on the heap, always zero-terminated once written to. The room behind the
+ * terminator is poisoned. */
 #ifndef MOLDAU_STRBUF_H
 #define MOLDAU_STRBUF_H
 
 #include "base/base.h"
+#include "base/poison.h"
 #include <stdarg.h>
 
 struct strbuf {
@@ -35,6 +37,7 @@ void strbuf_add_html(struct strbuf *b, struct slice s);
 void strbuf_add_label(struct strbuf *b, struct slice s);
 static inline void strbuf_reset(struct strbuf *b)
 {
+    poison(b->s, 1, b->n);
     b->n = 0;
     if (b->s) b->s[0] = 0;
 }

@@ -137,6 +137,7 @@ static void take_in(struct container *c, const struct container_record *r, int n
     c->at = 0;
     while (c->records_n + n > c->records_cap)
         c->records = grown(c->records, c->records_cap, &c->records_cap, sizeof *c->records);
+    unpoison(c->records, (size_t)c->records_n * sizeof *r, (size_t)n * sizeof *r);
     if (n) memcpy(c->records + c->records_n, r, (size_t)n * sizeof *r);
     c->records_n += n;
     c->end = c->records_n < c->poll_max ? c->records_n : c->poll_max;

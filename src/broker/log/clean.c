@@ -256,11 +256,13 @@ static int next_batch(struct log_clean *c, const uint8_t **p, struct batch_head 
         c->in_have = have;
         if (need > c->in_cap) c->in = xrealloc(c->in, c->in_cap = need);
         int64_t from = c->pos + (int64_t)have;
+        unpoison(c->in, have, c->in_cap - have);
         ssize_t n = os_pread(c->os, c->pinned->fd, c->in + have,
                              (size_t)min_i64((int64_t)(c->in_cap - have), size - from), from);
         if (n < 0) return disk(c, (int)n);
         if (n == 0) return damaged(c, "a file that is shorter than it was");
         c->in_have += (size_t)n;
+        poison(c->in, c->in_have, c->in_cap - c->in_have);
         c->stats.bytes_read += n;
     }
     *p = c->in + c->in_at;

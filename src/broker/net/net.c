@@ -126,7 +126,8 @@ static void req_free(struct req *r)
 #ifdef MOLDAU_VERIFY
     memset(r, 0xdb, sizeof *r); /* who still leads here shall notice */
 #endif
-    if (n->free_reqs_n < FREE_REQS_MAX) {
+    /* ASan reports a late use only until the memory is reused, which its own allocator delays. */
+    if (!POISONING && n->free_reqs_n < FREE_REQS_MAX) {
         list_push_front(&n->free_reqs, &r->in_conn);
         n->free_reqs_n++;
     } else free(r);
@@ -596,6 +597,15 @@ static void input_begin(struct conn *c)
     c->in = buf_pool_new(&n->bufs, max_size(READ_BYTES, c->expect));
     if (!timer_armed(&n->trim)) timer_set_ms(n->shard, &n->trim, TRIM_MS);
 }
+/* Reads behind the input so far. The part of the room that stays empty is poisoned. */
+static ssize_t input_recv(struct conn *c, size_t room)
+{
+    unpoison(c->in->data, c->in_n, room);
+    ssize_t got = conn_recv(c, c->in->data + c->in_n, room);
+    size_t filled = got > 0 ? (size_t)got : 0;
+    poison(c->in->data, c->in_n + filled, room - filled);
+    return got;
+}
 /* One read, and what it completes. True: the socket may have more of a frame that is not whole yet. */
 static bool read_some(struct conn *c)
 {
@@ -613,7 +623,7 @@ static bool read_some(struct conn *c)
         return false;
     }
     int64_t since = conn_clock(c);
-    ssize_t got = conn_recv(c, c->in->data + c->in_n, room);
+    ssize_t got = input_recv(c, room);
     conn_owes(c, since);
     if (got == ERR_BUSY) {
         if (rest == 0) keep_rest(c, 0, 0);
@@ -690,7 +700,7 @@ static void conn_left(struct conn *c)
     if (!c->muted) return;
     input_begin(c);
     size_t room = input_room(c);
-    ssize_t got = room ? conn_recv(c, c->in->data + c->in_n, room) : 1;
+    ssize_t got = room ? input_recv(c, room) : 1;
     if (got < 0 || (got == 0 && !frame_waits(c))) {
         conn_close(c);
         return;

@@ -55,6 +55,8 @@ static int check_batch(struct scrub_slice *x, const uint8_t *p, const struct bat
 static int check_some(struct scrub_slice *x)
 {
     int64_t want = min_i64((int64_t)x->cap, x->size - x->pos);
+    poison(x->buf, 0, x->cap);
+    unpoison(x->buf, 0, (size_t)want);
     ssize_t n = os_pread(x->seg->os, x->seg->fd, x->buf, (size_t)want, x->pos);
     if (n < 0) {
         snprintf(x->why, sizeof x->why, "%s", os_why());

@@ -109,14 +109,17 @@ static void count(struct tier_catalog *c, const struct tier_segment *s, int sign
 /* Moves the segments to the front of their memory, and sizes that for `cap` of them. */
 static void resize(struct tier_catalog *c, size_t cap)
 {
+    unpoison(c->memory, 0, c->n * sizeof *c->v);
     if (c->n) memmove(c->memory, c->v, c->n * sizeof *c->v);
     c->v = c->memory = xrealloc(c->memory, cap * sizeof *c->v);
     c->cap = cap;
+    poison(c->v, c->n * sizeof *c->v, (cap - c->n) * sizeof *c->v);
 }
 
 static struct tier_segment *insert(struct tier_catalog *c, size_t at)
 {
     if (!c->cap || c->v + c->n == c->memory + c->cap) resize(c, c->n + c->n / 4 + 2);
+    unpoison(c->v, c->n * sizeof *c->v, sizeof *c->v);
     memmove(c->v + at + 1, c->v + at, (c->n++ - at) * sizeof *c->v);
     return &c->v[at];
 }
@@ -126,8 +129,13 @@ static void forget(struct tier_catalog *c, struct tier_segment *s)
     size_t at = (size_t)(s - c->v);
     extra_free(s);
     c->n--;
-    if (at < c->n / 2) memmove(++c->v, s - at, at * sizeof *s);
-    else memmove(s, s + 1, (c->n - at) * sizeof *s);
+    if (at < c->n / 2) {
+        memmove(++c->v, s - at, at * sizeof *s);
+        poison(c->v - 1, 0, sizeof *s);
+    } else {
+        memmove(s, s + 1, (c->n - at) * sizeof *s);
+        poison(c->v + c->n, 0, sizeof *s);
+    }
     if (c->cap > 2 * c->n + 8) resize(c, c->n + c->n / 4 + 2);
 }
 

@@ -17,6 +17,7 @@ static int piece_read(struct tier_scan *s, size_t bytes)
     }
     if (s->manifest) return tiered_log_get(j->store, s->name, s->manifest, s->pos, bytes, b, &j->why);
     if (b->cap <= bytes) b->s = xrealloc(b->s, b->cap = bytes + 1);
+    unpoison(b->s, 0, bytes + 1);
     ssize_t got = os_pread(j->os, s->fd, b->s, bytes, s->pos);
     b->n = got > 0 ? (size_t)got : 0;
     if (got < 0) strbuf_printf(&j->why, "cannot read %s: %s", s->name, os_why());

@@ -10,6 +10,7 @@
 #include "tls/context.h"
 #include "tls/subject.h"
 #include "base/ip.h"
+#include "base/poison.h"
 
 #include <stdlib.h>
 
@@ -45,12 +46,14 @@ static void out_reserve(struct tls *t, size_t n)
     if (t->out_cap - t->out_n >= n) return;
     t->out_cap = max_size(t->out_n + n, 2 * t->out_cap);
     t->out = xrealloc(t->out, t->out_cap);
+    poison(t->out, t->out_n, t->out_cap - t->out_n);
 }
 static int bio_write(BIO *b, const char *p, int n)
 {
     struct tls *t = owner_of(b);
     t->o->BIO_clear_flags(b, BIO_FLAGS_RWS | BIO_FLAGS_SHOULD_RETRY);
     out_reserve(t, (size_t)n);
+    unpoison(t->out, t->out_n, (size_t)n);
     memcpy(t->out + t->out_n, p, (size_t)n);
     t->out_n += (size_t)n;
     t->spoke = true;
@@ -128,6 +131,7 @@ int tls_flush(struct tls *t, struct os *os, struct os_sock *s)
         if (got < 0) return (int)got;
         t->out_at += (size_t)got;
     }
+    poison(t->out, 0, t->out_n);
     t->out_at = t->out_n = 0;
     return 0;
 }

@@ -383,6 +383,7 @@ int kp_decompress(int codec, struct slice in, size_t max_out, struct kp_writer *
         if (k < 0) rc = (int)k;
         out->n = start + u->out_n;
     }
+    poison(out->p, out->n, out->cap - out->n);
     kp_unpack_free(u);
     return rc;
 }

@@ -149,6 +149,7 @@ void kp_writer_init(struct kp_writer *w, size_t cap)
 {
     *w = (struct kp_writer){.cap = cap};
     if (cap) w->p = xmalloc(cap);
+    poison(w->p, 0, cap);
 }
 
 void kp_writer_fini(struct kp_writer *w)
@@ -173,14 +174,17 @@ void kp_writer_grow(struct kp_writer *w, size_t more)
     ASSERT(more < SIZE_MAX / 4);
     w->cap = max_size(max_size(w->cap * 2, w->n + more), 64);
     w->p = xrealloc(w->p, w->cap);
+    poison(w->p, w->n, w->cap - w->n);
 }
 
 void kp_writer_reserve(struct kp_writer *w, size_t more)
 {
     ASSERT(more < SIZE_MAX / 4);
-    if (w->cap - w->n >= more) return;
-    w->cap = w->n + more;
-    w->p = xrealloc(w->p, w->cap);
+    if (w->cap - w->n < more) {
+        w->cap = w->n + more;
+        w->p = xrealloc(w->p, w->cap);
+    }
+    unpoison(w->p, w->n, more);
 }
 
 void kp_write_uvarlong(struct kp_writer *w, uint64_t v)

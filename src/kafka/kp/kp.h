@@ -21,6 +21,7 @@
 #include "base/base.h"
 #include "base/err.h"
 #include "base/strbuf.h"
+#include "base/poison.h"
 
 /* Longest string of the protocol, in bytes. */
 #define KP_STRING_BYTES_MAX 32767
@@ -184,6 +185,7 @@ void kp_writer_fini(struct kp_writer *w);
 /* Forgets what was written and keeps the room. */
 static inline void kp_writer_reset(struct kp_writer *w)
 {
+    poison(w->p, 0, w->n);
     w->n = w->throttle_at = 0;
     w->exts_n = w->exts_bytes = 0;
     w->err = 0;
@@ -202,7 +204,7 @@ static inline size_t kp_writer_total(const struct kp_writer *w)
     return w->n + w->exts_bytes;
 }
 
-/* Room for exactly `more` bytes at least, which do not count as written. */
+/* Room for exactly `more` bytes at least, which do not count as written. Other room is poisoned. */
 void kp_writer_reserve(struct kp_writer *w, size_t more);
 void kp_writer_grow(struct kp_writer *w, size_t more) __attribute__((cold));
 /* Room for k bytes, which count as written. */
@@ -210,6 +212,7 @@ static inline uint8_t *kp_put(struct kp_writer *w, size_t k)
 {
     if (w->cap - w->n < k) kp_writer_grow(w, k);
     uint8_t *p = w->p + w->n;
+    unpoison(w->p, w->n, k);
     w->n += k;
     return p;
 }

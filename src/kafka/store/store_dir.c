@@ -168,9 +168,11 @@ static int file_read(struct os *os, int fd, const struct store_get *g, bool dire
         strbuf_fini(out);
         *out = (struct strbuf){.s = xmalloc(cap), .cap = cap};
     }
+    unpoison(out->s, 0, cap);
     ssize_t got = (direct ? os_pread_direct : os_pread)(os, fd, out->s, n, max_i64(g->from, 0));
     out->n = got > 0 ? (size_t)got : 0;
     out->s[out->n] = 0;
+    poison(out->s, out->n + 1, out->cap - out->n - 1);
     return got < 0 ? (int)got : 0;
 }
 

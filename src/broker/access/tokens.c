@@ -1,4 +1,5 @@
 #include "access/tokens.h"
+#include "auth/sasl.h"
 #include "base/base64.h"
 #include "base/hash.h"
 #include "base/logline.h"
@@ -23,7 +24,8 @@ void tokens_init(struct tokens *t, const struct conf *c, uint64_t seed, struct o
     t->secret = slice_cstr(secret);
     os_entropy(os, t->salt_key, sizeof t->salt_key);
     strbuf_init(&why);
-    t->on = openssl_load(&t->crypto, &why) == 0;
+    t->crypto = xmalloc(sizeof *t->crypto);
+    t->on = openssl_load(t->crypto, &why) == 0;
     strbuf_fini(&why);
 }
 
@@ -51,7 +53,7 @@ struct token *tokens_by_hmac(const struct tokens *t, struct slice hmac)
 static void token_free(const struct tokens *t, struct token *k)
 {
     arena_fini(&k->mem);
-    t->crypto.OPENSSL_cleanse(k, sizeof *k);
+    t->crypto->OPENSSL_cleanse(k, sizeof *k);
     free(k);
 }
 void tokens_fini(struct tokens *t)
@@ -59,12 +61,13 @@ void tokens_fini(struct tokens *t)
     MAP_FOREACH(it, struct token, k, &t->by_id) token_free(t, k);
     map_fini(&t->by_id);
     map_fini(&t->by_hmac);
+    free(t->crypto);
 }
 
 void tokens_hmac(const struct tokens *t, struct slice id, uint8_t out[TOKEN_HMAC_BYTES])
 {
     unsigned n;
-    t->crypto.HMAC(t->crypto.EVP_sha512(), t->secret.p, (int)t->secret.n, id.p, id.n, out, &n);
+    t->crypto->HMAC(t->crypto->EVP_sha512(), t->secret.p, (int)t->secret.n, id.p, id.n, out, &n);
 }
 void tokens_changed(struct tokens *t, const struct image *im, struct slice id)
 {
@@ -93,7 +96,7 @@ void tokens_changed(struct tokens *t, const struct image *im, struct slice id)
 void token_credential(const struct tokens *t, struct token *k, enum sasl_mechanism m,
                       struct scram_credential *out)
 {
-    const struct openssl *o = &t->crypto;
+    const struct openssl *o = t->crypto;
     bool small = m == SASL_SCRAM_SHA_256;
     struct token_login *l = &k->logins[!small];
     size_t n = small ? 32 : 64;

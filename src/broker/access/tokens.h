@@ -3,7 +3,7 @@
 #ifndef MOLDAU_TOKENS_H
 #define MOLDAU_TOKENS_H
 
-#include "auth/sasl.h"
+#include "auth/mechanism.h"
 #include "base/arena.h"
 #include "conf/conf.h"
 #include "ctl/image.h"
@@ -26,7 +26,7 @@ struct token {
 struct tokens {
     bool on;
     struct slice secret; /* conf's */
-    struct openssl crypto;
+    struct openssl *crypto;
     uint8_t salt_key[32];
     uint64_t seed;
     struct map by_id, by_hmac;

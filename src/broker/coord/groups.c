@@ -7,6 +7,7 @@
 #include "coord/admission.h"
 #include "coord/share_state_ops.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 

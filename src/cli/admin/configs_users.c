@@ -1,4 +1,5 @@
 #include "admin/configs_int.h"
+#include "auth/sasl.h"
 #include "kp/alter_user_scram_credentials.h"
 #include "kp/describe_user_scram_credentials.h"
 

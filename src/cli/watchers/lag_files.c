@@ -3,6 +3,7 @@
 #include "base/logline.h"
 #include "monitor/monitor.h"
 
+#include <stdio.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>

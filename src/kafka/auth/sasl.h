@@ -7,23 +7,12 @@
 #ifndef MOLDAU_SASL_H
 #define MOLDAU_SASL_H
 
+#include "auth/mechanism.h"
 #include "aws/aws.h"
 #include "base/map.h"
 #include "tls/openssl.h"
 
 #include <stdatomic.h>
-
-enum sasl_mechanism {
-    SASL_PLAIN,
-    SASL_SCRAM_SHA_256,
-    SASL_SCRAM_SHA_512,
-    SASL_AWS_MSK_IAM,
-    SASL_OAUTHBEARER,
-    SASL_GSSAPI,
-    SASL_MECHANISMS_N,
-};
-const char *sasl_mechanism_name(enum sasl_mechanism m);
-int sasl_mechanism_find(struct slice name); /* -1: none */
 
 struct policy;
 struct jwks;
@@ -58,14 +47,6 @@ void sasl_rules_index(struct sasl_rules *r);
 /* Whose key has this arn; NULL: nobody's (any more). */
 const struct aws_key *sasl_identity(const struct sasl_rules *r, const char *arn);
 
-/* A SCRAM credential as the metadata has it; the slices are borrowed. */
-struct scram_credential {
-    struct slice salt, stored_key, server_key;
-    int32_t iterations;
-    /* Of a delegation token: "User:alice", who logs in by it, and its end. */
-    struct slice owner;
-    int64_t expires_ms;
-};
 /* What a conversation asks of the world around it. */
 struct sasl_world {
     /* token: user is a delegation token's id. False: there is no such user; out may then have the salt and

@@ -1,6 +1,7 @@
 /* Gets the credentials of a connection on the pool, because files, programs and servers have them: the TLS
  * context before it connects, and the secrets before each login. */
 #include "client/client_int.h"
+#include "auth/login.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,6 +11,7 @@
  * 1. Answers come in the order of the requests (flights), each with its correlation id.
  * 2. A call is in the queue (not sent), in flight (sent), or not here. */
 #include "client/client_int.h"
+#include "auth/login.h"
 #include "base/grow.h"
 #include "kp/header.h"
 

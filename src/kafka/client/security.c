@@ -2,6 +2,7 @@
  * 1. `in_use`, `renewal` and the file's fields belong to the thread that has set `busy`.
  * 2. `in_use` is replaced only by credentials that could be loaded and have the same security.protocol. */
 #include "client/security.h"
+#include "auth/login.h"
 #include "auth/aws_login.h"
 #include "auth/kerberos_client.h"
 #include "auth/oauth.h"

@@ -7,7 +7,6 @@
 #ifndef MOLDAU_SECURITY_H
 #define MOLDAU_SECURITY_H
 
-#include "auth/login.h"
 #include "auth/settings.h"
 #include "tls/tls.h"
 
@@ -21,6 +20,7 @@
 #define CLIENT_SECURITY_REGION "moldau.aws.region"
 
 struct client_security;
+struct login_conf;
 /* Checks the settings and reads the files that they name; blocks. *out is NULL for PLAINTEXT. Returns
  * ERR_INVALID_CONFIG with why. */
 int client_security_new(struct os *os, settings_cb *get, const void *arg, struct client_security **out,

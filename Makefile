@@ -1,4 +1,5 @@
 # make               build/moldau (the server) and build/moldau-tools (what it runs for the other commands)
+# make server        only build/moldau
 # make V=asan ...     the same under build/asan with ASan + UBSan and VERIFY on; V=verify: VERIFY alone, fast; V=debug: unoptimized
 # make unit           the unit-test programs; make fuzz: the fuzz targets (clang)
 # make lib            build/lib: libmoldau and libmoldau-listen, shared and static, for include/moldau
@@ -22,7 +23,13 @@ endif
 .DEFAULT_GOAL := all
 include tools/make/cross.mk
 
-WARN := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -Werror
+# ./run builds the tools behind the running broker, and two makes at once would write the same files.
+ifneq ($(if $(MOLDAU_RUN_BUILDS),,$(wildcard $(B)/run.lock)),)
+$(shell flock -sn $(B)/run.lock true || { echo "waiting for the build that ./run has started" >&2; flock -s $(B)/run.lock true; })
+endif
+
+# ./test sets MOLDAU_WERROR. A newer compiler's warning must not stop a user's build.
+WARN := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla $(if $(MOLDAU_WERROR),-Werror)
 CFLAGS_release := -O2 -g
 # what the simulator runs: invariants are looked at after each turn
 CFLAGS_verify := -O2 -g1 -DMOLDAU_VERIFY
@@ -34,7 +41,7 @@ CFLAGS_asan += -ftrivial-auto-var-init=pattern
 # for quick edits: compiles in a third of the time
 CFLAGS_debug := -O0 -g1 -DMOLDAU_VERIFY
 CFLAGS_coverage := -O0 --coverage -fprofile-update=atomic -DMOLDAU_VERIFY
-CFLAGS_tsan := -O1 -g -fsanitize=thread
+CFLAGS_tsan := -Og -g1 $(if $(findstring clang,$(CC)),,-Wno-maybe-uninitialized) -fsanitize=thread -DMOLDAU_VERIFY
 CFLAGS_fuzz := -O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
 # An include names a room ("os/os.h"), not the place that the room is in.
 PLACES := -Isrc $(addprefix -Isrc/,io kafka broker watch console cli)
@@ -52,6 +59,21 @@ SERVER_LIBS += $(if $(call static,stdc++,),$(call static,snappy,-lsnappy) -l:lib
 LDFLAGS += -Wl,--as-needed $(if $(filter release,$(V)),-static-libgcc -Xlinker --gc-sections)
 TOOL_LIBS := -lrdkafka -ljansson -lcrypto -lsqlite3 -lpcre2-8 -lm
 LISTEN_LIBS := -lrdkafka -lsqlite3
+ifeq ($(V),release)
+# Commands spend their time waiting for a cluster, and nobody steps through generated code.
+$(B)/o/src/cli/%.o: CFLAGS += -O1 -g1
+$(B)/gen/%.o: CFLAGS += -g1
+endif
+ifneq ($(filter asan tsan,$(V)),)
+# Every program passes its sanitizer's reports to the test that started it. Tests start thousands of programs, which load faster
+# without relocations. A static runtime also lets them use LD_PRELOAD.
+REPORTER := $(B)/o/tests/lib/reporter.o
+PROGRAM_LDFLAGS := $(REPORTER) -no-pie $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan -static-libtsan)
+LDFLAGS += $(PROGRAM_LDFLAGS)
+endif
+# The tests link 150 programs.
+FAST_LINKER := $(if $(filter asan tsan verify fuzz,$(V)),$(if $(shell command -v ld.gold),-fuse-ld=gold))
+LDFLAGS += $(FAST_LINKER)
 ifeq ($(V),fuzz)
 override CC := clang
 # No fuzz target links these rooms: clang only checks them for warnings.
@@ -61,9 +83,12 @@ UNFUZZED := $(patsubst %,src/%/%,$(addprefix broker/,api access controller coord
 $(B)/gen/%.o: CFLAGS += -O0
 endif
 
-SCHEMAS := $(shell find proto -type f | sort)
-GEN_STAMP := $(B)/gen/stamp
-GEN_C := $(shell [ -f $(GEN_STAMP) ] && find $(B)/gen -name '*.c' | sort)
+SCHEMAS := $(shell find proto)
+# This file sets GEN_C. If it is out of date, make runs the generator and starts over.
+GEN_STAMP := $(B)/gen/sources.mk
+ifneq ($(MAKECMDGOALS),clean)
+include $(GEN_STAMP)
+endif
 
 ALL_C := $(shell find src -name '*.c' | sort)
 TEST_C := $(filter %_test.c,$(ALL_C))
@@ -75,21 +100,16 @@ TOOL_O := $(TOOL_C:%.c=$(B)/o/%.o)
 UNIT := $(TEST_C:src/%.c=$(B)/unit/%)
 FUZZ := $(FUZZ_C:src/%.c=$(B)/fuzz/%)
 
-# What make is asked for by these names. The generator runs first, then make starts over with the list of what it wrote: once
-# for all of them, since two at a time would write the same archives.
-NAMES := all unit fuzz bench tests sim lib portable wheel dist deb npm
-.PHONY: $(NAMES) $(NAMES:%=%-files) named install install-help coverage clean
-$(NAMES): named
-	@:
-named: $(GEN_STAMP) $(SYSROOT_STAMP)
-	@$(MAKE) --no-print-directory $(patsubst %,%-files,$(sort $(filter $(NAMES),$(or $(MAKECMDGOALS),all)) $(if $(filter install install-help,$(MAKECMDGOALS)),all lib)))
-all-files: $(B)/moldau $(B)/moldau-tools $(B)/moldau-experiment
+.PHONY: all server codecs unit fuzz bench tests sim lib portable wheel dist deb npm install install-help coverage clean FORCE
+.DELETE_ON_ERROR:
+all: server $(B)/moldau-tools $(B)/moldau-experiment
+server: $(B)/moldau
+codecs: $(GEN_STAMP)
 
 $(GEN_STAMP): tools/kpgen.py $(SCHEMAS) | $(SYSROOT_STAMP)
 	@mkdir -p $(B)/gen/kp
-	@echo "  GEN   $(B)/gen/kp"
 	@python3 tools/kpgen.py proto $(B)/gen/kp
-	@touch $@
+	@echo GEN_C := $(B)/gen/kp/*.c > $@
 
 # Objects of test programs stay, or every run would compile them again. As secondary files, missing objects of
 # sources that are older than an archive would be left out of it.
@@ -103,25 +123,33 @@ ALL_A := $(TOOLS_A) $(SERVER_A)
 ALL_LIBS := $(SERVER_LIBS) $(TOOL_LIBS)
 $(SERVER_A): $(SERVER_O) $(GEN_O)
 $(TOOLS_A): $(TOOL_O)
-$(ALL_A):
-	@rm -f $@
-	@$(CROSS)ar rcs $@ $^
+# A deleted or moved source makes no object newer, so the archives also depend on a list of their members.
+MEMBERS := $(B)/members
+MEMBERS_NOW := $(strip $(SERVER_O) $(GEN_O) / $(TOOL_O))
+ifneq ($(strip $(file <$(MEMBERS))),$(MEMBERS_NOW))
+$(MEMBERS): FORCE
+endif
+$(MEMBERS):
+	@echo $(MEMBERS_NOW) > $@
+# Archives and programs appear whole or not at all: a build can be killed, and a command can be waiting for its program.
+$(ALL_A): $(MEMBERS) $(REPORTER)
+	@rm -f $@.tmp
+	@$(CROSS)ar rcs $@.tmp $(filter-out $(MEMBERS) $(REPORTER),$^)
+	@mv $@.tmp $@
+link = echo "  LINK  $@" && $(CC) $(LDFLAGS) -o $@.tmp $^ $(1) && mv $@.tmp $@
 $(B)/moldau: $(B)/o/src/main.o $(SERVER_A)
-	@echo "  LINK  $@"
-	@$(CC) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
+	@$(call link,$(SERVER_LIBS))
 $(B)/moldau-tools: $(B)/o/src/main_tools.o $(ALL_A)
-	@echo "  LINK  $@"
-	@$(CC) $(LDFLAGS) -o $@ $^ $(ALL_LIBS)
+	@$(call link,$(ALL_LIBS))
 
 # The simulator: the server's archive, with its own loops, disk and network in place of src/io/os/linux*.c.
 EXPERIMENT_C := sim/experiment.c sim/acks_lab.c sim/jobs.c sim/lab.c
 WORLD_C := sim/world.c sim/http_sim.c sim/node.c sim/os_sim.c sim/wire.c sim/disk.c sim/damage.c
 # The same world with consumers, a producer and the lag monitor in it: what `moldau experiment` runs.
 $(B)/moldau-experiment: $(patsubst %.c,$(B)/o/%.o,$(EXPERIMENT_C) $(WORLD_C)) $(ALL_A)
-	@echo "  LINK  $@"
-	@$(CC) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS) -lpcre2-8 -lm
+	@$(call link,$(SERVER_LIBS) -lpcre2-8 -lm)
 
-$(B)/o/%.o: %.c | $(GEN_STAMP)
+$(B)/o/%.o: %.c
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
@@ -133,6 +161,7 @@ $(B)/o/src/cli/experiment/scenarios.o: $(wildcard src/cli/experiment/scenarios/*
 $(patsubst %,$(B)/o/src/%.o,console/routes cli/app/pages cli/experiment/scenarios): \
 	private CFLAGS += -DPAGES_SUM=$(firstword $(shell cat $(filter-out %.h,$^) | cksum))
 $(B)/gen/%.o: $(B)/gen/%.c
+	@echo "  CC    $<"
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
 DEPENDS := $(shell find $(B)/o $(B)/gen -name '*.d' 2>/dev/null)
 $(DEPENDS): ;

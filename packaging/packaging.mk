@@ -8,7 +8,7 @@ PORTABLE_PROGRAMS := $(addprefix $(PORTABLE)/libexec/,moldau moldau-experiment)
 PORTABLE_FILES := $(PORTABLE_PROGRAMS) $(addprefix $(PORTABLE)/,bin/moldau LICENSE NOTICE)
 PORTABLE_LIBS = $(foreach l,rdkafka jansson sqlite3 pcre2-8,$(call static,$(l),-l$(l))) $(SERVER_LIBS) -lm
 library_file = $(abspath $(filter-out $(1),$(shell $(CC) -print-file-name=$(1))))
-portable-files: $(PORTABLE_FILES)
+portable: $(PORTABLE_FILES)
 
 $(PORTABLE_O)/imports.inc: packaging/elf.py $(ALL_A)
 	@mkdir -p $(@D)
@@ -40,7 +40,7 @@ $(PORTABLE)/NOTICE: packaging/portable/notice.sh
 	@sh $< $(SYSROOT) > $@
 
 # make wheel. Its name depends on the programs, so a stamp stands for it.
-wheel-files: $(B)/wheel.stamp
+wheel: $(B)/wheel.stamp
 $(B)/wheel.stamp: $(PORTABLE_FILES) packaging/wheel_backend.py $(wildcard packaging/python/README.md packaging/python/moldau/*.py)
 	@mkdir -p $(DIST)
 	@rm -f $(DIST)/*.whl
@@ -50,7 +50,7 @@ $(B)/wheel.stamp: $(PORTABLE_FILES) packaging/wheel_backend.py $(wildcard packag
 # make dist: the portable programs in the directories of an Apache Kafka release.
 RELEASE := $(B)/release
 ARCHIVE := $(DIST)/moldau-$(VERSION)-linux-$(MACHINE).tar.gz
-dist-files: $(ARCHIVE)
+dist: $(ARCHIVE)
 $(ARCHIVE): $(PORTABLE_FILES) $(wildcard *.md bin bin/* docs/* examples/* examples/*/* include/*/* packaging/*.md packaging/*/README.md \
 		packaging/release/*/* packaging/helm/* packaging/helm/*/*)
 	@echo "  PACK  $@"
@@ -66,9 +66,9 @@ $(ARCHIVE): $(PORTABLE_FILES) $(wildcard *.md bin bin/* docs/* examples/* exampl
 	@mv $@.tmp $@
 
 # make deb: what `make install` installs, and a service.
-deb-files: $(B)/deb.stamp
+deb: $(B)/deb.stamp
 $(B)/deb.stamp: $(addprefix $(B)/,moldau moldau-tools moldau-experiment lib/$(LIB_SO) lib/$(BROKER_SO)) Makefile tools/make/install.mk \
-		$(wildcard bin bin/* docs/* examples/systemd/* examples/grafana/* packaging/debian/*) | all-files lib-files
+		$(wildcard bin bin/* docs/* examples/systemd/* examples/grafana/* packaging/debian/*) | all lib
 	@rm -rf $(B)/deb $(DIST)/*.deb
 	@mkdir -p $(DIST)
 	@$(MAKE) -s install PREFIX=/usr DESTDIR=$(B)/deb/moldau
@@ -79,7 +79,7 @@ $(B)/deb.stamp: $(addprefix $(B)/,moldau moldau-tools moldau-experiment lib/$(LI
 # The archive is built already, so its package.json names the processor and has no script.
 NPM_CPU := $(patsubst x86_64,x64,$(patsubst aarch64,arm64,$(MACHINE)))
 NPM := $(DIST)/moldau-$(VERSION)-linux-$(NPM_CPU).tgz
-npm-files: $(NPM)
+npm: $(NPM)
 $(B)/npm/package.json: package.json
 	@mkdir -p $(@D)
 	@sed 's/"scripts": {.*}/"cpu": ["$(NPM_CPU)"]/' $< > $@

@@ -14,15 +14,16 @@ $(B)/lib/$(BROKER_SO) $(B)/lib/libmoldau.a: $(BROKER_O)
 $(B)/lib/$(LIB_SO): private LIBS = $(LISTEN_LIBS)
 $(B)/lib/$(BROKER_SO): private LIBS = $(BROKER_LIBS)
 SHARED := $(addprefix $(B)/lib/,$(LIB_SO) $(BROKER_SO))
-lib-files: $(SHARED) $(SHARED:.so.0=.a)
-$(SHARED):
+lib: $(SHARED) $(SHARED:.so.0=.a)
+$(SHARED): $(MEMBERS)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(LDFLAGS) -shared -Wl,-soname,$(@F) -Wl,--gc-sections -Wl,-z,defs -o $@ $^ $(LIBS)
+	@$(CC) $(filter-out $(PROGRAM_LDFLAGS),$(LDFLAGS)) -shared -Wl,-soname,$(@F) -Wl,--gc-sections -Wl,-z,defs -o $@ $(filter-out $(MEMBERS),$^) $(LIBS)
 	@ln -sf $(@F) $(@:.0=)
-$(SHARED:.so.0=.a):
+$(SHARED:.so.0=.a): $(MEMBERS)
 	@mkdir -p $(@D)
-	@$(CROSS)ld -r -o $(@:.a=.o) $^
+	@$(CROSS)ld -r -o $(@:.a=.o) $(filter-out $(MEMBERS),$^)
 	@$(CROSS)objcopy --localize-hidden $(@:.a=.o)
-	@rm -f $@
-	@$(CROSS)ar rcs $@ $(@:.a=.o)
+	@rm -f $@.tmp
+	@$(CROSS)ar rcs $@.tmp $(@:.a=.o)
+	@mv $@.tmp $@

@@ -1,17 +1,23 @@
 # Unit tests, fuzzers, the tests' own programs, benchmarks, the simulator and coverage.
-unit-files: $(UNIT)
-fuzz-files: $(FUZZ) $(patsubst %.c,$(B)/o/%.checked,$(filter $(UNFUZZED),$(filter-out $(TEST_C),$(ALL_C))))
-bench-files: all-files $(patsubst benchmarks/%.c,$(B)/bench/%,$(wildcard benchmarks/*.c benchmarks/listeners/*.c))
+unit: $(UNIT)
+fuzz: $(FUZZ) $(patsubst %.c,$(B)/o/%.checked,$(filter $(UNFUZZED),$(filter-out $(TEST_C),$(ALL_C))))
+bench: all $(patsubst benchmarks/%.c,$(B)/bench/%,$(wildcard benchmarks/*.c benchmarks/listeners/*.c))
 # C programs that the tests under tests/ start, and what they preload into a broker
 PRELOADED := tests/lib/faulty.c
-tests-files: $(patsubst %.c,$(B)/%,$(filter-out $(PRELOADED),$(shell find tests -name '*.c' 2>/dev/null))) $(PRELOADED:%.c=$(B)/%.so)
+tests: $(patsubst %.c,$(B)/%,$(filter-out $(PRELOADED) tests/lib/reporter.c,$(shell find tests -name '*.c' 2>/dev/null))) $(PRELOADED:%.c=$(B)/%.so)
+# Kafka's scripts run the program that lies beside them.
+ifneq ($(V),release)
+all: $(patsubst bin/%,$(B)/%,$(wildcard bin/*.sh))
+$(B)/%.sh: bin/%.sh
+	@cp $< $@
+endif
 
 $(B)/unit/%: $(B)/o/src/%.o $(ALL_A)
 	@mkdir -p $(@D)
 	@$(CC) $(LDFLAGS) -o $@ $^ $(ALL_LIBS)
 $(B)/fuzz/%: $(B)/o/src/%.o $(ALL_A)
 	@mkdir -p $(@D)
-	@$(CC) -fsanitize=address,undefined,fuzzer -o $@ $^ $(ALL_LIBS)
+	@$(CC) -fsanitize=address,undefined,fuzzer $(FAST_LINKER) -o $@ $^ $(ALL_LIBS)
 $(B)/tests/%: tests/%.c $(ALL_A)
 	@mkdir -p $(@D)
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(ALL_LIBS)
@@ -20,10 +26,10 @@ $(B)/tests/lib/%: tests/lib/%.c
 	@mkdir -p $(@D)
 	@$(CC) -std=c17 -O2 -g $(WARN) -D_GNU_SOURCE -o $@ $<
 # Programs that use the library know it by its header and its file alone.
-$(B)/tests/listen/library/%: tests/listen/library/%.c $(B)/lib/libmoldau-listen.a
+$(B)/tests/listen/library/%: tests/listen/library/%.c $(B)/lib/libmoldau-listen.a | $(REPORTER)
 	@mkdir -p $(@D)
 	@$(CC) $(filter-out $(PLACES),$(CFLAGS)) $(LDFLAGS) -o $@ $^ $(LISTEN_LIBS)
-$(B)/tests/listen/spring/%: tests/listen/spring/%.c $(B)/lib/libmoldau-listen.a
+$(B)/tests/listen/spring/%: tests/listen/spring/%.c $(B)/lib/libmoldau-listen.a | $(REPORTER)
 	@mkdir -p $(@D)
 	@$(CC) $(filter-out $(PLACES),$(CFLAGS)) $(LDFLAGS) -o $@ $^ $(LISTEN_LIBS)
 $(B)/tests/%.so: tests/%.c
@@ -34,18 +40,18 @@ $(B)/bench/%: benchmarks/%.c benchmarks/bench.h $(SERVER_A)
 	@mkdir -p $(@D)
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter-out %.h,$^) $(SERVER_LIBS) -lssl -lcrypto
 # Beside each other: a program on the library, one on librdkafka alone.
-$(B)/bench/listeners/%: benchmarks/listeners/%.c benchmarks/listeners/measure.h $(B)/lib/libmoldau-listen.a
+$(B)/bench/listeners/%: benchmarks/listeners/%.c benchmarks/listeners/measure.h $(B)/lib/libmoldau-listen.a | $(REPORTER)
 	@mkdir -p $(@D)
 	@$(CC) $(filter-out $(PLACES),$(CFLAGS)) $(LDFLAGS) -o $@ $(filter-out %.h,$^) $(LISTEN_LIBS)
 
-$(B)/o/%.checked: %.c | $(GEN_STAMP)
+$(B)/o/%.checked: %.c
 	@mkdir -p $(@D)
 	@$(CC) $(CFLAGS) -fsyntax-only -MMD -MP -MT $@ -MF $@.d $<
 	@touch $@
 
 # The simulator.
 SIM_O := $(patsubst %.c,$(B)/o/%.o,$(sort $(filter-out $(EXPERIMENT_C),$(wildcard sim/*.c))))
-sim-files: $(B)/sim/sim
+sim: $(B)/sim/sim
 $(B)/sim/sim: $(SIM_O) $(SERVER_A)
 	@mkdir -p $(@D)
 	@$(CC) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
@@ -65,7 +71,7 @@ LISTEN_LIBS += $(DUMPER)
 BROKER_LIBS += $(DUMPER)
 $(DUMPER): tools/coverage/dumper.c
 	@$(CC) -std=c17 -O1 $(WARN) -D_GNU_SOURCE -DCOVERAGE_LOCK='"$(CURDIR)/$(B)/coverage.lock"' -fPIC -c -o $@ $<
-named $(GEN_STAMP): | $(DUMPER)
+$(ALL_A) $(LISTEN_O): | $(DUMPER)
 $(B)/asan/%: $(B)/%
 	@:
 endif

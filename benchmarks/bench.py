@@ -23,6 +23,7 @@ TXNS = ROOT + "/build/bench/txns"
 MEMBERS = ROOT + "/build/bench/members"
 OFFSETS = ROOT + "/build/bench/offsets"
 os.environ["KAFKA_MEASURED"] = "1"  # see tests/peer/kafka-peer
+os.environ.setdefault("MOLDAU", ROOT + "/build/moldau")  # the helpers of the tests default to the sanitizer build
 sys.path.insert(0, ROOT + "/tests/lib")
 import debian
 import image

@@ -1,12 +1,21 @@
 # Sourced by ./run, ./test and ./bench: installs what is missing and builds.
 # People source it into their own shell too, so nothing here calls exit.
-# moldau_setup GROUP...: build (compiler, libraries), test (foreign clients, fuzzers), checks (linters, compiler cache), reference (Java, Maven),
+# moldau_setup GROUP...: build (compiler, libraries), test (what all tests need; each declares its other groups), reference (Java, Maven),
 # arm64 or amd64 (the cross compiler for that processor), emulator (qemu), kubernetes (what a test cluster needs beside conda-forge's programs).
 moldau_packages() {
     case $1 in
     build) echo gcc g++ make python3 libc6-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev librdkafka-dev libjansson-dev libmicrohttpd-dev libsqlite3-dev libyaml-dev libcurl4-openssl-dev libpcre2-dev libxxhash-dev libkrb5-dev ;;
-    test) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit pkg-config openssl libfaketime libsasl2-dev clang libclang-rt-14-dev kcat jq wamerican zsh fish groff-base procps chromium systemd strace nftables debootstrap dpkg-dev podman runc containernetworking-plugins golang-github-containernetworking-plugin-dnsname dnsmasq-base docker-compose iptables iproute2 golang-go nodejs npm python3-venv ;;
-    checks) echo ccache git curl clang-tidy shellcheck ;;
+    test) echo ccache git curl pkg-config openssl libfaketime libisal2 kcat jq wamerican procps iproute2 python3-venv ;;
+    checks) echo clang-tidy shellcheck ;;
+    clang) echo clang libclang-rt-14-dev ;;
+    go) echo golang-go ;;
+    node) echo nodejs npm libsasl2-dev ;;
+    browser) echo chromium ;;
+    kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit ;;
+    containers) echo debootstrap dpkg-dev podman runc containernetworking-plugins golang-github-containernetworking-plugin-dnsname dnsmasq-base docker-compose iptables ;;
+    networks) echo nftables ;;
+    shells) echo zsh fish groff-base ;;
+    system) echo systemd strace ;;
     arm64) echo g++-aarch64-linux-gnu ;;
     amd64) echo g++-x86-64-linux-gnu ;;
     emulator) echo qemu-user-static ;;

@@ -62,6 +62,12 @@ extern int test_failures;
     {                                                                                                        \
         int passed = 0, failed = 0;                                                                          \
         setvbuf(stdout, NULL, _IOLBF, 0);                                                                    \
+        for (int i = 1; i < argc; i++) {                                                                     \
+            struct test_case *t = test_cases;                                                                \
+            while (t && strcmp(argv[i], t->name) != 0) t = t->next;                                          \
+            if (!t) printf("FAIL no test is called %s\n", argv[i]);                                          \
+            failed += !t;                                                                                    \
+        }                                                                                                    \
         for (struct test_case *t = test_cases; t; t = t->next) {                                             \
             bool wanted = argc < 2;                                                                          \
             for (int i = 1; i < argc; i++) wanted |= strcmp(argv[i], t->name) == 0;                          \
@@ -73,7 +79,7 @@ extern int test_failures;
             *(ok ? &passed : &failed) += 1;                                                                  \
         }                                                                                                    \
         printf("%d passed, %d failed\n", passed, failed);                                                    \
-        return failed != 0;                                                                                  \
+        return failed != 0 || passed == 0;                                                                   \
     }
 
 #endif

@@ -79,8 +79,7 @@ class App:
         return self
 
     def __exit__(self, *exc):
-        if self.process.poll() is None:
-            self.process.kill()
+        self.process.kill()
         self.process.wait()
         if exc[0]:
             print("    | " + (self.out()[-1500:] + self.err()[-1500:]).replace("\n", "\n    | "))

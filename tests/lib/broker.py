@@ -11,12 +11,15 @@ import subprocess
 import sys
 import tempfile
 import time
-import traceback
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from cases import Suite
+from processes import ROOT, Process, finish
+
 os.environ.setdefault("AWS_EC2_METADATA_DISABLED", "true")  # no test asks the machine's own service
-MOLDAU = os.environ.get("MOLDAU", ROOT + "/build/moldau")
-MOLDAU_ASAN = ROOT + "/build/asan/moldau"
+MOLDAU_ASAN = ROOT + "/build/asan/moldau"  # with UBSan and VERIFY
+MOLDAU_RELEASE = ROOT + "/build/moldau"  # for cases about that build, such as its memory; their file declares `# make: all`
+MOLDAU = os.environ.get("MOLDAU", MOLDAU_ASAN)
+SCRIPTS = ROOT + ("/build/asan" if MOLDAU == MOLDAU_ASAN else "/bin")  # the folder of kafka-topics.sh and its like
 JAVAC = "javac", "-J-XX:+UseSerialGC", "-J-XX:TieredStopAtLevel=1"  # half the CPU time for a few files
 
 
@@ -40,6 +43,11 @@ def free_port(n=1):
 def port_pair():
     """A free port whose successor, the controller's, is free too."""
     return free_port(2)
+
+
+def failed(exc):
+    """Returns true if the arguments of __exit__ stand for a failure, and not for the end of the suite."""
+    return bool(exc[0]) and exc[0] is not SystemExit
 
 
 class Broker:
@@ -68,15 +76,16 @@ class Broker:
             cmd += ["--override", "%s=%s" % (k, v)]
         self.log = open(self.log_path, "a+")
         at = os.path.getsize(self.log_path)
-        self.process = subprocess.Popen(cmd, stderr=self.log, stdout=self.log, stdin=subprocess.DEVNULL,
-                                        env=dict(os.environ, **self.env) if self.env else None)
+        self.process = Process(cmd, server=True, stderr=self.log, stdout=self.log, stdin=subprocess.DEVNULL,
+                               env=dict(os.environ, **self.env) if self.env else None)
         end = time.time() + 60
         while time.time() < end:
             text = self.log_text(at)
             if " is ready" in text:
                 return
             if self.process.poll() is not None:
-                raise RuntimeError("the broker ended at start:\n" + text)
+                self.process.wait()
+                raise RuntimeError("the broker ended at start:\n" + self.log_text(at))
             time.sleep(0.005)
         raise RuntimeError("the broker did not get ready:\n" + self.log_text(at))
 
@@ -86,8 +95,7 @@ class Broker:
             return f.read()
 
     def stop(self):
-        if self.process.poll() is None:
-            self.process.send_signal(signal.SIGTERM)
+        self.process.send_signal(signal.SIGTERM)
         code = self.process.wait(60)
         self.log.close()
         return code
@@ -101,10 +109,8 @@ class Broker:
         return self
 
     def __exit__(self, *exc):
-        if self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
-        if exc[0] and exc[0] is not SystemExit:
+        finish(self.process, abruptly=failed(exc))
+        if failed(exc):
             sys.stdout.write("    | " + self.log_text()[-3000:].replace("\n", "\n    | ") + "\n")
         if self.temp:
             shutil.rmtree(self.temp, ignore_errors=True)
@@ -129,43 +135,16 @@ def output_in(file):
 
 
 def until(what, check, seconds=int(os.environ.get("WAIT_S", 120))):
-    """Looks again and again until there is something to see, and gives that."""
-    end = time.time() + seconds
+    """Polls until the check returns a true value, and returns that. It backs off, since many checks start a process."""
+    began = time.monotonic()
     while True:
+        before = time.monotonic()
         got = check()
         if got:
             return got
-        assert time.time() < end, "waited in vain for " + what
-        time.sleep(0.02)
-
-
-class Suite:
-    """@suite.test on functions in order; suite.main() runs them (or those named on the command line)."""
-
-    def __init__(self):
-        self.tests = []
-        self.skips = []
-
-    def test(self, f):
-        self.tests.append(f)
-        return f
-
-    def main(self):
-        passed = failed = 0
-        for f in self.tests:
-            if len(sys.argv) > 1 and not any(a in f.__name__ for a in sys.argv[1:]):
-                continue
-            try:
-                f()
-                passed += 1
-                print("ok " + f.__name__, flush=True)
-            except Exception:
-                failed += 1
-                print("FAIL %s\n    %s" % (f.__name__, traceback.format_exc().rstrip().replace("\n", "\n    ")), flush=True)
-        for s in self.skips:
-            print("skipped: " + s)
-        print("%d passed, %d failed%s" % (passed, failed, ", %d skipped" % len(self.skips) if self.skips else ""))
-        sys.exit(1 if failed else 0)
+        now = time.monotonic()
+        assert now < began + seconds, "waited in vain for " + what
+        time.sleep(max(0.02, min(10 * (now - before), (now - began) / 4, 0.5)))
 
 
 def equal(a, b, what=""):

@@ -6,7 +6,8 @@ import subprocess
 import sys
 import tempfile
 
-from broker import MOLDAU, ROOT, free_port, sh, until
+from broker import MOLDAU, ROOT, failed, free_port, sh, until
+from processes import Process, finish
 
 PEER = ROOT + "/tests/peer/kafka-peer"
 CLUSTER_ID = "AAAAAAAAAAAAAAAAAAAAAg"
@@ -38,7 +39,7 @@ class Node:
         self.said = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
         with open(self.log_path, "a") as log:
             run = [PEER, "start", self.file] if self.java else [self.cluster.binary, "server", self.file]
-            self.process = subprocess.Popen(self.inside + run, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=dict(os.environ, HEAP="-Xmx400m", LOG_LEVEL="INFO", **self.env))
+            self.process = Process(self.inside + run, server=not self.java, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=dict(os.environ, HEAP="-Xmx400m", LOG_LEVEL="INFO", **self.env))
 
     def log(self, since_start=True):
         with open(self.log_path, errors="replace") as f:
@@ -106,10 +107,11 @@ class Cluster:
         return self
 
     def __exit__(self, *exc):
-        for n in self.nodes:
-            if n.process and n.process.poll() is None:
-                n.kill()
-        if exc[0] and exc[0] is not SystemExit:
+        started = [n for n in self.nodes if n.process]
+        for controllers in False, True:  # a broker's shutdown needs them
+            finish(*[n.process for n in started if n.process.server and ("controller" in n.roles) == controllers], abruptly=failed(exc))
+        finish(*[n.process for n in started], abruptly=True)
+        if failed(exc):
             for n in self.nodes:
                 sys.stdout.write("    %d| " % n.id + n.log(False)[-2500:].replace("\n", "\n    %d| " % n.id) + "\n")
         shutil.rmtree(self.dir, ignore_errors=True)

@@ -7,16 +7,19 @@ import threading
 import install
 from install import HERE
 
+# For each name, a function that installs the client, and returns its command and more environment.
+CLIENTS = {
+    "confluent-kafka 2.11.1 (Python)": lambda: ([install.python(), HERE + "/confluent_scenario.py"], {}),
+    "kafka-python 2.2.15": lambda: ([install.python(), HERE + "/kafka_python_scenario.py"], {}),
+    "Java 4.4.0": lambda: (install.java(), {}),
+    "franz-go 1.17.1 and Sarama 1.43.3 (Go)": lambda: ([install.go() + "/scenario"], {}),
+    "kafkajs 2.2.4 and confluent-kafka-javascript 1.10.1": lambda: (["node", HERE + "/js/main.js"], {"NODE_PATH": install.node() + "/node_modules"}),
+}
 
-def clients():
-    """Name, command, more environment."""
-    py = install.python()
-    yield "confluent-kafka 2.11.1 (Python)", [py, HERE + "/confluent_scenario.py"], {}
-    yield "kafka-python 2.2.15", [py, HERE + "/kafka_python_scenario.py"], {}
-    yield "Java 4.4.0", install.java(), {}
-    yield "franz-go 1.17.1 and Sarama 1.43.3 (Go)", [install.go() + "/scenario"], {}
-    yield ("kafkajs 2.2.4 and confluent-kafka-javascript 1.10.1", ["node", HERE + "/js/main.js"],
-           {"NODE_PATH": install.node() + "/node_modules"})
+
+def check(steps):
+    failed = [step for step in steps if step.startswith("FAIL ")]
+    assert not failed, "\n".join(failed)
 
 
 def run(command, bootstrap, prefix, env, seconds=300, seen=lambda step: None):
@@ -39,6 +42,8 @@ def run(command, bootstrap, prefix, env, seconds=300, seen=lambda step: None):
         steps.append("FAIL ended: not in %d s" % seconds)
     elif not steps:
         steps.append("FAIL start: " + err[0][-500:])
+    elif p.returncode and all(step.startswith("ok ") for step in steps):
+        steps.append("FAIL exit code %d: %s" % (p.returncode, err[0][-500:]))
     else:
         return steps
     print("  " + steps[-1], flush=True)

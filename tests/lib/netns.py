@@ -27,7 +27,7 @@ def no_delays():
 
 class Cable:
     def __init__(self, *ends):
-        self.p = subprocess.Popen([ROOT + "/build/tests/lib/cable", *ends], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.p = subprocess.Popen([ROOT + "/build/asan/tests/lib/cable", *ends], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert self.p.stdout.readline() == "ready\n", "no cable"
 
     def delay(self, ms, jitter):
@@ -48,8 +48,6 @@ class Net:
         self.name = "mo%d" % os.getpid()
         self.subnet = next("10.%d.%d" % (200 + i // 250, i % 250) for i in range(os.getpid() % 10000, 12500) if "10.%d.%d." % (200 + i // 250, i % 250) not in routes)
         self.hosts, self.cables, self.delays = {}, {}, delays
-        if delays:
-            run("make", "-s", "-C", ROOT, "build/tests/lib/cable")
         run("ip", "link", "add", self.name, "type", "bridge")
         run("ip", "addr", "add", self.subnet + ".254/24", "dev", self.name)
         run("ip", "link", "set", self.name, "up")

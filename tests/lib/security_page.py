@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-from broker import MOLDAU, ROOT, Broker, equal, free_port, sh, until
+from broker import MOLDAU, ROOT, SCRIPTS, Broker, equal, free_port, sh
 
 PERMISSIONS = ROOT + "/docs/PERMISSIONS.md"
 PAGES = ROOT + "/docs/SECURITY.md", ROOT + "/docs/CLIENT-SECURITY.md", PERMISSIONS
@@ -76,7 +76,7 @@ class PageBroker(Broker):
 
     def shell(self, lines, **env):
         """Lines of the page, typed in the folder of its files."""
-        path = "%s/bin:%s:%s" % (ROOT, os.path.dirname(MOLDAU), os.environ["PATH"])
+        path = "%s:%s:%s" % (SCRIPTS, os.path.dirname(MOLDAU), os.environ["PATH"])
         return sh("bash", "-ec", "cd '%s'\n%s" % (self.dir, self.here(lines)), env=dict(env, PATH=path))
 
     def admin(self, *args):

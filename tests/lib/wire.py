@@ -1,20 +1,20 @@
 """Raw requests over one connection: many partitions are asked for in one frame, which no client library lets a test do.
-Old, non-flexible versions that both moldau and Apache Kafka 4 accept. Standard library only."""
+Old, non-flexible versions that both moldau and Apache Kafka 4 accept. Checksums come from ISA-L."""
+import ctypes
+import functools
 import socket
 import struct
 
-TABLE = []
-for i in range(256):
-    for _ in range(8):
-        i = i >> 1 ^ (0x82F63B78 if i & 1 else 0)
-    TABLE.append(i)
+
+@functools.cache
+def _crc32_iscsi():
+    f = ctypes.CDLL("libisal.so.2").crc32_iscsi
+    f.argtypes, f.restype = (ctypes.c_char_p, ctypes.c_int, ctypes.c_uint32), ctypes.c_uint32
+    return f
 
 
 def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = crc >> 8 ^ TABLE[(crc ^ byte) & 0xFF]
-    return crc ^ 0xFFFFFFFF
+    return _crc32_iscsi()(bytes(data), len(data), 0xFFFFFFFF) ^ 0xFFFFFFFF
 
 
 def varint(n):

@@ -1,0 +1,134 @@
+"""The cases of a test file: their tiers, their selection and their results."""
+import atexit
+import json
+import os
+import re
+import shutil
+import sys
+import time
+import traceback
+
+import processes
+
+TIERS = "quick", "ci", "release"
+# ./test passes these to the file. One that is run by hand, or by its name, runs the cases of all tiers.
+TIER = os.environ.get("TEST_TIER", "release")
+ONLY = json.loads(os.environ.get("TEST_CASES", "[]"))
+TEARDOWN = "(teardown)"
+
+
+def declared_tier(path):
+    with open(path) as f:
+        found = re.search(r"(?m)^# tier: (\w+)$", f.read(1000))
+    return found[1] if found else "ci"
+
+
+class Suite:
+    """@suite.test adds a case in the tier that the file declares, and @suite.quick, @suite.ci and @suite.release add one in another.
+    suite.main() runs them in order: all, or those whose names contain a word of the command line."""
+
+    def __init__(self):
+        self.tests, self.skips, self.tiers = [], [], {}
+        self.file, self.tier = os.path.basename(sys.argv[0]), declared_tier(sys.argv[0])
+        self.counts, self.results, self.pid = None, None, os.getpid()
+        processes.watch()
+        atexit.register(self.end)
+
+    def test(self, f, tier=None):
+        self.tests.append(f)
+        self.tiers[f.__name__] = tier or self.tier
+        return f
+
+    def quick(self, f):
+        return self.test(f, "quick")
+
+    def ci(self, f):
+        return self.test(f, "ci")
+
+    def release(self, f):
+        return self.test(f, "release")
+
+    def add(self, name, function, tier=None):
+        def case():
+            function()
+        case.__name__ = name
+        self.test(case, tier)
+
+    def assign(self, tier, *patterns):
+        """Sets the tier of generated cases, whose whole names match one of the regular expressions."""
+        for pattern in patterns:
+            names = [n for n in self.tiers if re.fullmatch(pattern, n)]
+            assert names, "no case matches " + pattern
+            self.tiers.update(dict.fromkeys(names, tier))
+
+    def chosen(self, name):
+        if ONLY:
+            return name in ONLY
+        if sys.argv[1:]:
+            return any(word in name for word in sys.argv[1:])
+        return TIERS.index(self.tiers[name]) <= TIERS.index(TIER)
+
+    def whole(self):
+        """Returns true if this run includes every case."""
+        return all(self.chosen(f.__name__) for f in self.tests)
+
+    def report(self, name, state, message="", seconds=0.0, cpu_seconds=0.0):
+        self.counts[state] += 1
+        print({"passed": "ok ", "failed": "FAIL ", "skipped": "skipped: "}[state] + name, *message.splitlines(), sep="\n    ", flush=True)
+        if self.results:
+            print(json.dumps({"name": name, "state": state, "message": message, "seconds": round(seconds, 2), "cpu_seconds": round(cpu_seconds, 2)}),
+                  file=self.results, flush=True)
+
+    def verdict(self, name, failures):
+        """Returns the message of a failure, or "". It adds what the processes have done wrong, and keeps their logs."""
+        failures = failures + processes.problems()[:5]
+        folder = "%s/build/test-logs/%s/%s" % (processes.ROOT, self.file, re.sub(r"\W+", "_", name)[:200])
+        shutil.rmtree(folder, ignore_errors=True)
+        processes.release_logs(folder if failures else None)
+        return "\n".join(x.rstrip() for x in failures + ["the logs are in " + folder] * os.path.isdir(folder))
+
+    def run(self, f):
+        began, cpu, failures = time.monotonic(), sum(os.times()[:4]), []
+        try:
+            f()
+        except (Exception, SystemExit):
+            failures.append(traceback.format_exc())
+        message = self.verdict(f.__name__, failures)
+        self.report(f.__name__, "failed" if message else "passed", message, time.monotonic() - began, sum(os.times()[:4]) - cpu)
+
+    def main(self):
+        self.counts = {"passed": 0, "failed": 0, "skipped": 0}
+        if path := os.environ.pop("TEST_RESULTS", None):
+            self.results = open(path, "a")
+        names = [f.__name__ for f in self.tests]
+        for word in [w for w in sys.argv[1:] if not any(w in n for n in names)] + [n for n in ONLY if n not in names]:
+            self.report("(selection)", "failed", "no case's name contains " + word)
+        for name in {n for n in names if names.count(n) > 1}:
+            self.report("(selection)", "failed", "several cases are called " + name)
+        for f in [f for f in self.tests if self.chosen(f.__name__) and not self.counts["failed"]]:
+            self.run(f)
+        for reason in self.skips:
+            self.report(reason, "skipped")
+        if not any(self.counts.values()):
+            self.report("(selection)", "failed", "no case has run")
+        sys.exit(1 if self.counts["failed"] else 0)
+
+    def end(self):
+        """Runs when the servers that the cases share have stopped, too, and prints the last line."""
+        if os.getpid() != self.pid:
+            return
+        processes.kill_survivors()
+        escaped = [repr(sys.last_value)] if hasattr(sys, "last_value") else []
+        name = TEARDOWN if self.counts else "(setup)"
+        if not self.counts and not escaped:
+            return
+        self.counts = self.counts or {"passed": 0, "failed": 0, "skipped": 0}
+        if message := self.verdict(name, escaped):
+            self.report(name, "failed", message)
+        print(last_line(**self.counts), flush=True)
+        if message:
+            os._exit(1)
+
+
+def last_line(passed=0, failed=0, skipped=0):
+    return "%d passed, %d failed%s" % (passed, failed, ", %d skipped" % skipped if skipped else "")

@@ -1,0 +1,168 @@
+"""Installs and builds what the selected tests declare, and runs them. The last line counts their cases: "N passed, N failed[, N skipped]".
+
+Without arguments it runs the tiers quick and ci. NAME is a part of a test's name, "unit" for every unit program, or FOLDER/ for a folder
+of tests/ and the unit programs of that place of src/. A named test runs all its cases. The long- tests are selected only by --release, or
+by a NAME that begins with "long".
+
+A test declares what it needs in comments right below its first line:
+
+  # tier: ci              quick, ci or release: the tier of its cases, unless they name another
+  # make: V=asan TARGET   built before it runs. The quick tier builds only V=asan
+  # install: reference    groups of Debian packages from tools/setup.sh
+  # needs: alone          it runs last, with only the background beside it
+  # needs: background     it only computes and has no deadlines, so it runs at the lowest priority
+  # needs: disk           its temporary files must be on a real file system. Those of other tests are in memory if there is room,
+                          because a broker that stops syncs its whole file system, and so would wait for every other test's data
+  # needs: early start    it takes minutes; this matters only until a run has recorded the real times
+  # needs: order          its cases build on each other, so --failed repeats them all
+
+As many tests run at once as there are cores, and more while the cores are idle. TEST_JOBS=1 runs one after the other."""
+import argparse
+import os
+import signal
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+import catalog
+import jobs
+from cases import last_line
+from processes import ROOT
+from results import Results, last_selection
+
+BUILD_ORDER = {"asan": 0, "release": 1, "verify": 2}  # by the work that waits for each
+
+
+def arguments():
+    parser = argparse.ArgumentParser(prog="./test", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="NAME")
+    tiers = parser.add_mutually_exclusive_group()
+    for tier, text in ("quick", "one build, no JVM, and a case of each feature"), ("ci", "as in CI"), ("release", "everything; takes hours"):
+        tiers.add_argument("--" + tier, dest="tier", action="store_const", const=tier, help=text)
+    parser.add_argument("--resume", action="store_true", help="run the tests that the last run, or the last one with this selection, did not finish")
+    parser.add_argument("--failed", action="store_true", help="repeat the cases that failed in that run")
+    parser.add_argument("--list", action="store_true", help="print the names of the selected tests, or of all")
+    return parser.parse_intermixed_args()
+
+
+def install(tests):
+    groups = sorted({group for t in tests for group in t.installs})
+    if subprocess.call(["bash", "-c", '. tools/setup.sh && moldau_setup "$@"', "setup", *groups], cwd=ROOT):
+        raise catalog.Refusal("the packages that the tests need are not installed")
+
+
+def repeated_cases(test, results):
+    """Returns the failed cases if they can run by themselves. A name in parentheses stands for the whole file."""
+    failed = results.failures(test.name)
+    return [] if test.unit or "order" in test.needs or any(name.startswith("(") for name in failed) else failed
+
+
+def report(test, result, results, only=()):
+    results.add(test, result, only)
+    counts = results.counts([test.name])
+    print("%s %s: %s (%.1f s, %.1f s of CPU)" % ("FAIL" if counts["failed"] else "ok  ", test.name, last_line(**counts),
+                                                result["seconds"], result["cpu_seconds"]))
+    for case in result["cases"]:
+        if case["state"] != "passed":
+            print("    %s: %s" % (case["state"], case["name"]), *case["message"].splitlines()[:70], sep="\n        ")
+
+
+class Schedule:
+    """Builds one variant after the other. A test can begin as soon as its own variants are built."""
+
+    def __init__(self, tests, tier, results):
+        self.tier, self.results, self.gate = tier, results, jobs.Gate()
+        self.waiting = sorted(tests, key=lambda t: (not t.unit, -results.seconds.get(t.name, 300 * ("early start" in t.needs or t.long))))
+        self.unbuilt = sorted({v for t in tests for v in t.builds}, key=lambda v: (BUILD_ORDER.get(v, len(BUILD_ORDER)), v))
+        self.targets = {v: {target for t in tests for target in t.builds.get(v, ())} for v in self.unbuilt}
+        self.build, self.running = None, []
+
+    def advance_builds(self):
+        if self.build and self.build.ended():
+            build, self.build = self.build, None
+            self.unbuilt.remove(build.variant)
+            if build.failure:
+                print("FAIL make V=%s\n%s" % (build.variant, build.errors()))
+                for test in [t for t in self.waiting if build.variant in t.builds]:
+                    self.waiting.remove(test)
+                    self.results.add(test, {"cases": [jobs.failure("(build)", build.errors()[-2000:])], "seconds": 0, "cpu_seconds": 0}, ())
+            else:
+                print("built V=%s (%.1f s, %.1f s of CPU)" % (build.variant, build.seconds, build.cpu_seconds))
+        if self.unbuilt and not self.build:
+            print("building V=" + self.unbuilt[0])
+            self.build = jobs.Build(self.unbuilt[0], self.targets[self.unbuilt[0]], self.results)
+
+    def in_background(self, test):
+        return "background" in test.needs and not self.gate.fixed
+
+    def may_begin(self, test):
+        if any(v in self.unbuilt for v in test.builds):
+            return False
+        if self.in_background(test):
+            return sum(self.in_background(r.test) for r in self.running) < jobs.CORES
+        others = [r.test for r in self.running if not self.in_background(r.test)]
+        if "alone" in test.needs:
+            return not others and not self.build and all(t.needs & {"alone", "background"} for t in self.waiting)
+        return self.gate.admits(len(others))
+
+    def run(self):
+        try:
+            while self.waiting or self.running or self.build:
+                self.advance_builds()
+                for job in [r for r in self.running if r.ended()]:
+                    self.running.remove(job)
+                    report(job.test, job.result(), self.results, job.only)
+                for test in self.waiting[:]:
+                    if self.may_begin(test):
+                        self.waiting.remove(test)
+                        self.running.append(jobs.Run(test, self.tier, repeated_cases(test, self.results), self.results))
+                time.sleep(0.1)
+        finally:
+            jobs.interrupt(self.running + [self.build] * bool(self.build))
+
+
+def summary(tests, results, seconds):
+    """Prints the state of the whole selection, including earlier parts of the run. Returns the exit code."""
+    names = [t.name for t in tests]
+    for line in ["FAIL %s: %s" % (name, case) for name in names for case in results.failures(name)][:40]:
+        print(line)
+    if older := sum(results.tests[n]["sources"] != results.sources for n in names if n in results.tests):
+        print("%d tests have results from before the last change to the sources" % older)
+    if unfinished := sum(n not in results.tests for n in names):
+        print("%d tests have not run; ./test --resume goes on" % unfinished)
+    counts = results.counts(names)
+    print("%.0f s; junit.xml and the output of each test are in %s" % (seconds, os.path.relpath(results.folder, ROOT)))
+    print(last_line(**counts))
+    return 1 if counts["failed"] or unfinished or not counts["passed"] else 0
+
+
+def main():
+    began, args = time.monotonic(), arguments()
+    sys.stdout.reconfigure(line_buffering=True, errors="replace")
+    for s in signal.SIGINT, signal.SIGTERM:  # a shell's background jobs ignore SIGINT, and so would all programs here
+        signal.signal(s, signal.default_int_handler)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, signal.default_int_handler)
+    tier, names, continued = args.tier, args.names, args.resume or args.failed
+    if not tier and not names:
+        tier, names = last_selection() if continued else ("release" if args.list else "ci", [])
+    tests = catalog.select(tier, names)
+    if args.list:
+        print("\n".join(t.name for t in tests))
+        return 0
+    results = Results(tier, names, continued)
+    due = [t for t in tests if not continued or args.resume and t.name not in results.tests or args.failed and results.failures(t.name)]
+    try:
+        install(due)
+        Schedule(due, tier or "release", results).run()
+    except KeyboardInterrupt:
+        print("interrupted")
+    return summary(tests, results, time.monotonic() - began)
+
+
+try:
+    sys.exit(main())
+except catalog.Refusal as refusal:
+    print("%s\n%s" % (refusal, last_line(failed=1)))
+    sys.exit(1)

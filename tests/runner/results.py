@@ -1,0 +1,97 @@
+"""The saved results of a run. Each selection of tests has a folder of its own, so a short run does not disturb an interrupted long one."""
+import collections
+import fcntl
+import hashlib
+import json
+import re
+import shutil
+import subprocess
+from pathlib import Path
+from xml.etree import ElementTree
+
+from catalog import Refusal
+from processes import ROOT
+
+FOLDER = Path(ROOT, "build/test-results")
+NOT_XML = re.compile("[^\t\n\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+
+
+def load(path, default):
+    try:
+        return json.loads(path.read_text())
+    except (OSError, ValueError):
+        return default
+
+
+def replace(path, text):
+    temporary = path.with_name(path.name + ".tmp")
+    temporary.write_text(text)
+    temporary.replace(path)
+
+
+def last_selection():
+    selection = load(FOLDER / "last.json", None)
+    if not selection:
+        raise Refusal("no earlier run is saved")
+    return selection
+
+
+def sources_digest():
+    script = "git rev-parse HEAD; git diff HEAD; git ls-files -z --others --exclude-standard | xargs -0r cksum"
+    return hashlib.sha256(subprocess.run(["sh", "-c", script], cwd=ROOT, capture_output=True).stdout).hexdigest()
+
+
+class Results:
+    """self.tests maps the name of each finished test to {"cases": [...], "seconds": ..., "cpu_seconds": ..., "sources": ...}."""
+
+    def __init__(self, tier, names, continued):
+        digest = hashlib.sha256(repr(sorted(names)).encode()).hexdigest()[:8]
+        self.folder = FOLDER / ("%s-%s" % (tier or "named", digest) if names else tier)
+        if continued and not self.folder.is_dir():
+            raise Refusal("no earlier run of these tests is saved")
+        FOLDER.mkdir(parents=True, exist_ok=True)
+        self.lock = open(self.folder.with_suffix(".lock"), "w")
+        try:
+            fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise Refusal("these tests are already running") from None
+        if not continued:
+            shutil.rmtree(self.folder, ignore_errors=True)
+            self.folder.mkdir()
+        replace(FOLDER / "last.json", json.dumps([tier, names]))
+        self.tests, self.sources = load(self.folder / "results.json", {}), sources_digest()
+        self.durations = FOLDER / ("seconds-%s.json" % (tier or "release"))
+        self.seconds = load(self.durations, {})
+
+    def file(self, test, ending):
+        return self.folder / (re.sub(r"[ /]", "-", test.name) + ending)
+
+    def failures(self, name):
+        return [c["name"] for c in self.tests.get(name, {"cases": []})["cases"] if c["state"] == "failed"]
+
+    def counts(self, names):
+        return collections.Counter(c["state"] for n in names if n in self.tests for c in self.tests[n]["cases"])
+
+    def add(self, test, result, repeated):
+        """repeated names the cases that ran, if only some did. The others keep their results."""
+        result["sources"] = self.sources
+        if repeated:
+            earlier, reported = self.tests[test.name], {c["name"] for c in result["cases"]}
+            result = dict(earlier, cases=[c for c in earlier["cases"] if c["name"] not in reported] + result["cases"])
+        self.tests[test.name], self.seconds[test.name] = result, result["seconds"]
+        replace(self.folder / "results.json", json.dumps(self.tests))
+        replace(self.durations, json.dumps(self.seconds))
+        replace(self.folder / "junit.xml", self.junit())
+
+    def junit(self):
+        def totals(names):
+            counts = self.counts(names)
+            return {"tests": str(sum(counts.values())), "failures": str(counts["failed"]), "errors": "0", "skipped": str(counts["skipped"])}
+        root = ElementTree.Element("testsuites", totals(self.tests))
+        for name, result in sorted(self.tests.items()):
+            suite = ElementTree.SubElement(root, "testsuite", totals([name]), name=name, time=str(result["seconds"]))
+            for case in result["cases"]:
+                element = ElementTree.SubElement(suite, "testcase", classname=name, name=case["name"], time=str(case.get("seconds", 0)))
+                if case["state"] != "passed":
+                    ElementTree.SubElement(element, "failure" if case["state"] == "failed" else "skipped").text = case["message"]
+        return NOT_XML.sub("?", ElementTree.tostring(root, encoding="unicode")) + "\n"

@@ -21,6 +21,10 @@ B := build
 endif
 endif
 .DEFAULT_GOAL := all
+# Cleaning comes before any file of build/ is read, so that `make clean all` works.
+ifneq ($(if $(MAKE_RESTARTS)$(findstring n,$(firstword -$(MAKEFLAGS))),,$(filter clean,$(MAKECMDGOALS))),)
+$(shell rm -rf build)
+endif
 include tools/make/cross.mk
 
 # ./run builds the tools behind the running broker, and two makes at once would write the same files.
@@ -38,6 +42,10 @@ CFLAGS_verify := -O2 -g1 -DMOLDAU_VERIFY
 CFLAGS_asan := -Og -g1 $(if $(findstring clang,$(CC)),,-Wno-maybe-uninitialized) -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DMOLDAU_VERIFY
 # Neither sanitizer sees the use of an uninitialized local variable. Filled with a pattern, it fails every time.
 CFLAGS_asan += -ftrivial-auto-var-init=pattern
+# UBSan's messages take 20 MB of data, which ASan registers at each start and scans at each exit. Without them, undefined behavior is
+# reported as "AddressSanitizer: ILL" with a backtrace. To learn its kind, touch the source and add UBSAN_TRAP= to the make.
+UBSAN_TRAP := -fsanitize-undefined-trap-on-error
+CFLAGS_asan += $(UBSAN_TRAP)
 # for quick edits: compiles in a third of the time
 CFLAGS_debug := -O0 -g1 -DMOLDAU_VERIFY
 CFLAGS_coverage := -O0 --coverage -fprofile-update=atomic -DMOLDAU_VERIFY
@@ -49,7 +57,7 @@ CFLAGS += -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE -DMOLDAU_VERSION='"$(VER
 # Plain char is unsigned on Arm. The simulator and the fuzzers check the code with a signed one.
 CFLAGS += $(if $(filter x86_64,$(MACHINE)),,-fsigned-char)
 # The programs and the libraries are made of the same objects.
-CFLAGS += -fPIC -fvisibility=hidden -ffunction-sections -fdata-sections -DMOLDAU_BUILD
+CFLAGS += -fPIC -fvisibility=hidden $(if $(filter asan,$(V)),,-ffunction-sections -fdata-sections) -DMOLDAU_BUILD
 LDFLAGS += $(filter -fsanitize=%,$(CFLAGS_$(V))) -pthread
 # The codecs come into the executable where their archives are installed: each shared one costs a broker memory and time
 # to load, snappy's brings all of C++. What a sanitizer watches stays shared.
@@ -168,6 +176,6 @@ $(DEPENDS): ;
 -include $(DEPENDS)
 
 clean:
-	rm -rf build
+	@:
 
 include tools/make/lib.mk tools/make/tests.mk tools/make/install.mk packaging/packaging.mk

@@ -59,6 +59,11 @@ $(B)/sim/sim: $(SIM_O) $(SERVER_A)
 $(B)/mutants/%: $(B)/mutants/%.c $(SIM_O) $(SERVER_A)
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
 
+# make planted SOURCE=PATH.c: the same for a server, which becomes PATH.
+.PHONY: planted
+planted: $(SOURCE) $(B)/o/src/main.o $(SERVER_A)
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $(SOURCE:.c=) $^ $(SERVER_LIBS)
+
 coverage:
 	@python3 tools/coverage/report.py $(TESTS)
 ifeq ($(V),coverage)

@@ -36,13 +36,15 @@ def kafka():
 # Only what tests/promises/promises.test checks.
 PROMISES = """## Earlier versions
 
-The released versions are the commits de569a4, 0819c90 and e71b1e4. `./test promises` checks that this version keeps two promises to their users:
+The released versions are the commits de569a4, 0819c90, e71b1e4 and 9570470. `./test promises` checks that this version keeps two promises to their users:
 
 - **Stored data opens, and nothing in it is lost.** This holds for the log directory of a broker of any release, also after `kill -9`: records,
   committed offsets, settings, from 0819c90 on transactions, ACLs, SCRAM users and quotas, and from e71b1e4 on share groups, streams groups and the
   IDs and versions in `_schemas`. It also holds for what is kept elsewhere: from 0819c90 on the folders of `moldau up` and `moldau up --msk`, the
   history and alarms of `moldau lag` and the once-file of `moldau listen`, and from e71b1e4 on the console's history and downloaded records.
-- **Programs and scripts keep working.** Every command, option, broker setting, environment variable, HTTP route and metric of 0819c90 and e71b1e4 is
+  From 9570470 on, backups, archives, running mirrors with their logins and ACLs, tiered topics with their stores, and the services of
+  `moldau up --services` also continue where they stopped.
+- **Programs and scripts keep working.** Every command, option, broker setting, environment variable, HTTP route and metric from 0819c90 on is
   still there, and so is every function, constant and field of `moldau/listen.h`. From e71b1e4 on this includes the abbreviations of options,
   `moldau/broker.h`, and the APIs of the fixtures for Python, Node.js, JUnit and Go.
 

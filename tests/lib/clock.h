@@ -1,0 +1,37 @@
+/* Lets a test stop and advance the clock of a program. clock.py compiles and preloads it.
+ *
+ * The file $CLOCK_FILE holds one number of nanoseconds. If it is negative, the clock stands still at its
+ * absolute value; otherwise the clock runs that far ahead. $CLOCK_WALL selects the wall clock instead of the
+ * monotonic ones. */
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define SECOND_NS 1000000000
+
+static const _Atomic int64_t *control;
+static bool is_wall;
+
+__attribute__((constructor)) static void clock_init(void)
+{
+    int fd = open(getenv("CLOCK_FILE"), O_RDONLY);
+    is_wall = getenv("CLOCK_WALL");
+    control = mmap(NULL, sizeof *control, PROT_READ, MAP_SHARED, fd, 0);
+    if (control == MAP_FAILED) abort();
+    close(fd);
+}
+
+int clock_gettime(clockid_t id, struct timespec *t)
+{
+    if (id == CLOCK_MONOTONIC_RAW || id == CLOCK_MONOTONIC_COARSE) id = CLOCK_MONOTONIC;
+    int rc = (int)syscall(SYS_clock_gettime, id, t);
+    if (rc || !control || id != (is_wall ? CLOCK_REALTIME : CLOCK_MONOTONIC)) return rc;
+    int64_t set = *control, ns = set < 0 ? -set : t->tv_sec * SECOND_NS + t->tv_nsec + set;
+    *t = (struct timespec){ns / SECOND_NS, ns % SECOND_NS};
+    return 0;
+}

@@ -117,6 +117,9 @@ static void add_system(struct reach *r)
         "/run/resolvconf"};
     for (size_t i = 0; i < NELEMS(parts); i++) add(r, slice_cstr(parts[i]), false);
     add(r, slice_cstr(OS_NULL_DEVICE), true);
+#ifdef MOLDAU_VERIFY
+    add(r, slice_cstr("/proc/self/exe"), false); /* a sanitizer reads the symbols for its backtraces */
+#endif
     const char *libraries = getenv("LD_LIBRARY_PATH");
     while (libraries && *libraries) {
         size_t n = strcspn(libraries, ":");

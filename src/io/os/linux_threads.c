@@ -241,6 +241,9 @@ struct os_thread *os_thread_start_masked(void (*run)(void *arg), void *arg)
 {
     sigset_t all, before;
     sigfillset(&all);
+    /* If the signal of a fault is blocked, the process dies without calling its crash handler. */
+    static const int faults[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP};
+    for (size_t i = 0; i < NELEMS(faults); i++) sigdelset(&all, faults[i]);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     struct os_thread *t = os_thread_start(run, arg);
     pthread_sigmask(SIG_SETMASK, &before, NULL);

@@ -63,7 +63,7 @@ class Tools:
 
     def __init__(self, cwd=None):
         sh(PEER, "install", timeout=900)
-        self.process = subprocess.Popen([PEER, "class", "-Djava.security.manager=allow", "-XX:TieredStopAtLevel=1", ROOT + "/tests/peer/Tools.java"],
+        self.process = subprocess.Popen([PEER, "tools"],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, cwd=cwd,
                                         env=dict(os.environ, LOG_LEVEL="OFF", LC_ALL="C.UTF-8"))
 

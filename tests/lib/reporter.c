@@ -12,7 +12,7 @@
 
 #define HOOK __attribute__((visibility("default"), no_sanitize("address", "thread", "undefined")))
 /* A failed assertion aborts, and so becomes a report with a backtrace. No command exits with 99. */
-#define OPTIONS "exitcode=99:handle_abort=1:handle_sigill=1"
+#define OPTIONS "exitcode=99:handle_abort=1:handle_sigill=1:handle_sigtrap=1"
 
 static struct reports {
     _Atomic uint64_t written; /* bytes, including those that did not fit */

@@ -30,7 +30,7 @@ Popen = subprocess.Popen
 _lock = threading.RLock()
 _watched, _found = [], []
 _logs = collections.deque(maxlen=60)  # of the processes that have ended during this case
-_reports, _reports_read = None, 0
+_reports, _reports_read, _reports_released = None, 0, 0
 
 
 def bug_in(text):
@@ -186,7 +186,13 @@ def problems():
 
 def release_logs(folder=None):
     """Forgets the logs of the processes that have ended. With a folder, it first saves them there, with those of the running ones."""
+    global _reports_released
     with _lock:
+        if folder and _reports_released < _reports_read:
+            os.makedirs(folder, exist_ok=True)
+            with open(folder + "/sanitizers.log", "wb") as f:
+                f.write(_reports[8 + _reports_released:8 + _reports_read])
+        _reports_released = _reports_read
         for pid, log in [*_logs, *((p.pid, p.kept_log) for p in _watched if p.kept_log.file)] if folder else ():
             os.makedirs(folder, exist_ok=True)
             with open("%s/%s-%d.log" % (folder, re.sub(r"\W+", "-", log.title)[:60], pid), "w") as f:

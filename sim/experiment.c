@@ -40,6 +40,7 @@ static struct cli_option options[] = {
 /* ---- which ---- */
 struct batch {
     struct scenario scenarios[SCENARIOS_MAX];
+    char *texts[SCENARIOS_MAX]; /* of the scenarios from files, whose names point into them */
     int scenarios_n;
     struct outcome *runs;
     int runs_n;
@@ -88,7 +89,8 @@ static void add_named(struct batch *b, const char *name)
         exit(1);
     }
     fclose(in);
-    add(b, name, slice_of(text, n)); /* names in it are used to the end */
+    add(b, name, slice_of(text, n));
+    b->texts[b->scenarios_n - 1] = text;
 }
 static void plan_runs(struct batch *b, uint64_t seed)
 {
@@ -247,8 +249,9 @@ int main(int argc, char **argv)
         "Runs consumers, a broker and their scaling, or a cluster that fails (acks), in simulated time, and "
         "reports what happened to every record.";
     if (argc < 2) give_up(usage); /* the first argument is the command's name, as for the tools */
-    struct batch b = {0};
-    static char **rest; /* in use until the process ends */
+    /* These are in use until the process ends. */
+    static struct batch b;
+    static char **rest;
     int rest_n;
     cli_parse(argc - 2, argv + 2, usage, options, &rest, &rest_n);
     const char *verb = rest_n ? rest[0] : "";

@@ -604,7 +604,11 @@ int consumer_groups_main(int argc, char **argv)
               "info, or reset consumer group offsets.",
               o, NULL, NULL);
     json_t *json = report_begin(cli_value(o, "output"), cli_given(o, "list") || cli_given(o, "describe"));
-    if (cli_given(o, "validate-regex")) return validate_regex(cli_value(o, "validate-regex"));
+    if (cli_given(o, "validate-regex")) {
+        int code = validate_regex(cli_value(o, "validate-regex"));
+        cli_options_free(o);
+        return code;
+    }
     int n = 0;
     for (size_t i = 0; i < NELEMS(actions); i++) n += cli_given(o, actions[i]);
     if (n != 1)

@@ -51,5 +51,6 @@ int settings_main(int argc, char **argv)
     else conf_print_reference(&b);
     fwrite(strbuf_cstr(&b), 1, b.n, stdout);
     strbuf_fini(&b);
+    cli_options_free(options);
     return 0;
 }

@@ -414,5 +414,6 @@ int consume_main(int argc, char **argv)
     spring_settings_free(&s);
     plan_free(&c.plan);
     lines_fini(&c.shared.lines);
+    cli_options_free(o);
     return rc;
 }

@@ -98,6 +98,7 @@ class Suite:
 
     def main(self):
         self.counts = {"passed": 0, "failed": 0, "skipped": 0}
+        os.environ.pop("TEST_CASES", None)  # a case can run another test file
         if path := os.environ.pop("TEST_RESULTS", None):
             self.results = open(path, "a")
         names = [f.__name__ for f in self.tests]

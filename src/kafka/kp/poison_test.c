@@ -14,13 +14,6 @@
 /* The sanitizer is detected at link time, so that a wrong POISONING fails the test. */
 extern void asan_init(void) __asm__("__asan_init") __attribute__((weak));
 
-/* Symbols would make each report take many times as long. */
-__attribute__((visibility("default"))) const char *asan_options(void) __asm__("__asan_default_options");
-const char *asan_options(void)
-{
-    return "symbolize=0";
-}
-
 /* Returns true if ASan ends a child that writes the byte at p. A build without ASan must not poison. */
 static bool write_is_reported(void *p)
 {

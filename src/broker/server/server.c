@@ -192,10 +192,11 @@ int server_run(struct server *sv)
     os_reserve_descriptors();
     struct os_pool *pools[SHARDS_MAX / POOL_SHARDS] = {os_linux_pool_new(POOL_THREADS)};
     for (int i = 1; i < pools_n; i++) pools[i] = os_linux_pool_beside(pools[0]);
-    struct os **loops = xcalloc((size_t)n, sizeof(struct os *));
+    struct os *loops[SHARDS_MAX] = {0};
     for (int i = 0; i < n; i++) loops[i] = os_linux_new(pools[i / POOL_SHARDS]);
     sv->log_files_max = os_log_files_max(pools[0]);
     if (server_open(sv, loops, n, &why)) {
+        for (int i = 0; i < n && !sv->shards; i++) os_linux_free(loops[i]); /* no shard has taken them */
         server_complain(strbuf_cstr(&why));
         strbuf_fini(&why);
         return 1;
@@ -214,7 +215,6 @@ int server_run(struct server *sv)
     for (int i = 1; i < n; i++) os_thread_join(threads[i]);
     web_stop(web);
     free(threads);
-    free(loops);
     while (pools_n > 0) os_linux_pool_free(pools[--pools_n]); /* syncs that run come to their end */
     warnings_free(sv->brokers[0].warnings);
     sv->brokers[0].warnings = NULL;

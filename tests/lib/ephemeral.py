@@ -20,11 +20,11 @@ def brokers_at(address):
         return brokers
 
 
-def start_many(count, brokers, at_once=8):
+def start_many(count, brokers, at_once=8, program=MOLDAU):
     """Starts, checks and stops so many clusters. Returns the seconds that each took to print its address."""
     def start(_):
         began = time.monotonic()
-        with subprocess.Popen([*COMMAND, "--brokers", str(brokers)], stdout=subprocess.PIPE, text=True) as p:
+        with subprocess.Popen([program, *COMMAND[1:], "--brokers", str(brokers)], stdout=subprocess.PIPE, text=True) as p:
             try:
                 addresses = p.stdout.readline().strip().split(",")
                 seconds = time.monotonic() - began

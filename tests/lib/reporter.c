@@ -19,8 +19,17 @@ static struct reports {
     char text[(4 << 20) - 8];
 } *reports;
 
-__attribute__((constructor)) static void reports_map(void)
+static int exit_code;
+
+static void exit_note(int code, void *arg)
 {
+    (void)arg;
+    exit_code = code;
+}
+
+__attribute__((constructor)) static void reporter_init(void)
+{
+    on_exit(exit_note, NULL);
     const char *path = getenv("TEST_REPORTS");
     int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
     if (fd < 0) return;
@@ -32,6 +41,7 @@ __attribute__((constructor)) static void reports_map(void)
 }
 
 HOOK void __sanitizer_on_print(const volatile char *text);
+HOOK int __lsan_is_turned_off(void);
 HOOK const char *__asan_default_options(void);
 HOOK const char *__ubsan_default_options(void);
 HOOK const char *__tsan_default_options(void);
@@ -44,6 +54,13 @@ void __sanitizer_on_print(const volatile char *text)
     while (text[n]) n++;
     uint64_t at = atomic_fetch_add(&reports->written, n);
     for (uint64_t i = 0; i < n && at + i < sizeof reports->text; i++) reports->text[at + i] = text[i];
+}
+
+/* A command that refuses or fails exits on the spot. Every other end must leave no leak, also the 143 that
+ * follows SIGTERM. */
+int __lsan_is_turned_off(void)
+{
+    return exit_code == 1 || exit_code == 2;
 }
 
 const char *__asan_default_options(void)

@@ -78,7 +78,9 @@ class Results:
         if repeated:
             earlier, reported = self.tests[test.name], {c["name"] for c in result["cases"]}
             result = dict(earlier, cases=[c for c in earlier["cases"] if c["name"] not in reported] + result["cases"])
-        self.tests[test.name], self.seconds[test.name] = result, result["seconds"]
+        self.tests[test.name] = result
+        if not self.failures(test.name):
+            self.seconds[test.name] = result["seconds"]
         replace(self.folder / "results.json", json.dumps(self.tests))
         replace(self.durations, json.dumps(self.seconds))
         replace(self.folder / "junit.xml", self.junit())

@@ -84,10 +84,49 @@ static void brokers_check(struct healer *h)
 }
 
 /* ---- a round ---- */
+static void phase_enter(struct healer *h, enum phase next)
+{
+    ASSERT(!h->busy); /* 3 */
+    ASSERT(next == IDLE || next == h->phase + 1);
+    h->phase = next;
+}
+
+/* Asserts invariants 1 and 2 before the round is planned, and before each of its steps. */
+static void round_check(const struct healer *h)
+{
+    const struct round *r = &h->round;
+    ASSERT(!h->outdated);
+    ASSERT(!r->goals.level || !r->moving_n);
+    for (const struct watched *w = h->brokers; w < h->brokers + h->brokers_n; w++) {
+        int32_t at = round_broker(r, w->id);
+        ASSERT(w->active == elect_active(&h->zero->image, w->id));
+        ASSERT(at >= 0 || !w->active);
+        if (at < 0) continue;
+        ASSERT(!w->away || r->cluster.brokers[at].state == BALANCE_LEAVING);
+        ASSERT(!r->goals.level || w->active || w->away);
+    }
+}
+
+/* Hands the round to the pool or to the controller's queue. */
+static void round_lend(struct healer *h)
+{
+    ASSERT(controller_decides(h->zero)); /* 1 */
+    ASSERT(!h->busy);                    /* 3 */
+    h->busy = true;
+}
+
+/* Takes the round back, which must still be in the phase in which it was lent (invariant 3). */
+static void round_reclaim(struct healer *h, enum phase lent_in)
+{
+    ASSERT(h->busy);
+    ASSERT(h->phase == lent_in);
+    h->busy = false;
+}
+
 static void round_end(struct healer *h, bool soon)
 {
     if (h->phase != IDLE) round_fini(&h->round);
-    h->phase = IDLE;
+    phase_enter(h, IDLE);
     h->due_ms = healer_now_ms(h) + (soon ? 0 : healer_setting(h, CONF_MOLDAU_BALANCE_INTERVAL_MS));
 }
 
@@ -124,7 +163,7 @@ static void round_begin(struct healer *h)
         if (w->away) b->state = BALANCE_LEAVING;
         r->goals.level &= w->active || w->away;
     }
-    h->phase = COLLECTING;
+    phase_enter(h, COLLECTING);
     h->outdated = false;
     h->due_ms = healer_now_ms(h) + healer_setting(h, CONF_BROKER_SESSION_TIMEOUT_MS);
     if (h->zero->serving) sizes_collect(&h->own, h->zero);
@@ -169,19 +208,20 @@ static void plan_done(struct os_job *j, void *owner)
 {
     struct healer *h = CONTAINER_OF(j, struct healer, job);
     (void)owner;
-    h->busy = false;
+    round_reclaim(h, PLANNING);
     if (h->stopped) return;
     plan_log(h);
     if (h->round.goals.level && !h->round.plan.moves_n && !h->outdated) h->level_due = false;
-    h->phase = MOVING;
+    phase_enter(h, MOVING);
     h->ended_n = 0;
     h->due_ms = healer_now_ms(h) + STALLED_MS;
 }
 
 static void round_submit(struct healer *h)
 {
-    h->phase = PLANNING;
-    h->busy = true;
+    round_check(h);
+    phase_enter(h, PLANNING);
+    round_lend(h);
     os_submit(h->zero->shard->os, &h->job);
 }
 
@@ -189,7 +229,9 @@ static void step_build(struct ctl_op *op, struct broker *zero, struct ctl_now *n
 {
     struct healer *h = CONTAINER_OF(op, struct healer, op);
     brokers_check(h);
-    if (!h->outdated) round_step(&h->round, &zero->image, now, rs);
+    if (h->outdated) return;
+    round_check(h);
+    round_step(&h->round, &zero->image, now, rs);
 }
 
 static void step_done(struct ctl_op *op, struct shard *home)
@@ -197,7 +239,7 @@ static void step_done(struct ctl_op *op, struct shard *home)
     struct healer *h = CONTAINER_OF(op, struct healer, op);
     const struct round *r = &h->round;
     (void)home;
-    h->busy = false;
+    round_reclaim(h, MOVING);
     if (r->ended_n > h->ended_n) h->due_ms = healer_now_ms(h) + STALLED_MS;
     h->ended_n = r->ended_n;
     if (r->plan.bytes) disks_unsettle(h);
@@ -219,7 +261,7 @@ static void round_continue(struct healer *h)
         sizes_move(h->zero, own.dir_moves, own.dir_moves_n);
         arena_fini(&a);
     }
-    h->busy = true;
+    round_lend(h);
     ctl_submit(h->zero, &h->op);
 }
 

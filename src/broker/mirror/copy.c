@@ -272,10 +272,24 @@ static void note_refusal(struct link *l, struct copy *c, const struct part *p, i
     else copy_fail(l, c, "%s", *why ? why : err_text(rc));
 }
 
+/* Asserts the invariants before a response changes the log. It compares only what this broker has put into
+ * the request, because the source may send anything. */
+static void copy_check(const struct copy *c, const struct part *p, const struct reader_partition *rp)
+{
+    ASSERT(log_end_offset(p->log) == c->asked_end);   /* 1 */
+    ASSERT(log_last_epoch(p->log) == c->asked_epoch); /* 1 */
+    ASSERT(rp->leader_epoch == c->source_epoch);      /* 2 */
+    ASSERT(uuid_eq(rp->topic_id, c->source_id));      /* 3 */
+    ASSERT(c->pull);                                  /* 3: a replaced topic is unrouted */
+}
+
 static int64_t take_records(struct link *l, struct copy *c, struct part *p, struct reader_partition *rp)
 {
     int64_t hole, from = rp->offset, end = log_end_offset(p->log);
     bool had_records = has_records(p);
+    copy_check(c, p, rp);
+    ASSERT(!c->rechecks); /* 4 */
+    ASSERT(from >= end);  /* 4 */
     struct part_import x = {.from_offset = from, .batches = take_batches(l, rp, &hole)};
     c->source_end = rp->high_watermark;
     if (misses_tombstones(l, c, p, hole)) {
@@ -368,6 +382,7 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
         stop_rewritten(l, c, end);
         return;
     }
+    copy_check(c, p, rp);
     int rc = part_import_truncate(p, rp->diverging_epoch, rp->diverging_offset);
     if (rc == ERR_FORMAT) copy_fail(l, c, "the source's leader epochs contradict the copy's");
     else if (rc == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
@@ -479,6 +494,9 @@ static bool runs_ahead(struct copy *c, const struct part *p)
 static void pull_add(struct pull *f, struct copy *c, const struct part *p)
 {
     bool resumes = c->resume_at > log_end_offset(p->log);
+    ASSERT(c->pull == f);
+    ASSERT(c->slot < 0); /* 1: one request at a time */
+    ASSERT(!c->fatal);   /* 4 */
     c->rechecks &= !resumes && has_records(p);
     c->slot = f->reader.partitions_n;
     c->asked_end = log_end_offset(p->log);

@@ -55,6 +55,7 @@ struct mirror_description {
     /* private */
     struct os_msg msg;
     struct list link;
+    uint64_t rounds_before; /* of the mirror, which had started when this arrived */
     int home;
 };
 void mirror_describe(struct broker *b, struct mirror_description *d);

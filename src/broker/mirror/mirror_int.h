@@ -62,6 +62,7 @@ struct link {
 
     /* ---- round.c, on shard 0 ---- */
     struct round *round;
+    uint64_t rounds_n; /* that have started */
     struct timer round_timer;
     struct list syncs; /* struct mirror_description, which wait for the next round */
     struct summary summary;

@@ -393,6 +393,7 @@ static bool plan_offset(const struct plan_topic *t, const struct kp_offset_fetch
         known ? t->partitions[from->partition_index].progress : NULL;
     if (!at || from->error_code || from->committed_offset < 0) return false;
     int64_t offset = max_i64(at->start_offset, min_i64(from->committed_offset, at->high_watermark));
+    ASSERT(offset <= at->high_watermark || offset == at->start_offset); /* invariant 1 of round.c */
     /* A Java consumer waits for a leader whose epoch has reached the committed one. */
     bool exact = offset == from->committed_offset && from->committed_leader_epoch < at->leader_epoch;
     *to = (struct kp_mirror_status_request_offset){t->id, from->partition_index, offset,

@@ -104,6 +104,7 @@ static void ask_done(struct client_call *call, int rc)
 /* node: -1 for any. */
 static struct ask *ask_new(struct round *r, int32_t node, int16_t key, const void *req)
 {
+    ASSERT(!r->reports); /* 1: the source is read before the progress */
     struct ask *a = room(r, 1, sizeof *a);
     client_call_init(&a->call);
     a->call.to = node < 0 ? CLIENT_ANY : CLIENT_NODE;
@@ -467,6 +468,7 @@ static void take_ends(struct round *r, struct ask *a)
 static void ask_progress(struct round *r)
 {
     const struct image *im = r->plan.im;
+    ASKS_FOREACH(a, r, KP_API_OFFSET_FETCH) ASSERT(!a->call.client); /* 1: they have ended */
     ASKS_FOREACH(a, r, KP_API_LIST_OFFSETS) take_ends(r, a);
     r->reports = room(r, (size_t)im->brokers_n, sizeof *r->reports);
     r->commits = room(r, (size_t)im->brokers_n, sizeof *r->commits);
@@ -537,6 +539,7 @@ static void commit_groups(struct round *r)
 {
     size_t groups_n = 0;
     int32_t lagging = 0;
+    ASSERT(r->reports); /* 1 */
     for (int i = 0; i < r->statuses_n; i++) {
         const struct status *s = &r->reports[i];
         if (s->rc)
@@ -636,6 +639,10 @@ static void round_end(struct round *r)
     struct link *l = r->link;
     struct mirror m;
     bool whole = may_run(l, &m), changed = r->changed;
+    LIST_FOREACH(it, &r->syncs)
+    {
+        ASSERT(LIST_ENTRY(it, struct mirror_description, link)->rounds_before < l->rounds_n); /* 2 */
+    }
     if (whole) summarize(r);
     descriptions_answer(l->b, &r->syncs, whole ? l : NULL);
     round_free(l);
@@ -644,8 +651,21 @@ static void round_end(struct round *r)
     else if (whole) timer_set_ms(l->b->shard, &l->round_timer, changed ? AGAIN_MS : m.refresh_ms);
 }
 
+/* Enforces invariant 3 after a step. may_run finds the mirror again for the next one. */
+static void round_leave_image(struct round *r)
+{
+    r->plan.mirror = (struct mirror){0};
+#ifdef MOLDAU_VERIFY
+    for (int i = 0; i < r->plan.topics_n; i++) {
+        const struct image_topic *t = image_topic(r->plan.im, r->plan.topics[i].name);
+        ASSERT(!t || (const void *)t->name != r->plan.topics[i].name.p);
+    }
+#endif
+}
+
 static void round_release(struct round *r)
 {
+    ASSERT(r->waiting > 0);
     while (--r->waiting == 0) {
         if (r->ended || r->step == NELEMS(steps) || !may_run(r->link, &r->plan.mirror)) {
             round_end(r);
@@ -653,6 +673,7 @@ static void round_release(struct round *r)
         }
         r->waiting = 1;
         steps[r->step++](r);
+        round_leave_image(r);
     }
 }
 
@@ -670,6 +691,7 @@ void round_start(struct link *l)
     }
     struct round *r = l->round = xcalloc(1, sizeof *r);
     *r = (struct round){.link = l, .waiting = 1, .sync = !list_empty(&l->syncs)};
+    l->rounds_n++;
     arena_init(&r->arena);
     r->plan = (struct plan){
         .im = &b->image, .conf = &b->conf, .arena = &r->arena, .cluster_id = slice_cstr(b->node->cluster_id)};

@@ -259,6 +259,7 @@ static void description_there(struct os_msg *m, void *owner)
         description_answer(b, d, d->in->sync ? KERR_COORDINATOR_NOT_AVAILABLE : 0);
         return;
     }
+    d->rounds_before = l->rounds_n;
     list_push_back(&l->syncs, &d->link);
     round_start(l);
 }

@@ -1,7 +1,7 @@
 /* The catalogs' source and sink: one lane for each partition of __remote_log_metadata.
  *
- *   tier_poke -> the lane syncs: exchanges until it has read to the end -> steps of the partitions that are
- * due ^                                                          |
+ *   tier_poke -> the lane syncs: exchanges until it has read to the end -> steps of the due partitions
+ *                    ^                                                          |
  *                    +---- the events that they emit go with the next exchange -+
  *
  * Invariants
@@ -37,6 +37,7 @@ struct lane {
     int64_t failing_ns;  /* since when syncs fail; 0: the last one did not */
     char why[WHY_BYTES];
     struct batch_builder outbox;
+    int64_t decided_offset; /* at.offset when the first event of the outbox was emitted */
     struct timer timer;
     /* The exchange. */
     enum { LANE_IDLE, LANE_ASKING, LANE_ANSWERED } state;
@@ -115,6 +116,8 @@ static void apply_batch(struct lane *lane, const uint8_t *batch, const struct ba
 
 static int apply_batches(struct lane *lane, struct slice in)
 {
+    ASSERT(lane->state == LANE_ANSWERED); /* 1 */
+    ASSERT(!lane->feed->paused);
     for (struct batch_head h; in.n; in = slice_of(in.p + h.bytes, in.n - (size_t)h.bytes)) {
         if (batch_head_parse(in, &h) || !batch_crc_ok(in.p, h.bytes) || h.last_offset < lane->at.offset ||
             h.last_offset == INT64_MAX)
@@ -130,6 +133,7 @@ static int apply_batches(struct lane *lane, struct slice in)
 static void lane_answered(struct tier_channel *c)
 {
     struct lane *lane = CONTAINER_OF(c, struct lane, channel);
+    ASSERT(lane->state == LANE_ASKING); /* 1 */
     lane->state = LANE_ANSWERED;
     timer_set_ms(shard_of(lane->feed), &lane->timer, 0);
 }
@@ -137,6 +141,8 @@ static void lane_answered(struct tier_channel *c)
 static void lane_ask(struct lane *lane)
 {
     struct tier_feed *f = lane->feed;
+    ASSERT(lane->state == LANE_IDLE);                                       /* 1 */
+    ASSERT(!lane->outbox.count || lane->decided_offset == lane->at.offset); /* 2 */
     kp_writer_reset(&lane->batch);
     int rc = lane->outbox.count ? batch_finish(&lane->outbox, &lane->batch) : 0;
     ASSERT(rc == 0); /* it is not compressed */
@@ -218,6 +224,7 @@ static void feed_reset(struct tier_feed *f, const char *why)
 static int64_t lane_take_answer(struct lane *lane)
 {
     const struct tier_channel *c = &lane->channel;
+    ASSERT(!lane->outbox.count); /* 2: nothing is left to be sent again */
     int rc = c->rc ? c->rc : apply_batches(lane, c->response.records.s);
     int64_t idle_ms = (tier_now_ns(lane->feed->tiers) - lane->progress_ns) / 1000000;
     bool progressed = c->response.records.s.n > 0;
@@ -409,6 +416,11 @@ void tier_emit(struct tier_part *tp, const struct tiered_event *e)
 {
     struct lane *lane = lane_of(tp);
     struct strbuf value = {0};
+    /* 2: only a lane that has just read to its end decides. */
+    ASSERT(lane->state == LANE_ANSWERED);
+    ASSERT(!lane->syncing);
+    ASSERT(lane->at.offset >= lane->target);
+    if (!lane->outbox.count) lane->decided_offset = lane->at.offset;
     tiered_event_write(e, &value);
     batch_add(&lane->outbox, e->time_ms, (struct slice){0}, strbuf_slice(&value), NULL, 0);
     strbuf_fini(&value);

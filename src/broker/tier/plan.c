@@ -135,6 +135,11 @@ bool tier_is_due(const struct tier_view *v, const struct tier_segment *s, const 
     return is_expired(v, s) && tier_usable_end(v, s) <= max_i64(s->start_offset, v->start_offset);
 }
 
+void tier_check_unneeded(const struct tier_view *v, const struct tier_segment *s)
+{
+    ASSERT(tier_usable_end(v, s) <= max_i64(s->start_offset, v->start_offset));
+}
+
 bool tier_start_pending(const struct tier_view *v)
 {
     const struct tier_catalog *c = v->catalog;

@@ -46,6 +46,8 @@ int64_t tier_retained_start(const struct tier_view *v);
 int64_t tier_uploaded_since(const struct tier_catalog *c, int32_t epoch);
 /* Returns whether a leader should begin to delete s. own is the id of its upload, if it has one under way. */
 bool tier_is_due(const struct tier_view *v, const struct tier_segment *s, const struct uuid *own);
+/* Asserts that a segment which is about to be deleted serves no record from the start offset on. */
+void tier_check_unneeded(const struct tier_view *v, const struct tier_segment *s);
 /* Returns whether a finished segment lies wholly below the start offset. */
 bool tier_start_pending(const struct tier_view *v);
 /* Returns whether no request of the upload of s can reach the store any more. */

@@ -87,6 +87,7 @@ static void removal_done(struct tier_job *j)
 static void removal_add(struct tier_part *tp, const struct tier_segment *s, bool settled)
 {
     struct tier_removal *r = tp->removal;
+    ASSERT(s->state == TIERED_DELETE_STARTED);
     if (!r) {
         r = tp->removal = xcalloc(1, sizeof *r);
         r->tp = tp;
@@ -130,6 +131,7 @@ void tier_removal_step(struct tier_part *tp, const struct tier_view *v)
     int room = remove_started(tp);
     for (size_t i = 0; i < c->n && room > 0; i++) {
         if (!tier_is_due(v, &c->v[i], tier_upload_id(tp))) continue;
+        tier_check_unneeded(v, &c->v[i]); /* invariant 1 of step.c */
         tier_emit_state(tp, c->v[i].id, TIERED_DELETE_STARTED);
         room--;
     }

@@ -172,6 +172,30 @@ void tier_await_follower(struct part *p)
     if (!tp->await_until_ns || now >= tp->await_until_ns + wait_ns) tp->await_until_ns = now + wait_ns;
 }
 
+/* Returns whether the checkpoints have surely recorded the start offset that passed local segments. */
+static bool start_is_recorded(const struct tier_part *tp)
+{
+    return (tier_now_ns(tp->tiers) - tp->below_start_ns) / 2000000 >
+           conf_i64(&tp->tiers->b->conf, CONF_LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS);
+}
+
+/* Asserts invariants 2 and 3 before the local segments below `end` are deleted. */
+static void drop_check(struct tier_part *tp, const struct part *p, int64_t end)
+{
+    const struct tier_view v = tier_view(tp, p);
+    const struct tier_anchor *a = tp->anchor;
+    ASSERT(!a || !a->job.busy);
+    if (end <= v.start_offset) {
+        ASSERT(p->full || start_is_recorded(tp) || !tier_start_pending(&v));
+        return;
+    }
+    ASSERT(end <= tier_covered_to(&v, v.local_start_offset));
+    ASSERT(end <= p->high_watermark);
+    ASSERT(p->full || end <= log_recovery_point(p->log));
+    ASSERT(a && a->bases.v[1] == end);
+    ASSERT(a->job.rc == 0 || a->job.rc == ERR_NOSPACE);
+}
+
 static void drop_uploaded(struct tier_part *tp, struct part *p)
 {
     const struct tier_view v = tier_view(tp, p);
@@ -196,6 +220,7 @@ static void drop_uploaded(struct tier_part *tp, struct part *p)
         part_tick(p, v.now_ms, false);
         tier_poke_in(tp, SOON_MS);
     } else if (is_anchored(tp, p)) {
+        drop_check(tp, p, end);
         tier_anchor_free(tp->anchor);
         if (part_failed(p, log_drop_below(p->log, end), "local retention")) return;
         logline(LOG_INFO, log_directory(p->log),
@@ -214,10 +239,9 @@ static void drop_below_start(struct tier_part *tp, struct part *p, bool current)
         return;
     }
     if (!tp->below_start_ns) tp->below_start_ns = now;
-    bool recorded = (now - tp->below_start_ns) / 2000000 >
-                    conf_i64(&tp->tiers->b->conf, CONF_LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS);
-    if (!recorded && !p->full && (!current || tier_start_pending(&v))) return;
+    if (!start_is_recorded(tp) && !p->full && (!current || tier_start_pending(&v))) return;
     if (tp->anchor && tp->anchor->job.busy) return;
+    drop_check(tp, p, v.start_offset);
     (void)part_failed(p, log_drop_below(p->log, v.start_offset), "retention");
     tp->below_start_ns = 0;
 }

@@ -49,7 +49,7 @@ TEST(an_overflow_by_one_byte_in_an_arena_is_reported)
     for (size_t i = 0; i < NELEMS(sizes); i++) {
         char *p = arena_alloc(&a, sizes[i]), *next = arena_alloc(&a, 16);
         CHECK(ends_after(p, sizes[i]));
-        CHECK(!POISONING || !write_is_reported(next));
+        CHECK(!asan_init || !write_is_reported(next));
     }
     arena_fini(&a);
 }

@@ -324,9 +324,11 @@ static int check_producer(struct part *p, const struct part_append *a, const str
     }
     if (h->attributes & BATCH_CONTROL) return check_marker(p, a, h);
     int rc = producers_check(&p->producers, h, dup);
+    if (rc != ERR_OUT_OF_ORDER_SEQUENCE_NUMBER) return rc;
     /* The sequences in between may have gone to a successor, and this error would tell the client of a loss.
-     */
-    return rc == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !part_confirmed(p) ? ERR_NOT_LEADER_OR_FOLLOWER : rc;
+     * A leader that has reported its full disk is replaced at once, while its confirmation still lasts. */
+    bool resigning = p->full && p->lost_told_ns && p->isr && p->isr->in_sync_n > 1;
+    return resigning || !part_confirmed(p) ? ERR_NOT_LEADER_OR_FOLLOWER : rc;
 }
 
 /* Its place in the log, in the batch itself and in h. */

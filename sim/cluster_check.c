@@ -108,6 +108,7 @@ static void turned(struct machine *m)
         check_followers(&cluster.nodes[i], &m->run->brokers[k]);
     check_replaced(&cluster.nodes[i]);
     if (tiers.on) aging_turned(m);
+    doom_turned(&cluster.nodes[i]);
 }
 
 /* ---- replicas ---- */

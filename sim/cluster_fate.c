@@ -6,8 +6,11 @@
 #include "work_share.h"
 #include "cluster.h"
 #include "base/logline.h"
+#include "part/part.h"
 
 #include <stdio.h>
+
+#define CUE_PAUSE (10 * SIM_S) /* between the end of one cued fault and the next */
 
 enum doom { KILL, POWER, STOP, PAUSE, APART, DEAF, LINK, FULL, SLOW, SICK, WIRES, CLOCK, ALL, DOOMS_N };
 static const char *const names[DOOMS_N] = {"kill -9",
@@ -222,6 +225,30 @@ static const struct scenario {
     /* An upgrade under load, twice. */
     {"rolling", {{20, EACH, STOP, 25}, {150, EACH, STOP, 25}}},
 };
+/* Histories in which moldau once failed. After its scenes have prepared the ground, a cue says when the
+ * decisive fault comes. */
+static const struct regression {
+    struct scenario scenario;
+    cue_fn *cue;
+    enum doom what;
+    int for_s;
+} regressions[] = {
+    /* A clean stop overtakes the sync that was to write the leader epochs. */
+    {{.name = "overtaken-sync"}, cue_epochs_queued, STOP, 5},
+    /* A follower's disk fills up just as it must truncate its log, or with --share restart it. */
+    {{"full-follower", {{5, LEADER, APART, 30}, {55, FOLLOWER, KILL, 40}}}, cue_follower_must_cut, FULL, 10},
+    /* With --share, a broker is killed when it has deleted records that it never synced. */
+    {{.name = "deleted-unsynced"}, cue_start_beyond_synced, KILL, 2},
+    /* The power fails again and again while logs have unsynced ends, which recovery must cut for good. */
+    {{.name = "torn-tails"}, cue_unsynced_tail, POWER, 2},
+    /* A power loss takes the end of a compacted log's segment, and leaves the next segment. */
+    {{.name = "compacted-gap"}, cue_compacted_gap, POWER, 2},
+    /* Producers that have written to a new leader come back to the old one, which has not heard of it. */
+    {{"stale-producers", {{5, LEADER, FULL, 20}, {35, LEADER, APART, 20}}}, .cue = cue_replaced_leader},
+    /* With tiers, a broker loses the metadata topic while its partitions wait for their turn to upload. */
+    {{.name = "queued-uploads"}, cue_upload_queued, APART, 20},
+};
+static const struct regression *regression;
 static const struct scenario *scenario;
 static int64_t scene_from_ns;
 
@@ -256,7 +283,26 @@ bool doom_named(const char *name)
 {
     for (size_t i = 0; i < NELEMS(scenarios); i++)
         if (strcmp(scenarios[i].name, name) == 0) scenario = &scenarios[i];
+    for (size_t i = 0; i < NELEMS(regressions); i++)
+        if (strcmp(regressions[i].scenario.name, name) == 0) regression = &regressions[i];
+    if (regression) scenario = &regression->scenario;
     return scenario;
+}
+void doom_turned(struct peer *n)
+{
+    static int64_t again_ns;
+    if (!regression || !cluster.made) return;
+    bool may_strike = !cluster.quiet && world.now_ns >= again_ns && may_happen(n, regression->what);
+    for (int k = 0; k < n->machine->loops_n; k++) {
+        MAP_FOREACH(it, struct part, p, &n->machine->run->brokers[k].parts.map)
+        {
+            if (!p->log || log_faulted(p->log) || !regression->cue(n, p, may_strike)) continue;
+            int64_t until_ns = world.now_ns + regression->for_s * SIM_S;
+            again_ns = until_ns + CUE_PAUSE;
+            strike(n, regression->what, until_ns);
+            return;
+        }
+    }
 }
 
 /* ---- its part of a run ---- */

@@ -46,6 +46,16 @@ void check_equal(void);
 void doom_start(void);
 void doom_end(void);
 bool doom_steps_clocks(void);
+/* After each turn of a node: strikes it if the scenario's cue says so. */
+void doom_turned(struct peer *n);
+
+/* ---- cluster_cues.c: moments at which a fault once uncovered a bug ---- */
+struct part;
+/* Sees each open replica after each turn of its node. Returns true to bring the scenario's fault now, which
+ * it may do only if may_strike is set. */
+typedef bool cue_fn(struct peer *n, struct part *p, bool may_strike);
+cue_fn cue_epochs_queued, cue_follower_must_cut, cue_start_beyond_synced, cue_unsynced_tail,
+    cue_compacted_gap, cue_replaced_leader, cue_upload_queued;
 
 /* ---- cluster_load.c: producers, readers, commits, topics that come and go ---- */
 void load_start(void);
@@ -53,6 +63,8 @@ void load_start(void);
 void load_quiet(void);
 /* Everybody begins something new, without faults. */
 void load_again(void);
+/* Makes the writers that are between two batches take this node for the leader of a partition. */
+void load_misdirect(int partition, int32_t node);
 bool load_settled(void);
 void load_tell(char *to, size_t n); /* who has not */
 /* Reads all of LOAD. */

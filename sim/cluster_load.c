@@ -174,6 +174,12 @@ static void writer_go(void *arg, uint64_t tag)
     }
 }
 
+void load_misdirect(int partition, int32_t node)
+{
+    for (struct writer *w = writers; w < writers + WRITERS; w++)
+        if (!w->pending) w->caller.leader[partition] = node;
+}
+
 /* ---- readers ---- */
 struct reader {
     struct caller caller;

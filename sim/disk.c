@@ -40,6 +40,7 @@ static struct inode *inode_new(struct disk *d, bool is_dir)
 struct disk *disk_new(void)
 {
     struct disk *d = xcalloc(1, sizeof *d);
+    d->process = 1;
     d->root = inode_new(d, true);
     return d;
 }
@@ -161,6 +162,7 @@ static void reserve(uint8_t **p, int64_t *cap, int64_t n)
 static void mark(struct inode *f, int64_t from, int64_t to)
 {
     if (from >= to) return;
+    f->written = true;
     reserve(&f->dirty, &f->dirty_cap, (to - 1) / SECTOR + 1);
     memset(f->dirty + from / SECTOR, 1, (size_t)((to - 1) / SECTOR - from / SECTOR + 1));
 }
@@ -186,6 +188,8 @@ static void file_power_loss(struct inode *f)
 {
     /* All of it, nothing, or any sectors of it: a disk orders nothing between two syncs. */
     unsigned mode = (unsigned)world_below(4);
+    if (!f->written) return;
+    f->written = false;
     int64_t old = f->kept_size, size = old;
     if (mode == 0) size = f->size;
     else if (mode >= 2 && f->size != old) {
@@ -221,10 +225,29 @@ void disk_lose_power(struct disk *d)
     }
 }
 
+void disk_write_back_except(struct disk *d, struct inode *lost)
+{
+    set_size(lost, lost->kept_size);
+    for (struct inode *i = d->all; i; i = i->next) {
+        if (!i->is_dir) keep(i);
+        forget_ops(i);
+        names_copy(&i->kept_names, &i->names);
+    }
+}
+
+struct inode *disk_file(struct disk *d, const char *dir, const char *name)
+{
+    struct inode *parent;
+    const char *leaf;
+    char path[4200];
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    return walk(d, path, &parent, &leaf);
+}
+
 void disk_close_all(struct disk *d)
 {
     memset(d->fds, 0, sizeof d->fds);
-    for (struct inode *i = d->all; i; i = i->next) i->locked = false;
+    d->process++;
 }
 
 static int64_t tree_bytes(const struct inode *i)
@@ -489,8 +512,8 @@ int os_lock(struct os *os, int fd)
 {
     (void)os;
     struct inode *f = file_of(fd);
-    if (f->locked) return err(ERR_BUSY);
-    f->locked = true;
+    if (f->locked_by == here()->process) return err(ERR_BUSY);
+    f->locked_by = here()->process;
     return 0;
 }
 int os_disk_usage(struct os *os, const char *path, int64_t *total, int64_t *usable)

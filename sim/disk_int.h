@@ -1,4 +1,4 @@
-/* Private to the disk's files. */
+/* The disk's insides, for its own files and for checks of what has been synced. */
 #ifndef MOLDAU_SIM_DISK_INT_H
 #define MOLDAU_SIM_DISK_INT_H
 
@@ -23,7 +23,9 @@ struct op {
     struct inode *inode;
 };
 struct inode {
-    bool is_dir, locked;
+    bool is_dir;
+    bool written;       /* since the last power loss; otherwise data and kept are the same */
+    uint64_t locked_by; /* the last process that locked it */
     struct inode *next; /* of the disk's list */
     /* file */
     uint8_t *data, *kept;
@@ -38,6 +40,7 @@ struct inode {
 };
 struct disk {
     struct inode *root, *all;
+    uint64_t process; /* counts those that have used the disk, from 1 */
     struct {
         struct inode *inode;
         bool write, append;
@@ -45,5 +48,9 @@ struct disk {
 };
 
 void disk_forget_name(struct inode *dir, const char *name);
+/* Returns NULL if dir has no such file. */
+struct inode *disk_file(struct disk *d, const char *dir, const char *name);
+/* Decides the outcome of a power loss that follows at once: only the unsynced end of one file is lost. */
+void disk_write_back_except(struct disk *d, struct inode *lost);
 
 #endif

@@ -9,9 +9,20 @@
 #include "work_share.h"
 #include "world.h"
 #include "base/logline.h"
+#include "base/poison.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+
+#if POISONING
+#include <sanitizer/lsan_interface.h>
+
+/* A killed broker leaves its memory behind. */
+__attribute__((visibility("default"))) int __lsan_is_turned_off(void)
+{
+    return 1;
+}
+#endif
 
 int main(int argc, char **argv)
 {

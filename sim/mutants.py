@@ -129,3 +129,39 @@ AGING_MUTANTS = [
     ("foreign-records-served", "src/broker/tier/plan.c", "if (low && v->epochs[low - 1].epoch != epoch) return -1;", "if (low) return v->end_offset;", 200),
     ("late-put-forgotten", "src/broker/tier/plan.c", "return s->copied_ms < now_ms - TIER_LATE_MS;", "return s->copied_ms < now_ms;", 16),
 ]
+
+"""Bugs that moldau once had, each with the scenario that must find it again."""
+REGRESSIONS = [
+    ("epochs-left-to-the-sync", "src/broker/part/sync.c", "    sync_return_epochs(p->syncer);\n", "", 8, "--scenario=overtaken-sync"),
+    ("full-follower-stays-offline", "src/broker/part/replicas.c", "err_passes(rc) ? end : -1;", "-1;", 8, "--scenario=full-follower", "--share"),
+    ("deleted-counts-as-synced", "src/broker/log/recover.c", "max_i64(o->recovery_point, 0)", "max_i64(o->recovery_point, l->start_offset)", 24, "--scenario=deleted-unsynced", "--share"),
+    ("recovery-cut-not-synced", "src/broker/log/recover.c", "log_seg_truncate(s, size)", "os_ftruncate(l->os, s->fd, size)", 8, "--scenario=torn-tails"),
+    ("compacted-gap-kept", "src/broker/log/recover.c", " && !(o->gaps_are_losses && base > o->gaps_up_to)", "", 8, "--scenario=compacted-gap"),
+    ("replaced-leader-reports-gap", "src/broker/part/part.c", "resigning || !part_confirmed(p)", "false", 16, "--scenario=stale-producers"),
+    ("full-leader-reports-gap", "src/broker/part/part.c", "resigning || !part_confirmed(p)", "!part_confirmed(p)", 24, "--scenario=stale-producers"),
+    ("walk-follows-poked-partition", "src/broker/tier/feed.c", """    list_splice(&left, due);
+    while ((l = list_pop_front(&left)) != NULL) {
+        struct tier_part *tp = LIST_ENTRY(l, struct tier_part, in_due);
+        list_push_back(due, l);
+""", """    LIST_FOREACH(at, due) {
+        struct tier_part *tp = LIST_ENTRY(l = at, struct tier_part, in_due);
+""", 48, "--scenario=queued-uploads", "--tiers"),
+]
+
+"""Bugs that break an invariant which the broker asserts itself."""
+ASSERTED_MUTANTS = [
+    ("stale-step-emits", "src/broker/tier/feed.c", "tier_step(tp, false);", "tier_step(tp, true);", 40, "--aging"),
+    ("anchor-not-awaited", "src/broker/tier/step.c", "} else if (is_anchored(tp, p)) {", "} else if (is_anchored(tp, p) || p) {", 8, "--aging"),
+    ("recheck-skipped", "src/broker/mirror/copy.c", "return c->rechecks ? take_recheck", "return false ? take_recheck", 16, "--mirror"),
+    ("levelled-during-a-restart", "src/broker/heal/healer.c", "r->goals.level &= w->active || w->away;", "", 16, "--heal"),
+]
+
+"""These are planted without the assertions of their file, which would fire before the simulator's own check is put to the test."""
+UNASSERTED = {"away-for-ever", "group-skips-a-record", "15352-deleted-before-the-start-moves", "deleted-before-it-is-uploaded"}
+
+"""These may hang the broker. A run counts as hung after so many seconds of CPU time."""
+HANG_CPU_S = {"walk-follows-poked-partition": 10}
+
+BY_NAME = {m[0]: (*m[1:], *options) for group, *options in (
+    (MUTANTS,), (CLUSTER_MUTANTS, "--cluster"), (SHARE_MUTANTS, "--share"), (MIRROR_MUTANTS, "--mirror"), (TIER_MUTANTS, "--tiers"),
+    (AGING_MUTANTS, "--aging"), (REGRESSIONS,), (ASSERTED_MUTANTS,)) for m in group}

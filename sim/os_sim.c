@@ -141,6 +141,10 @@ static void job_due(void *arg, uint64_t tag)
     struct os_job *j = arg;
     struct machine *m = machine_of_life(tag);
     if (!m) return; /* the process died with its job */
+    if (j == world.held_job) {
+        world_at(world.now_ns + SIM_S, job_due, arg, tag);
+        return;
+    }
     if (m->paused_until_ns > world.now_ns) {
         world_at(m->paused_until_ns, job_due, arg, tag);
         return;

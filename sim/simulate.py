@@ -1,7 +1,9 @@
 """Runs the simulator.
 
   ./simulate SEED [SECONDS]            one run, with its log
-  ./simulate --seeds N [--from S]      N seeds, each run twice: the two traces must be the same
+  ./simulate --seeds N [--from S]      N seeds; the first and every 20th run twice, and the two traces must be the same
+  ./simulate --twice ...               runs every seed twice
+  ./simulate --asan ...                under ASan and UBSan; not with --mutants
   ./simulate --minutes M               new seeds until M minutes are over
   ./simulate --mutants [NAME...]       plants each bug of sim/mutants.py and shows that it is found
   ./simulate --seconds S               broker time under faults in each run (300); two weeks are 1209600
@@ -13,11 +15,14 @@
   ./simulate --tiers ...               clusters with tiered topics and a store that fails; also with --heal, --share or a scenario
   ./simulate --aging ...               the same with one topic, whose tiny segments are uploaded and expire all the time
   ./simulate --scenario=NAME ...       clusters in histories in which others lost records: last-standing, two-leaders, restless,
-                                       rolling, double-crash, deposed-alone, sleepers
+                                       rolling, double-crash, deposed-alone, sleepers; or in which moldau once failed: overtaken-sync,
+                                       full-follower, deleted-unsynced (with --share), torn-tails, compacted-gap, stale-producers,
+                                       queued-uploads (with --tiers)
 
 A failing seed is printed with the line that runs it again."""
 import collections
 import concurrent.futures
+import itertools
 import os
 import random
 import re
@@ -26,63 +31,75 @@ import subprocess
 import sys
 import time
 
+import mutants
+
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = ROOT + "/build/verify"
 SIM = BUILD + "/sim/sim"
+ASAN_SIM = ROOT + "/build/asan/sim/sim"
 CORES = os.cpu_count() or 1
 RUN_LIMIT = 1800  # seconds of CPU time, against a simulator that hangs
+TWICE_EVERY = 20
+NO_ASSERTIONS = '#include "base/base.h"\n#undef ASSERT\n#define ASSERT(c) ((void)(c))\n'
 
 
-def make(*targets):
-    r = subprocess.run(["make", "-s", "-j%d" % CORES, "-C", ROOT, "V=verify", *targets], stdout=subprocess.DEVNULL)
+def make(*targets, variant="verify"):
+    r = subprocess.run(["make", "-s", "-j%d" % CORES, "-C", ROOT, "V=" + variant, *targets], stdout=subprocess.DEVNULL)
     if r.returncode:
         sys.exit("make %s failed" % " ".join(targets))
 
 
-def run(program, seed, seconds, *more):
-    p = subprocess.run(["prlimit", "--cpu=%d" % RUN_LIMIT, program, str(seed), str(seconds), *more], capture_output=True, text=True)
+def run(program, seed, seconds, *more, cpu_s=RUN_LIMIT):
+    """Returns a line that begins with "ok SEED" or "FAIL SEED", followed by the report if the simulator crashed."""
+    p = subprocess.run(["prlimit", "--cpu=%d" % cpu_s, "--core=0", program, str(seed), str(seconds), *more], capture_output=True, text=True)
     if p.returncode == -signal.SIGKILL:
         return "FAIL %d: did not end" % seed
     out = p.stdout.strip().rsplit("\n", 1)[-1]
-    if p.returncode not in (0, 1) or not out:
-        return "FAIL %d: ended by %d: %s" % (seed, p.returncode, p.stderr.strip()[-300:])
+    if not out or p.returncode != (0 if out.startswith("ok") else 1):
+        return "FAIL %d: ended by %d: %s" % (seed, p.returncode, p.stderr.strip()[:6000])
     return out
 
 
-def twice(seed, seconds, *more):
-    with concurrent.futures.ThreadPoolExecutor(2 if seconds > 86400 else 1) as pool:  # a long seed would end last, on one core
-        a, b = pool.map(lambda _: run(SIM, seed, seconds, *more), range(2))
-    return a if a == b else "FAIL %d: two runs differ: %s / %s" % (seed, a, b)
+def in_order(function, items):
+    """Yields function(item) for each item, working on all cores, and only a little ahead of the caller."""
+    with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
+        pending = collections.deque()
+        for item in items:
+            pending.append(pool.submit(function, item))
+            if len(pending) == 4 * CORES:
+                yield pending.popleft().result()
+        while pending:
+            yield pending.popleft().result()
 
 
-def campaign(seeds, seconds, until=None, options=()):
-    """(passed, failed); seeds may be endless when until is given. options: of the simulator."""
+def campaign(seeds, seconds, options=(), twice_every=TWICE_EVERY, program=SIM):
+    """Prints each failure, and returns (passed, failed). With twice_every=0, not even the first seed runs twice."""
+    def attempt(numbered):
+        i, seed = numbered
+        a = run(program, seed, seconds, *options)
+        b = run(program, seed, seconds, *options) if a.startswith("ok") and twice_every and i % twice_every == 0 else a
+        return seed, a if a == b else "FAIL %d: two runs differ: %s / %s" % (seed, a, b)
+
     passed = failed = 0
     totals = collections.Counter()
-    with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
-        pending = set()
-        seeds = iter(seeds)
-        more = True
-        while more or pending:
-            while more and len(pending) < 2 * CORES:
-                seed = next(seeds, None)
-                if seed is None or (until and time.time() > until):
-                    more = False
-                else:
-                    pending.add(pool.submit(twice, seed, seconds, *options))
-            done, pending = concurrent.futures.wait(pending, return_when=concurrent.futures.FIRST_COMPLETED) if pending else (set(), set())
-            for f in done:
-                out = f.result()
-                if out.startswith("ok"):
-                    passed += 1
-                    totals.update({what: int(n) for n, what in re.findall(r"(\d+) (deliveries|faults of \w+)", out)})
-                else:
-                    failed += 1
-                    again = " ".join([out.split()[1].rstrip(":"), str(seconds), *options])
-                    print("%s\n    again: ./simulate %s" % (out, again), flush=True)
+    for seed, out in in_order(attempt, enumerate(seeds)):
+        if out.startswith("ok"):
+            passed += 1
+            totals.update({what: int(n) for n, what in re.findall(r"(\d+) (deliveries|faults of \w+)", out)})
+        else:
+            failed += 1
+            again = " ".join([str(seed), str(seconds), *options, *(["--asan"] if program == ASAN_SIM else [])])
+            print("seed %s\n    again: ./simulate %s" % (out.removeprefix("FAIL "), again), flush=True)
     if totals:
         print(", ".join("%d %s" % (n, what) for what, n in totals.items()), flush=True)
     return passed, failed
+
+
+def fresh_seeds(minutes):
+    """Yields seeds from a random one on, which it prints, until the time is over."""
+    start, until = random.SystemRandom().randrange(1 << 32), time.monotonic() + 60 * minutes
+    print("seeds from %d on" % start, flush=True)
+    yield from itertools.takewhile(lambda seed: seed == start or time.monotonic() < until, itertools.count(start))
 
 
 def planted(name, path, old, new):
@@ -92,7 +109,7 @@ def planted(name, path, old, new):
         return None
     base = BUILD + "/mutants/" + name
     os.makedirs(os.path.dirname(base), exist_ok=True)
-    source = "#line 1 \"%s\"\n" % path + text.replace(old, new)
+    source = (NO_ASSERTIONS if name in mutants.UNASSERTED else "") + "#line 1 \"%s\"\n" % path + text.replace(old, new)
     if not os.path.exists(base + ".c") or open(base + ".c").read() != source:
         with open(base + ".c", "w") as f:
             f.write(source)
@@ -100,42 +117,41 @@ def planted(name, path, old, new):
     return base
 
 
-def mutants(names, seconds):
-    sys.path.insert(0, ROOT + "/sim")
-    from mutants import AGING_MUTANTS, CLUSTER_MUTANTS, MIRROR_MUTANTS, MUTANTS, SHARE_MUTANTS, TIER_MUTANTS
-    passed = failed = 0
-    kinds = (CLUSTER_MUTANTS, "--cluster"), (SHARE_MUTANTS, "--share"), (MIRROR_MUTANTS, "--mirror"), (TIER_MUTANTS, "--tiers"), (AGING_MUTANTS, "--aging")
-    for name, path, old, new, limit, *more in MUTANTS + [(*m, option) for planted_there, option in kinds for m in planted_there]:
-        if names and name not in names:
+def hunt(name, seconds):
+    """Searches for a seed that fails with this planted bug, and only with it. Returns whether there is one, and a report."""
+    path, old, new, limit, *more = mutants.BY_NAME[name]
+    program = planted(name, path, old, new)
+    if not program:
+        return False, "its text is not in %s once" % path
+    for seed in range(1, limit + 1):
+        found = run(program, seed, seconds, *more, cpu_s=mutants.HANG_CPU_S.get(name, RUN_LIMIT))
+        if found.startswith("ok"):
             continue
-        program = planted(name, path, old, new)
-        found = None
-        if program:
-            with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
-                for first in range(1, limit + 1, 8):
-                    outs = list(pool.map(lambda s: run(program, s, seconds, *more), range(first, min(first + 8, limit + 1))))
-                    found = next((o for o in outs if not o.startswith("ok")), None)
-                    if found:
-                        break
-        if found and "ended by -11" in found:  # a planted bug breaks promises; a crash is another one of ours
-            failed += 1
-            print("FAIL %s: %s" % (name, found), flush=True)
-        elif found and not (plain := run(SIM, first + outs.index(found), seconds, *more)).startswith("ok"):
-            failed += 1
-            print("FAIL %s: its seed also fails without it: %s" % (name, plain), flush=True)
-        elif found:
-            passed += 1
-            print("ok %s: %s" % (name, found), flush=True)
-        else:
-            failed += 1
-            print("FAIL %s: %s" % (name, "not found within %d seeds" % limit if program else "its text is not in %s once" % path), flush=True)
-    return passed, failed
+        if "ended by -11" in found:  # a planted bug breaks promises; a crash is another one of ours
+            return False, found
+        plain = run(SIM, seed, seconds, *more, cpu_s=mutants.HANG_CPU_S.get(name, RUN_LIMIT))
+        if not plain.startswith("ok"):
+            return False, "its seed also fails without it: " + plain
+        return True, "found by seed " + found.removeprefix("FAIL ")
+    return False, "not found within %d seeds" % limit
+
+
+def hunt_all(names, seconds):
+    for name in set(names) - set(mutants.BY_NAME):
+        sys.exit("sim/mutants.py has no bug named " + name)
+    passed = 0
+    for name, (found, report) in zip(names, in_order(lambda name: hunt(name, seconds), names)):
+        passed += found
+        print("%s %s: %s" % ("ok" if found else "FAIL", name, report), flush=True)
+    return passed, len(names) - passed
 
 
 def main(args):
     seconds = 300
     more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share", "--heal", "--mirror", "--backup", "--tiers", "--aging"))]
-    args = [a for a in args if a not in more]
+    variant, program = ("asan", ASAN_SIM) if "--asan" in args and "--mutants" not in args else ("verify", SIM)
+    twice_every = 1 if "--twice" in args else TWICE_EVERY
+    args = [a for a in args if a not in (*more, "--asan", "--twice")]
     if "--seconds" in args:
         i = args.index("--seconds")
         seconds = int(args[i + 1])
@@ -143,18 +159,16 @@ def main(args):
     if not args or args[0] in ("--help", "-h"):
         print(__doc__)
         return 0 if args else 2
-    make("sim")
+    make("sim", variant=variant)
     if args[0] == "--mutants":
-        passed, failed = mutants(args[1:], seconds)
+        passed, failed = hunt_all(args[1:] or list(mutants.BY_NAME), seconds)
     elif args[0] == "--seeds":
         first = int(args[args.index("--from") + 1]) if "--from" in args else 1
-        passed, failed = campaign(range(first, first + int(args[1])), seconds, None, more)
+        passed, failed = campaign(range(first, first + int(args[1])), seconds, more, twice_every, program)
     elif args[0] == "--minutes":
-        start = random.SystemRandom().randrange(1 << 32)
-        print("seeds from %d on" % start, flush=True)
-        passed, failed = campaign(range(start, 1 << 62), seconds, time.time() + 60 * float(args[1]), more)
+        passed, failed = campaign(fresh_seeds(float(args[1])), seconds, more, twice_every, program)
     else:
-        return subprocess.call([SIM, args[0], args[1] if len(args) > 1 else str(seconds), *more, "-v"])
+        return subprocess.call([program, args[0], args[1] if len(args) > 1 else str(seconds), *more, "-v"])
     print("%d passed, %d failed" % (passed, failed))
     return 1 if failed or not passed else 0
 

@@ -57,6 +57,7 @@ struct world {
     void (*turned)(struct machine *m);     /* a loop of it has had its turn */
     const struct tiered_place *tiers;      /* the brokers' remote store; NULL: they have none */
     int64_t (*stall_ns)(void);             /* how much longer the next lengthy job takes; may be NULL */
+    const struct os_job *held_job;         /* the pool does not get to this one; may be NULL */
     bool verbose;
     bool failed;
     char failure[400];

@@ -57,7 +57,7 @@ $(B)/sim/sim: $(SIM_O) $(SERVER_A)
 	@$(CC) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
 # One source with a planted bug in front of the archive, which then does not give its own.
 $(B)/mutants/%: $(B)/mutants/%.c $(SIM_O) $(SERVER_A)
-	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
+	@$(CC) $(CFLAGS) -Og -w $(LDFLAGS) -o $@ $^ $(SERVER_LIBS)
 
 # make planted SOURCE=PATH.c: the same for a server, which becomes PATH.
 .PHONY: planted

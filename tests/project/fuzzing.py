@@ -1,0 +1,56 @@
+"""Runs the libFuzzer targets, one case each. An input that fails is kept in build/fuzz/crashes, beside the log. Once its bug is fixed, it
+belongs in tests/seeds/TARGET."""
+import functools
+import glob
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
+import install
+from broker import ROOT, Suite, sh
+
+CRASHES = ROOT + "/build/fuzz/crashes"
+KEPT = install.CACHE + "/fuzz-corpus"
+KEPT_INPUTS_MAX = 5000  # a larger corpus is reduced to the inputs that add coverage
+
+
+def libfuzzer(program, *args):
+    """Returns the last line of the log."""
+    name = os.path.basename(program)
+    with open(f"{CRASHES}/{name}.log", "w+", errors="replace") as log:
+        code = subprocess.call([program, "-max_len=4096", "-timeout=10", "-rss_limit_mb=1024", f"-artifact_prefix={CRASHES}/{name}-", *args],
+                               stdout=log, stderr=log, cwd=ROOT)
+        log.seek(0)
+        lines = log.read().splitlines()
+    findings = [line for line in lines if any(word in line for word in ("ERROR:", "runtime error", "assertion", "SUMMARY", "Test unit"))]
+    assert code == 0, "\n".join([f"exit code {code}; see {log.name}", *findings[-6:]])
+    return lines[-1]
+
+
+def fuzz(program, seconds, generated, keep):
+    name = os.path.basename(program)
+    corpus = f"{KEPT}/{name}" if keep else f"{generated}/{name}.new"
+    os.makedirs(corpus, exist_ok=True)
+    seeds = filter(os.path.isdir, (f"{generated}/{name}", f"{ROOT}/tests/seeds/{name}"))
+    print(libfuzzer(program, f"-max_total_time={seconds}", corpus, *seeds), flush=True)
+    if keep and len(os.listdir(corpus)) > KEPT_INPUTS_MAX:
+        os.makedirs(corpus + ".reduced", exist_ok=True)
+        libfuzzer(program, "-merge=1", corpus + ".reduced", corpus)
+        shutil.rmtree(corpus)
+        os.rename(corpus + ".reduced", corpus)
+
+
+def main(seconds, keep):
+    """FUZZ_S in the environment overrides the seconds for each target."""
+    seconds = int(os.environ.get("FUZZ_S", seconds))
+    suite = Suite()
+    os.makedirs(CRASHES, exist_ok=True)
+    with tempfile.TemporaryDirectory() as generated:
+        sh(ROOT + "/build/asan/tests/broker/codec/seeds", generated)
+        for source in sorted(glob.glob(ROOT + "/src/**/*_fuzz.c", recursive=True)):
+            program = ROOT + "/build/fuzz/fuzz/" + os.path.relpath(source, ROOT + "/src").removesuffix(".c")
+            suite.add(os.path.basename(program), functools.partial(fuzz, program, seconds, generated, keep))
+        suite.main()

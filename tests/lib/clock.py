@@ -1,6 +1,5 @@
 """A monotonic clock that a test stops and advances, so that it can check a deadline on a machine of any speed."""
 import mmap
-import os
 import tempfile
 import time
 from pathlib import Path
@@ -18,7 +17,7 @@ class Clock:
         Path(file).write_bytes(bytes(8))
         with open(file, "r+b") as f:
             self.control = memoryview(mmap.mmap(f.fileno(), 0)).cast("q")
-        self.env = {"LD_PRELOAD": library, "CLOCK_FILE": file, "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        self.env = {"LD_PRELOAD": library, "CLOCK_FILE": file}
 
     def now(self):
         ns = self.control[0]

@@ -529,6 +529,8 @@ void web_stop(struct web *w)
     if (!w || w->quiesced_fd >= 0) return;
     atomic_store(&w->stopped, true);
     w->quiesced_fd = w->mhd.quiesce_daemon(w->daemon);
+    /* Otherwise the kernel would go on accepting connections that nobody serves. */
+    if (w->quiesced_fd >= 0) os_hang_up(w->quiesced_fd);
 }
 
 bool web_busy(const struct web *w)

@@ -16,12 +16,6 @@
 
 #if POISONING
 #include <sanitizer/lsan_interface.h>
-
-/* A killed broker leaves its memory behind. */
-__attribute__((visibility("default"))) int __lsan_is_turned_off(void)
-{
-    return 1;
-}
 #endif
 
 int main(int argc, char **argv)
@@ -46,6 +40,9 @@ int main(int argc, char **argv)
         else w.seconds = strtoll(argv[i], NULL, 0);
     }
     if (!plain) return 2;
+#if POISONING
+    __lsan_disable(); /* a killed broker leaves its memory behind */
+#endif
     logline_setup(world.verbose ? LOG_INFO : LOG_WARN, os_write_stderr, os_boot_wall_ms);
     world_init(seed);
     if (mirrored) mirror_run(w.seconds);

@@ -157,7 +157,8 @@ ASSERTED_MUTANTS = [
 ]
 
 """These are planted without the assertions of their file, which would fire before the simulator's own check is put to the test."""
-UNASSERTED = {"away-for-ever", "group-skips-a-record", "15352-deleted-before-the-start-moves", "deleted-before-it-is-uploaded"}
+UNASSERTED = {"away-for-ever", "group-skips-a-record", "15352-deleted-before-the-start-moves", "17062-unfinished-copies-serve",
+              "deleted-before-it-is-uploaded"}
 
 """These may hang the broker. A run counts as hung after so many seconds of CPU time."""
 HANG_CPU_S = {"walk-follows-poked-partition": 10}

@@ -40,6 +40,7 @@ ASAN_SIM = ROOT + "/build/asan/sim/sim"
 CORES = os.cpu_count() or 1
 RUN_LIMIT = 1800  # seconds of CPU time, against a simulator that hangs
 TWICE_EVERY = 20
+FAILURES_MAX = 20  # after which a campaign ends
 NO_ASSERTIONS = '#include "base/base.h"\n#undef ASSERT\n#define ASSERT(c) ((void)(c))\n'
 
 
@@ -90,6 +91,8 @@ def campaign(seeds, seconds, options=(), twice_every=TWICE_EVERY, program=SIM):
             failed += 1
             again = " ".join([str(seed), str(seconds), *options, *(["--asan"] if program == ASAN_SIM else [])])
             print("seed %s\n    again: ./simulate %s" % (out.removeprefix("FAIL "), again), flush=True)
+            if failed == FAILURES_MAX:
+                break
     if totals:
         print(", ".join("%d %s" % (n, what) for what, n in totals.items()), flush=True)
     return passed, failed

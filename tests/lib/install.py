@@ -39,7 +39,7 @@ def python():
     """A Python with confluent-kafka and kafka-python."""
     def install(d):
         sh(sys.executable, "-m", "venv", d, timeout=120)
-        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", *PYTHON, timeout=600)
+        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", "--no-compile", *PYTHON, timeout=600)
     return once("python", repr(PYTHON) + sys.version, install) + "/bin/python3"
 
 
@@ -49,7 +49,7 @@ def signer():
 
     def install(d):
         sh(sys.executable, "-m", "venv", d, timeout=120)
-        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", *packages, timeout=600)
+        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", "--no-compile", *packages, timeout=600)
     return once("signer", repr(packages), install) + "/bin/python3"
 
 
@@ -59,7 +59,7 @@ def aws():
 
     def install(d):
         sh(sys.executable, "-m", "venv", d, timeout=120)
-        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", *packages, timeout=600)
+        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", "--no-compile", *packages, timeout=600)
     return once("aws", repr(packages) + sys.version, install) + "/bin/python3"
 
 
@@ -75,7 +75,7 @@ def prometheus():
     """A Python with Prometheus' own parsers of its texts."""
     def install(d):
         sh(sys.executable, "-m", "venv", d, timeout=120)
-        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", PROMETHEUS, timeout=600)
+        sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", "--no-compile", PROMETHEUS, timeout=600)
     return once("prometheus", PROMETHEUS, install) + "/bin/python3"
 
 
@@ -106,12 +106,12 @@ def axe():
 
 
 def go_program(name, folder):
-    """The path of a program made of a folder's go.mod and main.go."""
+    """The path of a program made of a folder's go.mod and main.go. Optimizing it would take longer than its test."""
     def install(d):
         for f in ("go.mod", "main.go"):
             shutil.copy(folder + "/" + f, d)
         subprocess.run(["go", "mod", "tidy"], cwd=d, check=True, capture_output=True, timeout=900)
-        subprocess.run(["go", "build", "-o", "scenario", "."], cwd=d, check=True, capture_output=True, timeout=900)
+        subprocess.run(["go", "build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o", "scenario", "."], cwd=d, check=True, capture_output=True, timeout=900)
     text = ""
     for f in ("go.mod", "main.go"):
         with open(folder + "/" + f) as source:

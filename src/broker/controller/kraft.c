@@ -347,6 +347,7 @@ void kraft_start(struct broker *zero)
     struct controller *c = zero->ctl;
     struct kraft *k = c->kraft;
     const struct quorum_state *st = &c->election;
+    k->started = true;
     kraft_tell_records(k);
     k->heard_ms = os_mono_ms(zero->shard->os);
     struct kraft_event *e = kraft_post(k, RAFT_START);
@@ -358,6 +359,7 @@ void kraft_start(struct broker *zero)
 void kraft_resign(struct broker *zero)
 {
     struct kraft *k = zero->ctl->kraft;
+    if (!k->started) return; /* the stop came while the logs were being opened */
     struct kraft_event *e = kraft_post(k, RAFT_RESIGN);
     e->ev.resign.epoch = -1;
     e->ev.resign.stopping = true;

@@ -51,6 +51,7 @@ struct kraft {
     struct list events, calls;
     struct kraft_event *at;      /* its effects are being carried out */
     struct raft_effects effects; /* of it */
+    bool started;
     bool running;
     struct timer tick;
     struct os_job persist; /* of the quorum-state file */

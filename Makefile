@@ -79,9 +79,8 @@ REPORTER := $(B)/o/tests/lib/reporter.o
 PROGRAM_LDFLAGS := $(REPORTER) -no-pie $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan -static-libtsan)
 LDFLAGS += $(PROGRAM_LDFLAGS)
 endif
-# The tests link 150 programs.
-FAST_LINKER := $(if $(filter asan tsan verify fuzz,$(V)),$(if $(shell command -v ld.gold),-fuse-ld=gold))
-LDFLAGS += $(FAST_LINKER)
+# The tests link over a hundred programs.
+LDFLAGS += $(if $(filter asan tsan verify,$(V)),$(if $(shell command -v ld.gold),-fuse-ld=gold))
 ifeq ($(V),fuzz)
 override CC := clang
 # No fuzz target links these rooms: clang only checks them for warnings.

@@ -1,4 +1,5 @@
 #include "output/lines.h"
+#include "base/arena.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -16,14 +17,14 @@ void tool_vline(const char *fmt, va_list ap)
 }
 struct slice tool_shown(struct slice name)
 {
+    static struct arena escaped; /* lives as long as the process: there are few such names */
     struct strbuf shown = {0};
     if (!isatty(STDOUT_FILENO)) return name;
     text_add_printable(&shown, name);
-    if (shown.n == name.n && memcmp(shown.s, name.p, name.n) == 0) {
-        strbuf_fini(&shown);
-        return name;
-    }
-    return strbuf_slice(&shown); /* lives as long as the process: there are few such names */
+    if (shown.n != name.n || (name.n && memcmp(shown.s, name.p, name.n) != 0))
+        name = arena_slice_dup(&escaped, strbuf_slice(&shown));
+    strbuf_fini(&shown);
+    return name;
 }
 void tool_line(const char *fmt, ...)
 {

@@ -15,7 +15,7 @@ VERSION := 0.1.0
 B := build$(if $(filter-out release,$(V)),/$(V))
 # In the tree of `make coverage`, one build stands in for the others: build/asan and build/verify are links to it.
 ifdef MOLDAU_COVERAGE
-ifneq ($(V),fuzz)
+ifeq ($(filter fuzz tsan,$(V)),)
 override V := coverage
 B := build
 endif

@@ -63,9 +63,10 @@ int __lsan_is_turned_off(void)
     return exit_code == 1 || exit_code == 2;
 }
 
+/* To release memory, the allocator would read the clock, which deadlocks under libfaketime. */
 const char *__asan_default_options(void)
 {
-    return OPTIONS ":print_cmdline=1:detect_odr_violation=0";
+    return OPTIONS ":print_cmdline=1:detect_odr_violation=0:allocator_release_to_os_interval_ms=-1";
 }
 
 const char *__ubsan_default_options(void)

@@ -9,7 +9,6 @@ A test declares what it needs in comments right below its first line:
   # tier: ci              quick, ci or release: the tier of its cases, unless they name another
   # make: V=asan TARGET   built before it runs. The quick tier builds only V=asan
   # install: reference    groups of Debian packages from tools/setup.sh
-  # needs: alone          it runs last, with only the background beside it
   # needs: background     it only computes and has no deadlines, so it runs at the lowest priority
   # needs: disk           its temporary files must be on a real file system. Those of other tests are in memory if there is room,
                           because a broker that stops syncs its whole file system, and so would wait for every other test's data
@@ -101,10 +100,7 @@ class Schedule:
             return False
         if self.in_background(test):
             return sum(self.in_background(r.test) for r in self.running) < jobs.CORES
-        others = [r.test for r in self.running if not self.in_background(r.test)]
-        if "alone" in test.needs:
-            return not others and not self.build and all(t.needs & {"alone", "background"} for t in self.waiting)
-        return self.gate.admits(len(others))
+        return self.gate.admits(sum(not self.in_background(r.test) for r in self.running))
 
     def run(self):
         try:

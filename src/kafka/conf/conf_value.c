@@ -209,6 +209,31 @@ static int list_item_check(const struct conf_def *d, struct slice all, struct sl
     }
 }
 
+static int item_by_place(const void *a, const void *b)
+{
+    const struct slice *x = a, *y = b;
+    return (x->p > y->p) - (x->p < y->p);
+}
+
+static int item_by_text(const void *a, const void *b)
+{
+    int order = slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+    return order ? order : item_by_place(a, b);
+}
+
+/* Keeps the first of equal items, which are parts of one text, and returns how many are left. A client can
+ * send thousands, so they are sorted rather than compared in pairs. */
+static size_t items_drop_repeats(struct slice *items, size_t n)
+{
+    if (n < 2) return n;
+    qsort(items, n, sizeof *items, item_by_text);
+    size_t kept = 1;
+    for (size_t i = 1; i < n; i++)
+        if (!slice_eq(items[i], items[kept - 1])) items[kept++] = items[i];
+    qsort(items, kept, sizeof *items, item_by_place);
+    return kept;
+}
+
 static int list_parse(const struct conf_def *d, struct slice text, struct conf_value *v, struct strbuf *err)
 {
     const struct conf_rule *r = &d->rule;
@@ -233,10 +258,7 @@ static int list_parse(const struct conf_def *d, struct slice text, struct conf_v
         v->text = xmalloc(text.n + 1);
         v->items = n ? xcalloc(n, sizeof *v->items) : NULL;
         size_t at = 0;
-        for (size_t i = 0; i < n; i++) {
-            bool seen = false;
-            for (size_t k = 0; k < v->items_n; k++) seen |= slice_eq(v->items[k], in[i]);
-            if (seen) continue;
+        for (size_t i = 0, kept = items_drop_repeats(in, n); i < kept; i++) {
             if (v->items_n) v->text[at++] = ',';
             v->items[v->items_n++] = slice_of(v->text + at, in[i].n);
             memcpy(v->text + at, in[i].p, in[i].n);

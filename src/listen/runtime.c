@@ -68,7 +68,8 @@ struct runtime {
     uint64_t seed;
     bool stopping, closed, more, paused;
     bool unanswered; /* the last commit: librdkafka may wait for it for ever */
-    bool left;       /* the consumer would not close: it stays until the process ends */
+    /* The queue of a consumer that would not close. Both stay until the process ends. */
+    rd_kafka_queue_t *left;
     char *fatal;
 };
 
@@ -829,8 +830,8 @@ static void close_consumer(struct runtime *r)
             rebalanced(r->consumer, rd_kafka_event_error(ev), rd_kafka_event_topic_partition_list(ev), r);
         if (ev) rd_kafka_event_destroy(ev);
     }
-    r->left = !rd_kafka_consumer_closed(r->consumer);
-    if (!r->left) rd_kafka_queue_destroy(q);
+    if (rd_kafka_consumer_closed(r->consumer)) rd_kafka_queue_destroy(q);
+    else r->left = q;
 }
 
 bool runtime_stopped(struct runtime *r)

@@ -57,6 +57,7 @@ void net_init(struct net *n, struct shard *s, void (*dispatch)(struct req *), si
     s->net = n;
     list_init(&n->parked);
     list_init(&n->conns);
+    list_init(&n->closing);
     list_init(&n->strangers);
     list_init(&n->dirty);
     list_init(&n->free_reqs);
@@ -160,7 +161,7 @@ static bool has_input(const struct conn *c)
 static void conn_free_if_done(struct conn *c)
 {
     if (!c->closing || c->pins || !list_empty(&c->reqs)) return;
-    c->net->closing_n--;
+    list_remove(&c->in_net);
     if (c->in_dirty_list) list_remove(&c->in_dirty);
     list_remove(&c->in_more);
     list_remove(&c->in_parked);
@@ -221,7 +222,6 @@ static void conn_close(struct conn *c)
 {
     if (c->closing) return;
     c->closing = true;
-    c->net->closing_n++;
     conn_leave_strangers(c);
     timer_cancel(c->net->shard, &c->unmute);
     if (c->tls) {
@@ -234,6 +234,7 @@ static void conn_close(struct conn *c)
     shard_send(c->net->shard, 0, &c->pass->msg);
     c->pass = NULL;
     list_remove(&c->in_net);
+    list_push_back(&c->net->closing, &c->in_net);
     c->net->conns_n--;
     if (c->share_sessions) c->net->share_sessions_closed(c);
     if (c->of_node && c->net->node_gone) c->net->node_gone(c->net, c->node_id);

@@ -201,7 +201,7 @@ struct net {
     struct list dirty, free_reqs;
     int conns_n, free_reqs_n;
     uint64_t next_id;
-    int closing_n; /* closed connections whose requests are still running */
+    struct list closing; /* closed connections whose requests are still running */
     /* One busy connection gets its first answers while its later requests run: few are started in a turn. */
     bool alone;         /* at most one connection had input in the last turn */
     int inputs, starts; /* in this turn */
@@ -222,7 +222,7 @@ struct net {
  * come are read to their end, or a few slow senders could stop everybody. */
 void net_init(struct net *n, struct shard *s, void (*dispatch)(struct req *), size_t frame_max,
               int64_t held_max);
-/* Closes every connection. Their requests have ended once closing_n is 0. */
+/* Closes every connection. Their requests have ended once the list `closing` is empty. */
 void net_close_all(struct net *n);
 void net_fini(struct net *n);
 /* Listens and hands connections out to all shards in turn. Shard 0. */

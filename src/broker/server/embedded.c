@@ -48,7 +48,7 @@ static void embedded_drain(struct shard *s)
 {
     net_close_all(s->net);
     do shard_turn(s, os_mono_ns(s->os) + 1000000);
-    while (s->net->closing_n || s->net->late_n || os_linux_busy(s->os));
+    while (!list_empty(&s->net->closing) || s->net->late_n || os_linux_busy(s->os));
 }
 
 static void embedded_main(void *arg)

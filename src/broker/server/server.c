@@ -8,6 +8,7 @@
 #include "controller/incidents.h"
 #include "metrics/gauges.h"
 #include "metrics/warnings.h"
+#include "os/abandon.h"
 #include "os/family.h"
 #include "server/ephemeral.h"
 #include "server/life.h"
@@ -216,6 +217,7 @@ int server_run(struct server *sv)
     web_stop(web);
     free(threads);
     while (pools_n > 0) os_linux_pool_free(pools[--pools_n]); /* syncs that run come to their end */
+    for (int i = 0; i < n; i++) os_linux_abandon_mail(loops[i]);
     warnings_free(sv->brokers[0].warnings);
     sv->brokers[0].warnings = NULL;
     if (server_close(sv)) {

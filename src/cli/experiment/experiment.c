@@ -128,6 +128,7 @@ static int run_worker(int argc, char **argv)
     timer_set_ms(&w.loop.shard, &w.look, 20);
     os_on_stop_signal(w.loop.shard.os, &stopped);
     shard_run(&w.loop.shard);
+    ledger_fini(&l);
     return 0;
 }
 

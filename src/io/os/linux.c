@@ -15,6 +15,8 @@
  * 4. A visit may close sockets for which the sleeper has already fetched events; `stale` makes it drop them.
  *    Sockets are level-triggered, so nothing is lost. */
 #include "os/linux_int.h"
+#include "base/poison.h"
+#include "os/abandon.h"
 #include "os/nested.h"
 #include "os/blocking.h"
 
@@ -26,6 +28,9 @@
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
+#if POISONING
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #define VISIT_TURNS 4
 #define UNHEARD_NS (100 * 1000000ll)
@@ -272,6 +277,21 @@ void os_linux_hand_over(struct os *os)
 {
     if (os->held) pthread_mutex_unlock(&os->turn);
     os->held = false;
+}
+
+static void chain_abandon(const struct os_msg *m)
+{
+#if POISONING
+    for (; m && !__asan_address_is_poisoned(m); m = m->next) __lsan_ignore_object(m);
+#else
+    (void)m;
+#endif
+}
+void os_linux_abandon_mail(struct os *os)
+{
+    chain_abandon(atomic_load(&os->inbox));
+    chain_abandon(os->rest);
+    for (int i = 0; i < os->out_n; i++) chain_abandon(os->out[i].newest);
 }
 
 void os_linux_free(struct os *os)

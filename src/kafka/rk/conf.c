@@ -294,9 +294,16 @@ rd_kafka_t *rk_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, char *err
     /* If rd_kafka_new fails, it may have freed the interceptors of the configuration, which then cannot be
      * destroyed. So it gets a copy, which is abandoned in that case. */
     rd_kafka_conf_t *given = rk_renew_applies(conf) ? rd_kafka_conf_dup(conf) : conf;
+#ifdef __SANITIZE_ADDRESS__
+    /* librdkafka 2.0 leaks an empty key and certificate when it reads a key store. */
+    size_t path_n = 0;
+    bool leaks = rd_kafka_conf_get(conf, "ssl.keystore.location", NULL, &path_n) == RD_KAFKA_CONF_OK;
+    if (leaks) __lsan_disable();
+#endif
     rd_kafka_t *rk = rd_kafka_new(type, given, error, error_n);
     if (rk && given != conf) rd_kafka_conf_destroy(conf);
 #ifdef __SANITIZE_ADDRESS__
+    if (leaks) __lsan_enable();
     if (!rk && given != conf) __lsan_ignore_object(given);
 #endif
     /* An error where no token is used. */

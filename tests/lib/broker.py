@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 
-from cases import Suite
+from suites import Suite
 from processes import ROOT, Process, finish
 
 os.environ.setdefault("AWS_EC2_METADATA_DISABLED", "true")  # no test asks the machine's own service

@@ -21,7 +21,7 @@ import threading
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SANITIZER_EXIT = 99
 CRASHES = {SANITIZER_EXIT, *(-s for s in (signal.SIGSEGV, signal.SIGABRT, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP, signal.SIGSYS))}
-BUG = re.compile(r"ERROR: \w+Sanitizer|(?:WARNING|FATAL): ThreadSanitizer|Sanitizer: CHECK failed|\d: runtime error: |moldau: bug: ")
+BUG = re.compile(r"ERROR: \w+Sanitizer|(?:WARNING|FATAL): ThreadSanitizer|Sanitizer(?:: CHECK failed| has encountered)|\d: runtime error: |moldau: bug: ")
 PROGRAM = re.compile(r"(.*/)?(moldau(-tools|-experiment)?|kafka-[\w-]+\.sh)|%s/build/(\w+/)?tests/.*" % re.escape(ROOT))
 REPORTS_BYTES = 4 << 20
 STOP_S = 60

@@ -63,10 +63,12 @@ int __lsan_is_turned_off(void)
     return exit_code == 1 || exit_code == 2;
 }
 
-/* To release memory, the allocator would read the clock, which deadlocks under libfaketime. */
+/* To release memory, the allocator would read the clock, which deadlocks under libfaketime. The guess
+ * at the bounds of a loaded library's thread-local storage can be wrong, and then crashes the leak checker. */
 const char *__asan_default_options(void)
 {
-    return OPTIONS ":print_cmdline=1:detect_odr_violation=0:allocator_release_to_os_interval_ms=-1";
+    return OPTIONS ":print_cmdline=1:detect_odr_violation=0:allocator_release_to_os_interval_ms=-1"
+                   ":intercept_tls_get_addr=0";
 }
 
 const char *__ubsan_default_options(void)

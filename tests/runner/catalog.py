@@ -5,7 +5,7 @@ import itertools
 import os
 import re
 
-from cases import TIERS
+from suites import TIERS
 from processes import ROOT
 
 NEEDS = {"background", "disk", "early start", "order"}

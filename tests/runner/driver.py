@@ -26,7 +26,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 import catalog
 import jobs
-from cases import last_line
+from suites import last_line
 from processes import ROOT
 from results import Results, last_selection
 

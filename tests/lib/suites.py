@@ -30,7 +30,8 @@ class Suite:
     def __init__(self):
         self.tests, self.skips, self.tiers = [], [], {}
         self.file, self.tier = os.path.basename(sys.argv[0]), declared_tier(sys.argv[0])
-        self.counts, self.results, self.pid = None, None, os.getpid()
+        self.counts, self.pid = None, os.getpid()
+        self.results = "TEST_RESULTS" in os.environ and open(os.environ["TEST_RESULTS"], "a")  # now, since a test can change its mounts
         processes.watch()
         atexit.register(self.end)
 
@@ -99,8 +100,7 @@ class Suite:
     def main(self):
         self.counts = {"passed": 0, "failed": 0, "skipped": 0}
         os.environ.pop("TEST_CASES", None)  # a case can run another test file
-        if path := os.environ.pop("TEST_RESULTS", None):
-            self.results = open(path, "a")
+        os.environ.pop("TEST_RESULTS", None)
         names = [f.__name__ for f in self.tests]
         for word in [w for w in sys.argv[1:] if not any(w in n for n in names)] + [n for n in ONLY if n not in names]:
             self.report("(selection)", "failed", "no case's name contains " + word)

@@ -25,10 +25,11 @@ def starting_peer(port, settings):
             peer.kill()
 
 
-def compare(program, our_port, their_port):
+def compare(program, our_port, their_port, *chosen):
+    chosen = os.environ["CHOSEN"].split(",") if "CHOSEN" in os.environ else chosen
     libs = install.java_libs()
     classes = install.once("differential", "".join(s.read_text() for s in SOURCES),
                            lambda d: sh(*JAVAC, "-d", d, "-cp", libs + "/*", *map(str, SOURCES), timeout=300))
-    p = sh(*install.java_command(libs, classes), program, str(our_port), str(their_port), *os.environ.get("CHOSEN", "").split(), timeout=800, check=False)
+    p = sh(*install.java_command(libs, classes), program, str(our_port), str(their_port), *chosen, timeout=800, check=False)
     print(p.stdout)
     assert p.returncode == 0, p.stdout[max(0, p.stdout.find("FAIL")):][:4000] + p.stderr[-2000:]

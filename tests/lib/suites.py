@@ -70,8 +70,8 @@ class Suite:
         return TIERS.index(self.tiers[name]) <= TIERS.index(TIER)
 
     def whole(self):
-        """Returns true if this run includes every case."""
-        return all(self.chosen(f.__name__) for f in self.tests)
+        """Returns true unless cases were selected by name."""
+        return not ONLY and not sys.argv[1:]
 
     def report(self, name, state, message="", seconds=0.0, cpu_seconds=0.0):
         self.counts[state] += 1

@@ -89,7 +89,7 @@ class Site:
             "delegation.token.secret.key": "secret", "moldau.strict.settings": "true", "auto.create.topics.enable": "false",
             "default.replication.factor": 3, "min.insync.replicas": 2, "offsets.topic.num.partitions": 6, "transaction.state.log.num.partitions": 6,
             "share.coordinator.state.topic.num.partitions": 6, "group.initial.rebalance.delay.ms": 0, "broker.heartbeat.interval.ms": 200,
-            "controller.quorum.election.timeout.ms": 300}
+            "controller.quorum.election.timeout.ms": 1000}
 
     def __enter__(self):
         return self

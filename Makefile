@@ -32,8 +32,8 @@ ifneq ($(if $(MOLDAU_RUN_BUILDS),,$(wildcard $(B)/run.lock)),)
 $(shell flock -sn $(B)/run.lock true || { echo "waiting for the build that ./run has started" >&2; flock -s $(B)/run.lock true; })
 endif
 
-# ./test sets MOLDAU_WERROR. A newer compiler's warning must not stop a user's build.
-WARN := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla $(if $(MOLDAU_WERROR),-Werror)
+# A newer compiler's warning must not stop a user's build. ./test sets MOLDAU_WERROR, and only tests use the sanitizer builds.
+WARN := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla $(if $(MOLDAU_WERROR)$(filter asan tsan fuzz,$(V)),-Werror)
 CFLAGS_release := -O2 -g
 # what the simulator runs: invariants are looked at after each turn
 CFLAGS_verify := -O2 -g1 -DMOLDAU_VERIFY

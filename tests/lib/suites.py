@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import sys
+import threading
 import time
 import traceback
 
@@ -34,6 +35,13 @@ class Suite:
         self.results = "TEST_RESULTS" in os.environ and open(os.environ["TEST_RESULTS"], "a")  # now, since a test can change its mounts
         processes.watch()
         atexit.register(self.end)
+        self.thread_failures, threading.excepthook = [], self.thread_ended
+
+    def thread_ended(self, end):
+        """Other exceptions are only printed: the threads of mocks and loads end with them when their peer goes away."""
+        threading.__excepthook__(end)
+        if isinstance(end.exc_value, AssertionError):
+            self.thread_failures.append("a check failed in a thread: %s" % end.exc_value)
 
     def test(self, f, tier=None):
         self.tests.append(f)
@@ -82,7 +90,7 @@ class Suite:
 
     def verdict(self, name, failures):
         """Returns the message of a failure, or "". It adds what the processes have done wrong, and keeps their logs."""
-        failures = failures + processes.problems()[:5]
+        failures, self.thread_failures = failures + self.thread_failures + processes.problems()[:5], []
         folder = "%s/build/test-logs/%s/%s" % (processes.ROOT, self.file, re.sub(r"\W+", "_", name)[:200])
         shutil.rmtree(folder, ignore_errors=True)
         processes.release_logs(folder if failures else None)

@@ -79,6 +79,9 @@ def select(tier, names):
     def named(test, name):
         return (name in test.name or name == test.folder) and (not test.long or tier == "release" or name.startswith("long"))
     every = all_tests()
+    for before, test in zip(every, every[1:]):
+        if before.name == test.name:
+            raise Refusal("several tests are called " + test.name)
     tests = [t for t in every if TIERS.index(t.tier) <= TIERS.index(tier or "release")]
     for name in names:
         if not any(named(t, name) for t in tests):

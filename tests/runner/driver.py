@@ -1,8 +1,8 @@
 """Installs and builds what the selected tests declare, and runs them. The last line counts their cases: "N passed, N failed[, N skipped]".
 
 Without arguments it runs the tiers quick and ci. NAME is a part of a test's name, "unit" for every unit program, or FOLDER/ for a folder
-of tests/ and the unit programs of that place of src/. A named test runs all its cases. The long- tests are selected only by --release, or
-by a NAME that begins with "long".
+of tests/ and the unit programs of that place of src/. A named test runs all its cases, unless a tier is given.
+The long- tests are selected only by --release, or by a NAME that begins with "long".
 
 A test declares what it needs in comments right below its first line:
 
@@ -126,11 +126,12 @@ def summary(tests, results, seconds):
     if older := sum(results.tests[n]["sources"] != results.sources for n in names if n in results.tests):
         print("%d tests have results from before the last change to the sources" % older)
     if unfinished := sum(n not in results.tests for n in names):
-        print("%d tests have not run; ./test --resume goes on" % unfinished)
+        print("FAIL %d tests have not run; ./test --resume goes on" % unfinished)
     counts = results.counts(names)
+    counts["failed"] += bool(unfinished)  # so that the last line never passes for that of a whole run
     print("%.0f s; junit.xml and the output of each test are in %s" % (seconds, os.path.relpath(results.folder, ROOT)))
     print(last_line(**counts))
-    return 1 if counts["failed"] or unfinished or not counts["passed"] else 0
+    return 1 if counts["failed"] or not counts["passed"] else 0
 
 
 def main():
@@ -147,8 +148,10 @@ def main():
     if args.list:
         print("\n".join(t.name for t in tests))
         return 0
-    results = Results(tier, names, continued)
+    results = Results(tier, names, continued, [t.name for t in tests])
     due = [t for t in tests if not continued or args.resume and t.name not in results.tests or args.failed and results.failures(t.name)]
+    if not due and any(result["sources"] != results.sources for result in results.tests.values()):
+        raise catalog.Refusal("that run leaves nothing to do, but the sources have changed since; start a new one")
     try:
         install(due)
         Schedule(due, tier or "release", results).run()

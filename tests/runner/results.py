@@ -44,7 +44,8 @@ def sources_digest():
 class Results:
     """self.tests maps the name of each finished test to {"cases": [...], "seconds": ..., "cpu_seconds": ..., "sources": ...}."""
 
-    def __init__(self, tier, names, continued):
+    def __init__(self, tier, names, continued, selected):
+        self.selected = selected
         digest = hashlib.sha256(repr(sorted(names)).encode()).hexdigest()[:8]
         self.folder = FOLDER / ("%s-%s" % (tier or "named", digest) if names else tier)
         if continued and not self.folder.is_dir():
@@ -96,4 +97,8 @@ class Results:
                 element = ElementTree.SubElement(suite, "testcase", classname=name, name=case["name"], time=str(case.get("seconds", 0)))
                 if case["state"] != "passed":
                     ElementTree.SubElement(element, "failure" if case["state"] == "failed" else "skipped").text = case["message"]
+        if unfinished := [name for name in self.selected if name not in self.tests]:
+            suite = ElementTree.SubElement(root, "testsuite", name="(run)", tests="1", failures="0", errors="1")
+            ElementTree.SubElement(ElementTree.SubElement(suite, "testcase", name="(unfinished)"), "error").text = "\n".join(unfinished)
+            root.attrib.update(tests=str(int(root.get("tests")) + 1), errors="1")
         return NOT_XML.sub("?", ElementTree.tostring(root, encoding="unicode")) + "\n"

@@ -459,7 +459,7 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
                     return refuse(why, ERR_INVALID_REQUEST, "A log level can only be set, not appended to%s",
                                   (struct slice){0});
                 int rc = loggers_alter(c->name, set ? c->value : (struct slice){0},
-                                       pass == 1 && !al->validate_only, why);
+                                       pass == 1 && !al->validate_only, al->op.who, why);
                 if (rc) return rc;
             }
         return 0;
@@ -576,6 +576,7 @@ static void alter(struct altering *al)
         local &= alter_refused_here(al, x) || x->type == RESOURCE_BROKER_LOGGER;
     }
     if (local) {
+        al->op.who = api_who(al->r);
         al->op.build(&al->op, b, NULL, NULL);
         al->op.done(&al->op, b->shard);
     } else api_submit(al->r, &al->op);

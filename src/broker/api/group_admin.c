@@ -127,6 +127,7 @@ static void delete_fill(struct many *m, struct group_call *c, const struct slice
     one->groups_names_n = 1;
     c->ev.type = GRP_DELETE;
     c->ev.delete = one;
+    c->ev.who = api_who(m->g.r);
 }
 
 static void delete_write(struct many *m, const struct slice *group, const void *response)

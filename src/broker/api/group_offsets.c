@@ -81,6 +81,7 @@ void api_offset_delete(struct req *r)
     group_request_begin(r, &d->g, 1, answer_offset_delete);
     d->g.calls[0].ev.type = GRP_OFFSET_DELETE;
     d->g.calls[0].ev.offset_delete = &d->known;
+    d->g.calls[0].ev.who = api_who(r);
     group_request_send(&d->g, 0, d->in.group_id);
     group_request_sent(&d->g);
 }

@@ -4,9 +4,10 @@
 
 #define DYNAMIC_BROKER_LOGGER 6 /* the source, in Kafka's numbers */
 
+static const char *const names[] = {"DEBUG", "INFO", "WARN", "ERROR", "FATAL"};
+
 void loggers_describe(void *ctx, conf_describe_cb *cb)
 {
-    static const char *const names[] = {"DEBUG", "INFO", "WARN", "ERROR", "FATAL"};
     struct conf_entry e = {.name = "root",
                            .value = slice_cstr(names[logline_level()]),
                            .source = (enum conf_source)DYNAMIC_BROKER_LOGGER,
@@ -15,7 +16,7 @@ void loggers_describe(void *ctx, conf_describe_cb *cb)
     cb(ctx, &e);
 }
 
-int loggers_alter(struct slice name, struct slice value, bool apply, struct strbuf *why)
+int loggers_alter(struct slice name, struct slice value, bool apply, const char *who, struct strbuf *why)
 {
     if (!slice_eq_cstr(name, "root")) {
         strbuf_printf(why, "There is no logger %.*s; the only logger is root", (int)name.n,
@@ -29,6 +30,9 @@ int loggers_alter(struct slice name, struct slice value, bool apply, struct strb
     enum log_level level = logline_level_of(value);
     if (level != LOG_NONE) {
         if (!apply || level == logline_level()) return 0;
+        enum log_level old = logline_level();
+        logline_set_level(LOG_INFO);
+        logline(LOG_INFO, "change", "%s changed the log level from %s to %s", who, names[old], names[level]);
         logline_set_level(level);
         logline(LOG_ERROR, "server", "the log level is now %.*s", (int)value.n, (const char *)value.p);
         return 0;

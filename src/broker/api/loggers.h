@@ -7,6 +7,7 @@
 
 void loggers_describe(void *ctx, conf_describe_cb *cb);
 /* value.p NULL: back to the beginning, which Kafka refuses for root. apply: false only checks. */
-int loggers_alter(struct slice name, struct slice value, bool apply, struct strbuf *why) MUST_USE;
+int loggers_alter(struct slice name, struct slice value, bool apply, const char *who,
+                  struct strbuf *why) MUST_USE;
 
 #endif

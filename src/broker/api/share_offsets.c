@@ -49,7 +49,7 @@ static void change_send(struct req *r, struct change *x, void (*answer)(struct g
     a->n = kept;
     group_request_begin(r, &x->g, 1, answer);
     group_call_request(&x->g.calls[0], &grp_share_offsets, a);
-    if (!a->deletes) x->g.calls[0].ev.who = api_who(r);
+    x->g.calls[0].ev.who = api_who(r);
     group_request_send(&x->g, 0, a->group);
     group_request_sent(&x->g);
 }

@@ -160,7 +160,8 @@ static int group_step(struct coord *c, struct grp_event *ev);
 
 #define POSITIONS_LINE_BYTES 500
 
-static void reset_log(struct coord *c, const char *who, struct slice group, struct slice positions)
+static void reset_log(struct coord *c, const char *who, bool deleted, struct slice group,
+                      struct slice positions)
 {
     char more[LOG_PACE_BYTES];
     if (!log_may(&CONTAINER_OF(c, struct group_coord, c)->resets_pace, os_mono_ns(c->b->shard->os), more))
@@ -168,9 +169,9 @@ static void reset_log(struct coord *c, const char *who, struct slice group, stru
     while (positions.n) {
         size_t n = min_size(positions.n, POSITIONS_LINE_BYTES);
         while (n > 1 && positions.p[n - 1] != ' ') n--;
-        logline(LOG_INFO, "change", "%.150s moved group %.*s%s, whose positions were: %.*s", who,
-                (int)min_size(group.n, 200), (const char *)group.p, more, (int)n - 1,
-                (const char *)positions.p);
+        logline(LOG_INFO, "change", "%.150s %s group %.*s%s, whose positions were: %.*s", who,
+                deleted ? "deleted offsets of" : "moved", (int)min_size(group.n, 200), (const char *)group.p,
+                more, (int)n - 1, (const char *)positions.p);
         positions = slice_of(positions.p + n, positions.n - n);
     }
 }
@@ -184,7 +185,7 @@ static void share_reset_log(struct coord *c, const char *who, const struct grp_s
         if (t && !op->error && op->old_offset >= 0)
             strbuf_printf(&positions, "%s,%d,%lld ", t->name, op->tp.partition, (long long)op->old_offset);
     }
-    if (positions.n) reset_log(c, who, ops->group, strbuf_slice(&positions));
+    if (positions.n) reset_log(c, who, ops->deletes, ops->group, strbuf_slice(&positions));
     strbuf_fini(&positions);
 }
 
@@ -218,10 +219,10 @@ static int group_step(struct coord *c, struct grp_event *ev)
     grp_effects_init(&fx);
     struct grp_shard *core = &CONTAINER_OF(c, struct group_coord, c)->core;
     struct strbuf positions = {0};
-    if (ev->who && ev->type == GRP_OFFSET_COMMIT) grp_reset_describe(core, ev, &positions);
+    struct slice group = ev->who ? grp_reset_describe(core, ev, &positions) : KP_EMPTY;
     int rc = grp_step(core, ev, &fx);
     if (positions.n && fx.appends_n)
-        reset_log(c, ev->who, ev->offset_commit->group_id, strbuf_slice(&positions));
+        reset_log(c, ev->who, ev->type != GRP_OFFSET_COMMIT, group, strbuf_slice(&positions));
     strbuf_fini(&positions);
     ev->world = NULL;
     for (size_t i = 0; i < fx.notes_n; i++) tally_note(c->b->tally, &fx.notes[i], os_mono_ns(s->os));

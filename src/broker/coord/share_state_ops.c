@@ -27,13 +27,14 @@ static void old_offset_read(struct share_ask *ask)
     struct state_ops_run *x = ask->arg;
     const struct share_op op = ask->call.op;
     struct broker *b = ask->b;
-    if (op.error) {
+    if (op.error && (!x->state_ops->deletes || op.error == KERR_COORDINATOR_NOT_AVAILABLE)) {
         state_op_done(ask);
         return;
     }
-    x->state_ops->v[x->from + (size_t)(ask - x->asks)].old_offset = op.out.start_offset;
+    x->state_ops->v[x->from + (size_t)(ask - x->asks)].old_offset = op.error ? -1 : op.out.start_offset;
     *ask = (struct share_ask){.done = state_op_done, .arg = x};
-    ask->call.op = (struct share_op){.type = SHARE_INITIALIZE, .key = op.key, .in = op.in};
+    ask->call.op = (struct share_op){
+        .type = x->state_ops->deletes ? SHARE_DELETE : SHARE_INITIALIZE, .key = op.key, .in = op.in};
     share_ask(b, ask);
 }
 
@@ -47,8 +48,8 @@ static void state_ops_next(struct timer *t, struct shard *s)
         struct share_ask *ask = &x->asks[x->out++];
         *ask = (struct share_ask){.done = x->reads_old ? old_offset_read : state_op_done, .arg = x};
         ask->call.op = (struct share_op){
-            .type = all->deletes   ? SHARE_DELETE
-                    : x->reads_old ? SHARE_SUMMARIZE
+            .type = x->reads_old   ? SHARE_SUMMARIZE
+                    : all->deletes ? SHARE_DELETE
                                    : SHARE_INITIALIZE,
             .key = {all->group, state_op->tp.topic, state_op->tp.partition},
             .in = {.state_epoch = all->state_epoch, .start_offset = state_op->start_offset}};

@@ -130,7 +130,7 @@ struct grp_event {
     /* In a mirror's GRP_OFFSET_COMMIT: for each partition in turn, the offset that it must still have, or -1.
      */
     const int64_t *replaces;
-    /* The sender of a GRP_OFFSET_COMMIT that looks like a reset, or of a share group's reset; else NULL. */
+    /* The sender of a request that resets or deletes the positions of one group; else NULL. */
     const char *who;
     union {
         const struct kp_join_group_request *join;
@@ -210,11 +210,11 @@ struct grp_effects {
     struct arena arena;
 };
 
-/* Before the step of a GRP_OFFSET_COMMIT: appends "TOPIC,PARTITION,OFFSET " for each position that it moves.
- */
 struct grp_shard;
 struct strbuf;
-void grp_reset_describe(const struct grp_shard *s, const struct grp_event *ev, struct strbuf *out);
+/* Before the step of an event with `who`: appends "TOPIC,PARTITION,OFFSET " for each committed offset that it
+ * moves or deletes, and returns the group. */
+struct slice grp_reset_describe(const struct grp_shard *s, const struct grp_event *ev, struct strbuf *out);
 
 void grp_effects_init(struct grp_effects *e);
 void grp_effects_fini(struct grp_effects *e);

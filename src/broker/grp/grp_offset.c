@@ -254,19 +254,52 @@ static bool offset_is(const struct grp_offset *o, int64_t offset)
     return (v ? v->offset : -1) == offset && !(o && has_open_txn(o));
 }
 
-void grp_reset_describe(const struct grp_shard *s, const struct grp_event *ev, struct strbuf *out)
+/* `kept` is an offset that is not worth describing. */
+static void position_describe(const struct grp_offset *o, int64_t kept, struct strbuf *out)
 {
-    const struct kp_offset_commit_request *q = ev->offset_commit;
-    const struct grp_group *g = grp_find(s, q->group_id);
-    for (int32_t i = 0; g && i < q->topics_n; i++)
-        for (int32_t k = 0; k < q->topics[i].partitions_n && out->n < RESET_TEXT_BYTES_MAX; k++) {
+    const struct grp_offset_value *old = o ? newest(o) : NULL;
+    if (old && old->offset != kept && out->n < RESET_TEXT_BYTES_MAX)
+        strbuf_printf(out, "%.*s,%d,%lld ", (int)o->topic.n, (const char *)o->topic.p, o->partition,
+                      (long long)old->offset);
+}
+
+static void commit_describe(const struct grp_shard *s, const struct grp_group *g,
+                            const struct kp_offset_commit_request *q, struct strbuf *out)
+{
+    for (int32_t i = 0; i < q->topics_n; i++)
+        for (int32_t k = 0; k < q->topics[i].partitions_n; k++) {
             const struct kp_offset_commit_request_partition *p = &q->topics[i].partitions[k];
-            const struct grp_offset *o = grp_offset_find(s, g, q->topics[i].name, p->partition_index);
-            const struct grp_offset_value *old = o ? newest(o) : NULL;
-            if (old && old->offset != p->committed_offset)
-                strbuf_printf(out, "%.*s,%d,%lld ", (int)o->topic.n, (const char *)o->topic.p, o->partition,
-                              (long long)old->offset);
+            position_describe(grp_offset_find(s, g, q->topics[i].name, p->partition_index),
+                              p->committed_offset, out);
         }
+}
+
+static void deletion_describe(const struct grp_shard *s, const struct grp_group *g,
+                              const struct kp_offset_delete_request *q, struct strbuf *out)
+{
+    for (int32_t i = 0; i < q->topics_n; i++) {
+        struct slice topic = q->topics[i].name;
+        if (grp_subscribed(g, topic)) continue;
+        for (int32_t k = 0; k < q->topics[i].partitions_n; k++)
+            position_describe(grp_offset_find(s, g, topic, q->topics[i].partitions[k].partition_index), -1,
+                              out);
+    }
+}
+
+struct slice grp_reset_describe(const struct grp_shard *s, const struct grp_event *ev, struct strbuf *out)
+{
+    struct slice id = ev->type == GRP_OFFSET_COMMIT   ? ev->offset_commit->group_id
+                      : ev->type == GRP_OFFSET_DELETE ? ev->offset_delete->group_id
+                      : ev->type == GRP_DELETE        ? ev->delete->groups_names[0]
+                                                      : (struct slice){0};
+    const struct grp_group *g = id.p ? grp_find(s, id) : NULL;
+    if (!g) return id;
+    if (ev->type == GRP_OFFSET_COMMIT) commit_describe(s, g, ev->offset_commit, out);
+    else if (ev->type == GRP_OFFSET_DELETE) deletion_describe(s, g, ev->offset_delete, out);
+    else {
+        MAP_FOREACH(it, struct grp_offset, o, &g->offsets) position_describe(o, -1, out);
+    }
+    return id;
 }
 
 /* Java counts UTF-16 units. */

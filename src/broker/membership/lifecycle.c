@@ -306,9 +306,9 @@ void lifecycle_log_ends(struct lifecycle *l, struct kp_broker_heartbeat_request_
     kp_broker_heartbeat_request_init(q);
     q->want_fence = stands_back(l->b);
     if (q->want_fence && !stood_back)
-        logline(
-            LOG_ERROR, "broker",
-            "the metadata log's disk is full or stalled; this broker asks to be fenced until it recovers");
+        logline(LOG_ERROR, "broker",
+                "the metadata log's disk is full or stalled, or no file descriptors are left; this broker "
+                "asks to be fenced until it recovers");
     q->broker_id = l->b->node->id;
     q->broker_epoch = l->epoch;
     q->current_metadata_offset = kraft_applied(l->b) - 1;

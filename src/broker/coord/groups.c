@@ -39,7 +39,7 @@ static void config_of(const struct broker *b, struct grp_config *c)
         .size_max = (int32_t)conf_i64(f, CONF_GROUP_MAX_SIZE),
         .offset_metadata_max = (int32_t)conf_i64(f, CONF_OFFSET_METADATA_MAX_BYTES),
         .offsets_retention_ms = conf_i64(f, CONF_OFFSETS_RETENTION_MINUTES) * 60000,
-        .offsets_retention_check_ms = conf_i64(f, CONF_OFFSETS_RETENTION_CHECK_INTERVAL_MS),
+        .offsets_retention_check_ms = conf_ms(f, CONF_OFFSETS_RETENTION_CHECK_INTERVAL_MS),
         .consumer_size_max = (int32_t)conf_i64(f, CONF_GROUP_CONSUMER_MAX_SIZE),
         .regex_refresh_ms = conf_i64(f, CONF_GROUP_CONSUMER_REGEX_REFRESH_INTERVAL_MS),
     };
@@ -152,7 +152,8 @@ static void settings_of(void *arg, struct slice group, struct grp_settings *out)
     struct conf_override *o = overrides_of(b, group, &n);
     *out = (struct grp_settings){
         conf_group_bounded(&b->conf, o, n, CONF_PERGROUP_CONSUMER_SESSION_TIMEOUT_MS),
-        conf_group_bounded(&b->conf, o, n, CONF_PERGROUP_CONSUMER_HEARTBEAT_INTERVAL_MS)};
+        conf_group_bounded(&b->conf, o, n, CONF_PERGROUP_CONSUMER_HEARTBEAT_INTERVAL_MS),
+        conf_group_if_set(&b->conf, o, n, CONF_PERGROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS)};
     free(o);
 }
 

@@ -42,7 +42,7 @@ struct grp_topic {
     int32_t partitions;
 };
 struct grp_settings { /* of one consumer group */
-    int32_t session_timeout_ms, heartbeat_interval_ms;
+    int32_t session_timeout_ms, heartbeat_interval_ms, assignment_interval_ms;
 };
 struct conf_group;
 struct grp_world {

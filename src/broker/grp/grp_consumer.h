@@ -134,6 +134,8 @@ struct grp_owned {
 enum { GRP_MOVED = 1, GRP_REASSIGNED = 2 }; /* something about m changed; also what it is assigned */
 int grp_reconcile(struct grp_group *g, struct grp_reader *m, const struct grp_owned *owned);
 void grp_assign_target(struct grp_ctx *c, struct grp_group *g);
+/* Returns true if the assignment interval has passed, or the clock was set back. */
+bool grp_assignment_is_due(const struct grp_ctx *c, int64_t assigned_ms, int32_t interval_ms);
 /* A shortcut for the most common change: m has joined members that all read what it reads, and the topics are
  * as they were. Begins the next epoch with the target that grp_assign_target would make. Returns false, and
  * does nothing, in any other case. */

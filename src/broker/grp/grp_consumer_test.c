@@ -82,7 +82,7 @@ static int64_t hash(void *arg, struct slice name)
 static void settings(void *arg, struct slice group, struct grp_settings *out)
 {
     (void)arg, (void)group;
-    *out = (struct grp_settings){10000, 1000};
+    *out = (struct grp_settings){10000, 1000, 0};
 }
 static void change_topic(struct world *w)
 {

@@ -136,7 +136,7 @@ static bool epoch_wrong(struct grp_ctx *c, const struct grp_reader *m, const str
 /* ---- time ---- */
 static struct grp_settings settings_of(const struct grp_ctx *c, const struct grp_group *g)
 {
-    struct grp_settings s = {45000, 5000};
+    struct grp_settings s = {45000, 5000, 0};
     if (c->ev->world) c->ev->world->settings(c->ev->world->arg, g->id, &s);
     return s;
 }
@@ -190,11 +190,17 @@ static void look_at_topics(struct grp_ctx *c, struct grp_group *g, bool subscrip
     k->dirty |= DIRTY_EPOCH;
 }
 
+bool grp_assignment_is_due(const struct grp_ctx *c, int64_t assigned_ms, int32_t interval_ms)
+{
+    return assigned_ms <= 0 || assigned_ms > c->now_ms || c->now_ms - assigned_ms >= interval_ms;
+}
+
 int grp_advance(struct grp_ctx *c, struct grp_group *g, struct grp_reader *m, const struct grp_owned *owned,
                 bool reads)
 {
-    if (!reads || !grp_assign_newcomer(c, g, m)) look_at_topics(c, g, reads);
-    if (g->consumer->epoch > g->consumer->assignment_epoch) grp_assign_target(c, g);
+    bool due = grp_assignment_is_due(c, g->consumer->assigned_ms, settings_of(c, g).assignment_interval_ms);
+    if (!reads || !due || !grp_assign_newcomer(c, g, m)) look_at_topics(c, g, reads);
+    if (due && g->consumer->epoch > g->consumer->assignment_epoch) grp_assign_target(c, g);
     int moved = grp_reconcile(g, m, owned);
     if (moved) grp_dirty(g, m, DIRTY_CURRENT);
     return moved;
@@ -288,6 +294,7 @@ void grp_on_consumer_regex(struct grp_ctx *c)
     const struct grp_regex *before = grp_regex_find(g, text);
     grp_names_set(&topics, &n, c->ev->regex.topics, c->ev->regex.topics_n);
     bool changed = !before || !grp_names_equal(before->topics, before->topics_n, topics, n);
+    bool other_topics = before ? changed : n > 0;
     grp_names_free(&topics, &n);
     if (changed) grp_regex_set(g, text, c->ev->regex.topics, c->ev->regex.topics_n);
     struct grp_regex *x = grp_regex_find(g, text);
@@ -296,7 +303,7 @@ void grp_on_consumer_regex(struct grp_ctx *c)
     x->at_mono_ms = c->mono_ms;
     x->dirty |= changed;
     grp_regex_drop_unused(g); /* its member may have gone */
-    if (changed) look_at_topics(c, g, true);
+    if (other_topics) look_at_topics(c, g, true);
     grp_consumer_log(c, g);
 }
 static bool fits_something(const struct grp_group *g, struct slice regex)

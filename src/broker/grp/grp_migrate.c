@@ -211,8 +211,11 @@ void grp_classic_join(struct grp_ctx *c, struct grp_group *g)
     r->protocol_type = slice_cstr("consumer");
     r->protocol_name = arena_slice_dup(w->arena, m->protocols[0].name);
     r->leader = KP_EMPTY;
-    if (!was_classic && q->group_instance_id.p && grp_may_downgrade(c, g)) grp_downgrade(c, g);
-    else grp_consumer_log(c, g);
+    if (!was_classic && q->group_instance_id.p && grp_may_downgrade(c, g)) {
+        bool stale = g->consumer->epoch > g->consumer->assignment_epoch;
+        grp_downgrade(c, g);
+        if (stale) grp_rebalance(c, g);
+    } else grp_consumer_log(c, g);
     grp_answer(c, g, r);
 }
 
@@ -249,7 +252,8 @@ void grp_classic_sync(struct grp_ctx *c, struct grp_group *g)
     if (!error && ((q->protocol_type.p && !slice_eq_cstr(q->protocol_type, "consumer")) ||
                    (q->protocol_name.p && !slice_eq(q->protocol_name, m->protocols[0].name))))
         error = KERR_INCONSISTENT_GROUP_PROTOCOL;
-    if (!error && g->consumer->epoch > m->epoch && m->place != GRP_PLACE_REVOKING) error = told_to_join(c, m);
+    if (!error && g->consumer->assignment_epoch > m->epoch && m->place != GRP_PLACE_REVOKING)
+        error = told_to_join(c, m);
     if (error) {
         grp_sync_reject(c, w, (int16_t)error);
         return;

@@ -132,10 +132,29 @@ static struct grp_tps assignment_of(const struct grp_ctx *c, const struct share_
     return grp_tps_of(v, n);
 }
 
+/* Returns true if it had partitions of topics that are deleted or no longer subscribed to. */
+static bool member_drop_unwanted(const struct grp_ctx *c, struct share_member *m)
+{
+    size_t n = m->assigned.n;
+    struct grp_topic t;
+    m->assigned.n = 0;
+    for (size_t i = 0; i < n && m->topics_n; i++)
+        if (grp_topic_by_id(c->ev->world, m->assigned.v[i].topic, &t) &&
+            bsearch(&t.name, m->topics, m->topics_n, sizeof *m->topics, name_cmp))
+            m->assigned.v[m->assigned.n++] = m->assigned.v[i];
+    m->dirty |= m->assigned.n < n;
+    return m->assigned.n < n;
+}
+
 /* Brings m to the group's epoch. True if its partitions changed. */
 static bool member_advance(const struct grp_ctx *c, const struct share_group *k, struct share_member *m)
 {
     if (m->epoch == k->epoch) return false;
+    if (k->assignment_epoch != k->epoch) { /* the interval is not over */
+        m->dirty |= !m->epoch;
+        if (!m->epoch) m->epoch = k->assignment_epoch;
+        return member_drop_unwanted(c, m);
+    }
     struct grp_tps before = m->assigned;
     m->assigned = assignment_of(c, k, m);
     m->previous_epoch = m->epoch;
@@ -255,6 +274,11 @@ static void member_beat(struct grp_ctx *c, struct grp_group *g, struct share_mem
     c->ev->world->group_conf(c->ev->world->arg, g->id, &conf);
     grp_timer_set(c->s, &m->session, c->mono_ms + conf.share_session_timeout_ms);
     topics_refresh(c, g, member_update(c, m, q));
+    if (k->assignment_epoch != k->epoch &&
+        grp_assignment_is_due(c, k->assigned_ms, conf.share_assignment_interval_ms)) {
+        k->assignment_epoch = k->epoch;
+        k->assigned_ms = c->now_ms;
+    }
     if (share_state_ops_for_topics(c, g)) return; /* the same response will have these partitions */
     bool missed = q->member_epoch != m->epoch;
     if (member_advance(c, k, m) || missed || q->subscribed_topic_names_n >= 0) {
@@ -370,7 +394,16 @@ static void share_loaded(struct grp_ctx *c, struct grp_group *g)
     share_expire(c->s, g, c->mono_ms + conf.share_session_timeout_ms);
     subscriptions_count(g);
     /* Kafka's assignor may have served some members of this epoch, and its partitions would not fit ours. */
-    if (share_members(g)) share_next_epoch(g->of_kind);
+    struct share_group *k = g->of_kind;
+    bool ours = true;
+    MAP_FOREACH(it, struct share_member, m, &k->members)
+    {
+        struct grp_tps wanted = assignment_of(c, k, m);
+        ours = m->epoch == k->epoch && grp_tps_equal(&wanted, &m->assigned);
+        grp_tps_free(&wanted);
+        if (!ours) break;
+    }
+    if (!ours) share_next_epoch(k);
 }
 
 static void share_timer(struct grp_ctx *c, struct grp_timer *t)

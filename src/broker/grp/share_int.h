@@ -28,6 +28,8 @@ struct share_member {
 };
 struct share_group {
     int32_t epoch;
+    int32_t assignment_epoch; /* the last one that members were brought to; 0 after loading */
+    int64_t assigned_ms;      /* when that began */
     int64_t hash;     /* of the subscribed topics */
     uint64_t version; /* of the world when all their partitions were last found ready; 0: some are not */
     struct map members;

@@ -69,7 +69,10 @@ void share_state_ops_end(struct grp_ctx *c, struct grp_group *g)
     if (!any) return;
     k->partitions_dirty = true;
     k->version = 0;
-    share_next_epoch(k);
+    /* A heartbeat's partitions can join an epoch that has not been assigned yet. */
+    bool waits =
+        c->ev->waiter->api == &grp_share_heartbeat && k->assigned_ms && k->assignment_epoch != k->epoch;
+    if (!waits) share_next_epoch(k);
 }
 
 static int tp_topic_cmp(const void *id, const void *tp)

@@ -52,7 +52,7 @@ static int64_t hash(void *arg, struct slice name)
 static void settings(void *arg, struct slice group, struct grp_settings *out)
 {
     (void)arg, (void)group;
-    *out = (struct grp_settings){SESSION_MS, 1000};
+    *out = (struct grp_settings){SESSION_MS, 1000, 0};
 }
 static void group_conf(void *arg, struct slice group, struct conf_group *out)
 {

@@ -370,6 +370,11 @@ bool conf_has(const struct conf *c, enum conf_id id)
     return c->settings[id].value.text != NULL;
 }
 
+int64_t conf_ms(const struct conf *c, enum conf_id id)
+{
+    return min_i64(conf_i64(c, id), CONF_MS_MAX);
+}
+
 int64_t conf_i64(const struct conf *c, enum conf_id id)
 {
     ASSERT(conf_has(c, id));

@@ -268,6 +268,9 @@ bool conf_needs_host_name(const struct conf *c);
 /* The value in force. The getters assert the setting's type and that it has a value; conf_has tells. */
 bool conf_has(const struct conf *c, enum conf_id id);
 int64_t conf_i64(const struct conf *c, enum conf_id id);
+/* A duration, limited to about 70 years so that deadlines in nanoseconds cannot overflow. */
+#define CONF_MS_MAX (INT64_MAX / 4000000)
+int64_t conf_ms(const struct conf *c, enum conf_id id);
 bool conf_bool(const struct conf *c, enum conf_id id);
 double conf_double(const struct conf *c, enum conf_id id);
 /* Strings, classes, passwords; NULL without a value. Never print a password. */
@@ -360,6 +363,9 @@ void conf_group_init(struct conf_group *g, const struct conf *c, const struct co
 /* One of its 32-bit numbers, for callers that cannot afford to work out all of them. */
 int32_t conf_group_bounded(const struct conf *c, const struct conf_override *overrides, size_t n,
                            enum conf_id id);
+/* The same, but the lower bound unless the group or the broker sets a value. */
+int32_t conf_group_if_set(const struct conf *c, const struct conf_override *overrides, size_t n,
+                          enum conf_id id);
 int conf_group_validate(struct slice name, struct slice value, struct strbuf *err) MUST_USE;
 int conf_group_check(const struct conf *c, const struct conf_override *overrides, size_t n,
                      struct strbuf *err) MUST_USE;

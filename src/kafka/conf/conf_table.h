@@ -21,7 +21,6 @@
       "moldau sizes its buffers and queues itself, and writes what each turn of its loop has gathered")      \
     X(POLLING, UNNEEDED, "moldau does this work when it is due, or with its regular checkpoints")            \
     X(IDLE, UNNEEDED, "moldau writes nothing to an idle metadata log")                                       \
-    X(ASSIGNING, UNNEEDED, "moldau computes a group's assignment as soon as the group changes")              \
     X(WARMUP, UNNEEDED, "the sticky assignor uses no warm-up tasks")                                         \
     X(WAITING, UNNEEDED, "moldau keeps trying until it succeeds or its caller gives up")                     \
     X(PREALLOCATION, UNNEEDED, "Linux file systems allocate appended files well without it")                 \

@@ -20,9 +20,9 @@
     X(GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS, "group.consumer.heartbeat.interval.ms", INT, "5000", MIN(1), READ_ONLY, EFFECT, "How often members of consumer groups send a heartbeat.") \
     X(GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS, "group.consumer.min.heartbeat.interval.ms", INT, "5000", MIN(1), READ_ONLY, EFFECT, "Minimum heartbeat interval allowed for a consumer group.") \
     X(GROUP_CONSUMER_MAX_HEARTBEAT_INTERVAL_MS, "group.consumer.max.heartbeat.interval.ms", INT, "15000", MIN(1), READ_ONLY, EFFECT, "Maximum heartbeat interval allowed for a consumer group.") \
-    X(GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS, "group.consumer.assignment.interval.ms", INT, "1000", MIN(0), CLUSTER, NONE(ASSIGNING), "Minimum time between assignments of a consumer group.") \
-    X(GROUP_CONSUMER_MIN_ASSIGNMENT_INTERVAL_MS, "group.consumer.min.assignment.interval.ms", INT, "0", MIN(0), READ_ONLY, NONE(ASSIGNING), "Minimum assignment interval allowed for a consumer group.") \
-    X(GROUP_CONSUMER_MAX_ASSIGNMENT_INTERVAL_MS, "group.consumer.max.assignment.interval.ms", INT, "15000", MIN(0), READ_ONLY, NONE(ASSIGNING), "Maximum assignment interval allowed for a consumer group.") \
+    X(GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS, "group.consumer.assignment.interval.ms", INT, "1000", MIN(0), CLUSTER, EFFECT, "Minimum time between assignments of a consumer group. Unless it is set, moldau does not wait.") \
+    X(GROUP_CONSUMER_MIN_ASSIGNMENT_INTERVAL_MS, "group.consumer.min.assignment.interval.ms", INT, "0", MIN(0), READ_ONLY, EFFECT, "Minimum assignment interval allowed for a consumer group.") \
+    X(GROUP_CONSUMER_MAX_ASSIGNMENT_INTERVAL_MS, "group.consumer.max.assignment.interval.ms", INT, "15000", MIN(0), READ_ONLY, EFFECT, "Maximum assignment interval allowed for a consumer group.") \
     X(GROUP_CONSUMER_ASSIGNOR_OFFLOAD_ENABLE, "group.consumer.assignor.offload.enable", BOOLEAN, "true", ANY, CLUSTER, NONE(THREADS) | HIDDEN, "Whether a background thread computes the assignments of consumer groups.") \
     X(GROUP_CONSUMER_MAX_SIZE, "group.consumer.max.size", INT, "2147483647", MIN(1), READ_ONLY, EFFECT, "Maximum number of members of a consumer group.") \
     X(GROUP_CONSUMER_ASSIGNORS, "group.consumer.assignors", LIST, "uniform,range", LIST_SOME(NULL), READ_ONLY, EFFECT, "Assignors of consumer groups; the first is the default.") \
@@ -34,7 +34,7 @@
     X(GROUP_SHARE_HEARTBEAT_INTERVAL_MS, "group.share.heartbeat.interval.ms", INT, "5000", MIN(1), READ_ONLY, EFFECT, "How often members of share groups send a heartbeat.") \
     X(GROUP_SHARE_MIN_HEARTBEAT_INTERVAL_MS, "group.share.min.heartbeat.interval.ms", INT, "5000", MIN(1), READ_ONLY, EFFECT, "Minimum heartbeat interval allowed for a share group.") \
     X(GROUP_SHARE_MAX_HEARTBEAT_INTERVAL_MS, "group.share.max.heartbeat.interval.ms", INT, "15000", MIN(1), READ_ONLY, EFFECT, "Maximum heartbeat interval allowed for a share group.") \
-    X(GROUP_SHARE_ASSIGNMENT_INTERVAL_MS, "group.share.assignment.interval.ms", INT, "1000", MIN(0), CLUSTER, NONE(ASSIGNING), "Minimum time between assignments of a share group.") \
+    X(GROUP_SHARE_ASSIGNMENT_INTERVAL_MS, "group.share.assignment.interval.ms", INT, "1000", MIN(0), CLUSTER, EFFECT, "Minimum time between assignments of a share group. Unless it is set, moldau does not wait.") \
     X(GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS, "group.share.min.assignment.interval.ms", INT, "0", MIN(0), READ_ONLY, EFFECT, "Minimum assignment interval allowed for a share group.") \
     X(GROUP_SHARE_MAX_ASSIGNMENT_INTERVAL_MS, "group.share.max.assignment.interval.ms", INT, "15000", MIN(0), READ_ONLY, EFFECT, "Maximum assignment interval allowed for a share group.") \
     X(GROUP_SHARE_ASSIGNOR_OFFLOAD_ENABLE, "group.share.assignor.offload.enable", BOOLEAN, "true", ANY, CLUSTER, NONE(THREADS) | HIDDEN, "Whether a background thread computes the assignments of share groups.") \

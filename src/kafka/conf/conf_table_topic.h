@@ -47,13 +47,13 @@
 
 /* Settings of one consumer, share or streams group. */
 #define CONF_TABLE_PERGROUP(X) \
-    X(PERGROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS, "consumer.assignment.interval.ms", INT, "1000", MIN(0), GROUP, NONE(ASSIGNING), "Minimum time between assignments of this consumer group.") \
+    X(PERGROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS, "consumer.assignment.interval.ms", INT, "1000", MIN(0), GROUP, EFFECT, "Minimum time between assignments of this consumer group. Unless it is set, moldau does not wait.") \
     X(PERGROUP_CONSUMER_ASSIGNOR_OFFLOAD_ENABLE, "consumer.assignor.offload.enable", BOOLEAN, "true", ANY, GROUP, NONE(THREADS) | HIDDEN, "Whether a background thread computes the assignments of this consumer group.") \
     X(PERGROUP_CONSUMER_HEARTBEAT_INTERVAL_MS, "consumer.heartbeat.interval.ms", INT, "5000", MIN(1), GROUP, EFFECT, "How often members of this consumer group send a heartbeat.") \
     X(PERGROUP_CONSUMER_SESSION_TIMEOUT_MS, "consumer.session.timeout.ms", INT, "45000", MIN(1), GROUP, EFFECT, "A member of this consumer group is removed after this long without a heartbeat.") \
     X(PERGROUP_ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE, "errors.deadletterqueue.copy.record.enable", BOOLEAN, "false", ANY, GROUP, EFFECT, "Whether this share group's dead letters contain the original key and value, or only headers that name the record.") \
     X(PERGROUP_ERRORS_DEADLETTERQUEUE_TOPIC_NAME, "errors.deadletterqueue.topic.name", STRING, "", ANY, GROUP, EFFECT, "Topic for records that this share group rejects or gives up; empty for none.") \
-    X(PERGROUP_SHARE_ASSIGNMENT_INTERVAL_MS, "share.assignment.interval.ms", INT, "1000", MIN(0), GROUP, NONE(ASSIGNING), "Minimum time between assignments of this share group.") \
+    X(PERGROUP_SHARE_ASSIGNMENT_INTERVAL_MS, "share.assignment.interval.ms", INT, "1000", MIN(0), GROUP, EFFECT, "Minimum time between assignments of this share group. Unless it is set, moldau does not wait.") \
     X(PERGROUP_SHARE_AUTO_OFFSET_RESET, "share.auto.offset.reset", STRING, "latest", OFFSET_RESET, GROUP, EFFECT, "Where this share group begins: earliest, latest, or by_duration: and an ISO 8601 duration.") \
     X(PERGROUP_SHARE_DELIVERY_COUNT_LIMIT, "share.delivery.count.limit", INT, "5", MIN(2), GROUP, EFFECT, "Maximum number of delivery attempts for a record in this share group.") \
     X(PERGROUP_SHARE_ASSIGNOR_OFFLOAD_ENABLE, "share.assignor.offload.enable", BOOLEAN, "true", ANY, GROUP, NONE(THREADS) | HIDDEN, "Whether a background thread computes the assignments of this share group.") \

@@ -203,9 +203,9 @@ static int local_retention_check(int64_t local, int64_t total, const char *name,
 {
     if (local == -2 || total == -1) return 0;
     if (local != -1 && local <= total) return 0;
-    strbuf_printf(err,
-                  "Invalid value %lld for configuration %s: Value must not be more than %s, which is %lld",
-                  (long long)local, name, total_name, (long long)total);
+    strbuf_printf(
+        err, "Invalid value %lld for configuration %s: Value must not be more than %s property value: %lld",
+        (long long)local, name, total_name, (long long)total);
     return ERR_INVALID_CONFIG;
 }
 
@@ -247,12 +247,15 @@ static int remote_check(const struct conf *c, const struct source *s, struct str
     if (!rc)
         rc = copy_lag_check(s, CONF_TOPIC_REMOTE_COPY_LAG_BYTES,
                             local_bytes == -2 ? retention_bytes : local_bytes, "local.retention.bytes", err);
-    if (!rc && get_bool(s, CONF_TOPIC_REMOTE_LOG_COPY_DISABLE) &&
-        ((local_ms != -2 && local_ms != retention_ms) ||
-         (local_bytes != -2 && local_bytes != retention_bytes))) {
-        strbuf_add_cstr(
-            err, "remote.log.copy.disable needs local.retention.ms and local.retention.bytes equal to "
-                 "retention.ms and retention.bytes, because no more data is copied from the local disk");
+    const char *unequal = local_bytes != -2 && local_bytes != retention_bytes ? "bytes"
+                          : local_ms != -2 && local_ms != retention_ms        ? "ms"
+                                                                              : NULL;
+    if (!rc && unequal && get_bool(s, CONF_TOPIC_REMOTE_LOG_COPY_DISABLE)) {
+        strbuf_printf(err,
+                      "When `remote.log.copy.disable` is set to true, the `local.retention.%s` and "
+                      "`retention.%s` must be set to the identical value because there will be no more logs "
+                      "copied to the remote storage.",
+                      unequal, unequal);
         rc = ERR_INVALID_CONFIG;
     }
     return rc;
@@ -331,6 +334,15 @@ int32_t conf_group_bounded(const struct conf *c, const struct conf_override *ove
     return get_bounded(&(struct source){c, overrides, n}, id);
 }
 
+int32_t conf_group_if_set(const struct conf *c, const struct conf_override *overrides, size_t n,
+                          enum conf_id id)
+{
+    const struct conf_def *d = conf_def(id);
+    bool set = conf_source(c, conf_def_synonym(d, 0, NULL)->id) != CONF_SOURCE_DEFAULT;
+    for (size_t i = 0; i < n; i++) set |= slice_eq_cstr(overrides[i].name, d->name);
+    return set ? conf_group_bounded(c, overrides, n, id) : (int32_t)conf_i64(c, bound_of(id)->min);
+}
+
 void conf_group_init(struct conf_group *g, const struct conf *c, const struct conf_override *overrides,
                      size_t n)
 {
@@ -338,10 +350,12 @@ void conf_group_init(struct conf_group *g, const struct conf *c, const struct co
     *g = (struct conf_group){
         .consumer_session_timeout_ms = get_bounded(&s, CONF_PERGROUP_CONSUMER_SESSION_TIMEOUT_MS),
         .consumer_heartbeat_interval_ms = get_bounded(&s, CONF_PERGROUP_CONSUMER_HEARTBEAT_INTERVAL_MS),
-        .consumer_assignment_interval_ms = get_bounded(&s, CONF_PERGROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS),
+        .consumer_assignment_interval_ms =
+            conf_group_if_set(c, overrides, n, CONF_PERGROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS),
         .share_session_timeout_ms = get_bounded(&s, CONF_PERGROUP_SHARE_SESSION_TIMEOUT_MS),
         .share_heartbeat_interval_ms = get_bounded(&s, CONF_PERGROUP_SHARE_HEARTBEAT_INTERVAL_MS),
-        .share_assignment_interval_ms = get_bounded(&s, CONF_PERGROUP_SHARE_ASSIGNMENT_INTERVAL_MS),
+        .share_assignment_interval_ms =
+            conf_group_if_set(c, overrides, n, CONF_PERGROUP_SHARE_ASSIGNMENT_INTERVAL_MS),
         .share_record_lock_duration_ms = get_bounded(&s, CONF_PERGROUP_SHARE_RECORD_LOCK_DURATION_MS),
         .share_delivery_count_limit = get_bounded(&s, CONF_PERGROUP_SHARE_DELIVERY_COUNT_LIMIT),
         .share_partition_max_record_locks = get_bounded(&s, CONF_PERGROUP_SHARE_PARTITION_MAX_RECORD_LOCKS),

@@ -124,6 +124,7 @@ struct broker {
     const struct partition_hooks *hooks;
     struct list unopened;
     struct list bygones;
+    struct map preferred_dirs;
     struct list changes; /* of partitions, that the image has and this shard is about to have */
     struct os_msg changes_msg, *after_changes;
     /* Opens and removes partitions, a few per turn, until the shard matches its image. Then sends `home` to

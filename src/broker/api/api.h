@@ -41,6 +41,8 @@ void api_answer_here(struct req *r);
 bool api_served(const struct req *r, int16_t key);
 /* The sender's principal and address, for the log. */
 const char *api_who(struct req *r);
+/* Returns the replicas whose broker is fenced or lacks this listener, or whose log directory is offline. */
+int32_t *api_offline_replicas(struct req *r, const struct image_part *p, int32_t *n);
 /* For requests that ask whom to turn to: this broker is isolated, and the same connection asked a while ago.
  * Clients prefer the connection that they have, so the same answer would mislead them until the network is
  * repaired. */

@@ -66,9 +66,10 @@ void api_describe_cluster(struct req *r)
     kp_describe_cluster_response_init(&out);
     out.error_code = describe_refused(r, in.endpoint_type, here);
     if (out.error_code == KERR_MISMATCHED_ENDPOINT_TYPE)
-        out.error_message =
-            slice_cstr(here == ENDPOINT_BROKER ? "this listener belongs to a broker, not to a controller"
-                                               : "this listener belongs to a controller, not to a broker");
+        out.error_message = slice_cstr(arena_printf(
+            &r->arena, "The request was sent to an endpoint of type %s, but we wanted an endpoint of type %s",
+            here == ENDPOINT_BROKER ? "BROKER" : "CONTROLLER",
+            here == ENDPOINT_BROKER ? "CONTROLLER" : "BROKER"));
     else if (out.error_code) out.error_message = slice_cstr(kafka_error_text(out.error_code));
     else {
         if (in.include_cluster_authorized_operations)
@@ -136,11 +137,13 @@ static int16_t unknown_topic(struct slice name)
     return rc ? KERR_INVALID_TOPIC_EXCEPTION : KERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-static void describe_partition(const struct image_part *p, int32_t index, described_partition *q)
+static void describe_partition(struct req *r, const struct image_part *p, int32_t index,
+                               described_partition *q)
 {
     kp_describe_topic_partitions_response_partition_init(q);
     q->partition_index = index;
-    q->leader_id = p->leader;
+    q->leader_id = broker_endpoint(req_broker(r), r->conn, p->leader) ? p->leader : -1;
+    q->offline_replicas = api_offline_replicas(r, p, &q->offline_replicas_n);
     q->leader_epoch = p->leader_epoch;
     q->replica_nodes = p->replicas;
     q->replica_nodes_n = p->replicas_n;
@@ -168,7 +171,7 @@ static int32_t describe_topic(struct req *r, struct slice name, int32_t from, in
     int32_t to = (int32_t)min_i64(t->parts_n, from + max);
     o->partitions = arena_zalloc(&r->arena, (size_t)max_i64(to - from, 0), sizeof *o->partitions);
     for (int32_t k = from; k < to; k++)
-        describe_partition(&t->parts[k], k, &o->partitions[o->partitions_n++]);
+        describe_partition(r, &t->parts[k], k, &o->partitions[o->partitions_n++]);
     return to < t->parts_n ? to : -1;
 }
 

@@ -109,6 +109,26 @@ static void describe_entry(void *ctx, const struct conf_entry *e)
             (int8_t)e->synonyms[i].source};
 }
 
+/* Stored names that are no setting have no effect, but must be visible to be deleted. They may be secrets. */
+static void describe_unknown(struct describing *x, struct slice resource)
+{
+    const struct image_configs *c = image_configs(&req_broker(x->r)->image, RESOURCE_BROKER, resource);
+    enum conf_source source = resource.n ? CONF_SOURCE_DYNAMIC_BROKER : CONF_SOURCE_DYNAMIC_DEFAULT;
+    int32_t described_n = x->o->configs_n;
+    for (int i = 0; c && i < c->n; i++) {
+        bool described = false;
+        for (int32_t k = 0; k < described_n; k++) described |= slice_eq(x->o->configs[k].name, c->v[i].name);
+        if (described) continue;
+        const char *name = arena_strndup(&x->arena, (const char *)c->v[i].name.p, c->v[i].name.n);
+        describe_entry(x, &(struct conf_entry){.name = name,
+                                               .source = source,
+                                               .sensitive = true,
+                                               .read_only = true,
+                                               .synonyms = {{.name = name, .source = source}},
+                                               .synonyms_n = 1});
+    }
+}
+
 static void describe_one(struct describing *x, struct strbuf *why)
 {
     struct broker *b = req_broker(x->r);
@@ -140,6 +160,7 @@ static void describe_one(struct describing *x, struct strbuf *why)
                           (int)name.n, (const char *)name.p);
             break;
         }
+        describe_unknown(x, name);
         return;
     }
     case RESOURCE_BROKER_LOGGER:

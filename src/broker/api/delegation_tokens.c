@@ -59,6 +59,7 @@ static void create_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
     int64_t now_ms = os_wall_ms(zero->shard->os),
             life_ms = conf_i64(now->conf, CONF_DELEGATION_TOKEN_MAX_LIFETIME_MS);
     if (x->in.max_lifetime_ms > 0) life_ms = min_i64(life_ms, x->in.max_lifetime_ms);
+    life_ms = min_i64(life_ms, INT64_MAX - now_ms);
     char *id = arena_alloc(a, UUID_TEXT_BYTES);
     uuid_format(prng_uuid(now->prng), id);
     struct kp_delegation_token_record t = {
@@ -152,12 +153,13 @@ static void change_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
     int64_t now_ms = os_wall_ms(zero->shard->os),
             usual = conf_i64(now->conf, CONF_DELEGATION_TOKEN_EXPIRY_TIME_MS);
     const struct token *k = tokens_by_hmac(&zero->tokens, x->hmac);
+    bool removes = x->expire && x->period_ms < 0;
     x->error = !k                                               ? KERR_DELEGATION_TOKEN_NOT_FOUND
-               : token_expired(k, now_ms)                       ? KERR_DELEGATION_TOKEN_EXPIRED
+               : token_expired(k, now_ms) && !removes           ? KERR_DELEGATION_TOKEN_EXPIRED
                : !may_renew(k, slice_cstr(req_principal(x->r))) ? KERR_DELEGATION_TOKEN_OWNER_MISMATCH
                                                                 : 0;
     if (x->error) return;
-    if (x->expire && x->period_ms < 0) {
+    if (removes) {
         const struct kp_remove_delegation_token_record gone = {.token_id = k->is.token_id};
         ctl_put(rs, &kp_remove_delegation_token_record_message, 0, &gone);
         x->expires_ms = x->period_ms;

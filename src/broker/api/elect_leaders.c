@@ -55,7 +55,9 @@ static struct ELECTED_PART elect(struct election *x, const struct elect *e, cons
         if (t) strbuf_printf(&why, "-%d", index);
     } else {
         o.error_code = elect_part(x, e, t, index, rs);
-        if (o.error_code) strbuf_add_cstr(&why, kafka_error_text(o.error_code));
+        if (o.error_code == KERR_PREFERRED_LEADER_NOT_AVAILABLE)
+            strbuf_add_cstr(&why, "The preferred leader was not available.");
+        else if (o.error_code) strbuf_add_cstr(&why, kafka_error_text(o.error_code));
     }
     if (o.error_code) o.error_message = arena_slice_dup(&x->r->arena, strbuf_slice(&why));
     strbuf_fini(&why);

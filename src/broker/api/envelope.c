@@ -2,7 +2,8 @@
  * back (KIP-590). Who asks and from where goes with them.
  *
  * A controller that is replaced during a change answers once the log shows whether the change was
- * committed. If it was not, the broker asks the next controller.
+ * committed. If it was not, the broker asks the next controller. The broker holds the response briefly until
+ * it has applied the change itself, so that the client's next request finds it.
  *
  *   client -> broker: forward -> controller: api_envelope -> its handler -> seal -> broker: answered ->
  * client */
@@ -16,11 +17,16 @@
 
 #include <stdio.h>
 
+#define APPLY_WAIT_MS 500
+#define APPLY_LOOK_MS 2
+
 /* ---- the broker's side ---- */
 struct forward {
     struct controller_ask ask;
     struct req *r;
     struct kp_envelope_response out;
+    struct timer timer;
+    int64_t until_ms;
 };
 
 static int16_t envelope_code(const struct client_call *c)
@@ -31,14 +37,23 @@ static int16_t envelope_code(const struct client_call *c)
 
 static void put_away(struct req *r)
 {
-    controller_ask_fini(&((struct forward *)r->cleanup_arg)->ask);
+    struct forward *f = r->cleanup_arg;
+    timer_cancel(r->net->shard, &f->timer);
+    controller_ask_fini(&f->ask);
+}
+
+static void reply_when_applied(struct timer *t, struct shard *home)
+{
+    struct forward *f = CONTAINER_OF(t, struct forward, timer);
+    if (home->broker->image.offset >= f->out.metadata_offset || os_mono_ms(home->os) >= f->until_ms)
+        req_reply(f->r);
+    else timer_set_ms(home, t, APPLY_LOOK_MS);
 }
 
 static void answered(struct controller_ask *x, struct shard *home)
 {
     struct forward *f = CONTAINER_OF(x, struct forward, ask);
     struct req *r = f->r;
-    (void)home;
     if (x->rc) { /* There was none for long. The handler says so of each thing that was asked for: what this
                   * node submits comes to no controller either. */
         put_away(r);
@@ -60,7 +75,9 @@ static void answered(struct controller_ask *x, struct shard *home)
     kp_writer_init(&r->out, f->out.response_data.n + 4);
     kp_write_i32(&r->out, 0); /* length, known at the end */
     kp_write_raw(&r->out, f->out.response_data);
-    req_reply(r);
+    f->timer.fire = reply_when_applied;
+    f->until_ms = os_mono_ms(home->os) + APPLY_WAIT_MS;
+    reply_when_applied(&f->timer, home);
 }
 
 static struct slice principal_data(struct req *r)
@@ -158,6 +175,7 @@ static void seal(struct req *r)
     ASSERT(inner.exts_n == 0);
     kp_envelope_response_init(&out);
     out.response_data = slice_of(inner.p + 4, inner.n - 4);
+    out.metadata_offset = req_broker(r)->image.offset;
     r->key = KP_API_ENVELOPE;
     r->version = o->version;
     r->correlation = o->correlation;
@@ -211,6 +229,7 @@ static void answer_again(struct req *r, struct slice bytes)
     }
     kp_envelope_response_init(&out);
     out.response_data = bytes;
+    out.metadata_offset = req_broker(r)->image.offset;
     API_REPLY(r, envelope, &out);
 }
 

@@ -222,7 +222,8 @@ static void fetch_authorize(struct fetching *f, int32_t i)
     denied->topics = arena_zalloc(&r->arena, (size_t)max_i64(q->topics_n, 0), sizeof *denied->topics);
     for (int32_t k = 0; k < q->topics_n; k++) {
         struct kp_offset_fetch_request_topics *t = &q->topics[k];
-        if ((t->name.n == 0 && r->version >= 10) || api_authorize(r, ACL_DESCRIBE, ACL_TOPIC, t->name)) {
+        bool unknown_id = t->name.n == 0 && r->version >= 10;
+        if (!unknown_id && api_authorize(r, ACL_DESCRIBE, ACL_TOPIC, t->name)) {
             q->topics[kept++] = *t;
             continue;
         }
@@ -232,7 +233,8 @@ static void fetch_authorize(struct fetching *f, int32_t i)
         o->partitions = arena_zalloc(&r->arena, (size_t)t->partition_indexes_n, sizeof *o->partitions);
         for (int32_t p = 0; p < t->partition_indexes_n; p++)
             o->partitions[p] = (struct kp_offset_fetch_response_partitions){
-                t->partition_indexes[p], -1, -1, KP_EMPTY, KERR_TOPIC_AUTHORIZATION_FAILED};
+                t->partition_indexes[p], -1, -1, KP_EMPTY,
+                unknown_id ? KERR_UNKNOWN_TOPIC_ID : KERR_TOPIC_AUTHORIZATION_FAILED};
     }
     if (q->topics_n > 0) q->topics_n = kept;
 }

@@ -201,7 +201,7 @@ void api_list_offsets(struct req *r)
         return;
     }
     int64_t wait_ms = lo->in.timeout_ms > 0 ? lo->in.timeout_ms
-                                            : conf_i64(&b->conf, CONF_REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS);
+                                            : conf_ms(&b->conf, CONF_REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS);
     lo->deadline_ns = os_mono_ns(b->shard->os) + min_i64(wait_ms, WAIT_MS_MAX) * 1000000;
     struct asked q;
     size_t n = 0;

@@ -9,6 +9,7 @@
 #include "kp/alter_replica_log_dirs.h"
 #include "kp/describe_log_dirs.h"
 #include "part/dir.h"
+#include "host/preferred_dirs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -147,6 +148,12 @@ struct alteration {
     struct spread spread;
     struct kp_alter_replica_log_dirs_request in;
     struct kp_alter_replica_log_dirs_response out;
+    struct future_replica {
+        struct slice topic;
+        int32_t index;
+        int dir;
+    } *future; /* of partitions that do not exist yet */
+    size_t future_n;
 };
 
 static int dir_of(const struct node *node, struct slice path)
@@ -165,8 +172,17 @@ static void alter_visit(struct spread_part *x, struct broker *there)
     int dir = dir_of(there->node, to->path);
     struct part *p;
     int rc = hosted_part(there, x->topic_id, x->index, -1, false, &p);
+    const struct image_topic *t = image_topic_by_id(&there->image, x->topic_id);
+    if (rc && t) preferred_dir_set(there, slice_cstr(t->name), x->index, dir);
     if (rc == 0) mover_request(&there->mover, p, dir, there->node->dirs[dir].path);
     else o->error_code = rc == ERR_KAFKA_STORAGE_ERROR ? err_kafka(rc) : KERR_REPLICA_NOT_AVAILABLE;
+}
+
+static void future_visit(struct spread_part *x, struct broker *there)
+{
+    const struct alteration *al = x->out;
+    for (size_t i = 0; i < al->future_n; i++)
+        preferred_dir_set(there, al->future[i].topic, al->future[i].index, al->future[i].dir);
 }
 
 static void alter_done(struct spread *s)
@@ -216,6 +232,7 @@ void api_alter_replica_log_dirs(struct req *r)
             arena_zalloc(&r->arena, (size_t)q.topics[i].parts_n, sizeof *al->out.results[i].partitions);
     }
     bool may = api_authorize_cluster(r, ACL_ALTER);
+    al->future = arena_zalloc(&r->arena, min_size(n, PREFERRED_DIRS_MAX), sizeof *al->future);
     spread_begin(&al->spread, r, alter_done);
     for (int32_t i = 0; i < q.parts_n; i++) {
         struct kp_alter_replica_log_dirs_response_topic_result *to = &al->out.results[q.parts[i].topic];
@@ -226,6 +243,10 @@ void api_alter_replica_log_dirs(struct req *r)
         o->error_code = may ? check_move(b, t, to->topic_name, o->partition_index, in->path)
                             : KERR_CLUSTER_AUTHORIZATION_FAILED;
         if (!o->error_code) spread_to(&al->spread, t, o->partition_index, alter_visit, in, o);
+        else if (o->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION && al->future_n < PREFERRED_DIRS_MAX)
+            al->future[al->future_n++] =
+                (struct future_replica){to->topic_name, o->partition_index, dir_of(b->node, in->path)};
     }
+    for (int i = 0; al->future_n && i < b->shard->n; i++) spread_to_shard(&al->spread, i, future_visit, al);
     spread_end(&al->spread);
 }

@@ -162,10 +162,10 @@ static void refuse(struct req *r, int16_t error, struct slice message)
 /* How long the session lasts, 0: it never ends. */
 static int64_t life_ms(struct req *r, const struct sasl *s, int64_t now_ms)
 {
-    int64_t life = max_i64(conf_i64(&req_broker(r)->conf, CONF_CONNECTIONS_MAX_REAUTH_MS), 0);
+    int64_t life = max_i64(conf_ms(&req_broker(r)->conf, CONF_CONNECTIONS_MAX_REAUTH_MS), 0);
     if (sasl_expires_ms(s) && (life == 0 || sasl_expires_ms(s) - now_ms < life))
         life = max_i64(sasl_expires_ms(s) - now_ms, 1);
-    return life;
+    return min_i64(life, CONF_MS_MAX);
 }
 static void note_refused(struct req *r, const char *why)
 {

@@ -7,6 +7,7 @@
 #include "kp/api_versions.h"
 #include "kp/kp_api.h"
 #include "kp/metadata.h"
+#include "ctl/elect.h"
 
 #define SOFTWARE_BYTES_MAX 256 /* of the name and version that client metrics subscriptions match */
 
@@ -33,7 +34,10 @@ void api_api_versions(struct req *r)
         out.error_code = KERR_UNSUPPORTED_VERSION;
         r->version = 0;
     } else if (!API_READ(r, api_versions, &in)) return;
-    else if (r->version >= 3) {
+    else if (!r->conn->known && r->conn->login && r->conn->login->sasl) {
+        out.error_code = KERR_ILLEGAL_SASL_STATE;
+        r->close_after = true;
+    } else if (r->version >= 3) {
         out.error_code = destination_error(r, &in);
         for (int i = 0; i < 2; i++) {
             struct slice s = i ? in.client_software_version : in.client_software_name;
@@ -104,8 +108,51 @@ struct metadata {
     bool *not_created; /* [in.topics_n] those that this client may not make; NULL: none */
 };
 
-static void fill_topic(struct broker *b, struct req *r, struct image_topic *t,
-                       struct kp_metadata_response_topic *o)
+/* Returns whether the client finds this broker in the list of brokers. */
+static bool is_listed(struct req *r, int32_t id)
+{
+    const struct broker *b = req_broker(r);
+    return broker_endpoint(b, r->conn, id) && !image_broker(&b->image, id)->fenced;
+}
+
+int32_t *api_offline_replicas(struct req *r, const struct image_part *p, int32_t *n)
+{
+    const struct image *im = &req_broker(r)->image;
+    int32_t *offline = NULL;
+    *n = 0;
+    for (int32_t i = 0; i < p->replicas_n; i++) {
+        int32_t id = p->replicas[i];
+        if (is_listed(r, id) && elect_dir_online(image_broker(im, id), image_dir(p, id))) continue;
+        if (!offline) offline = arena_zalloc(&r->arena, (size_t)p->replicas_n, sizeof *offline);
+        offline[(*n)++] = id;
+    }
+    return offline;
+}
+
+static int32_t *only_listed(struct req *r, const int32_t *ids, int32_t *n)
+{
+    int32_t *listed = arena_zalloc(&r->arena, (size_t)*n, sizeof *listed), kept = 0;
+    for (int32_t i = 0; i < *n; i++)
+        if (is_listed(r, ids[i])) listed[kept++] = ids[i];
+    *n = kept;
+    return listed;
+}
+
+/* Takes out the brokers that the client cannot reach: the leader, and in version 0 every replica. */
+static void hide_unlisted(struct req *r, struct kp_metadata_response_partition *o)
+{
+    int32_t replicas_n = o->replica_nodes_n;
+    if (r->version == 0) {
+        o->replica_nodes = only_listed(r, o->replica_nodes, &o->replica_nodes_n);
+        o->isr_nodes = only_listed(r, o->isr_nodes, &o->isr_nodes_n);
+        if (o->replica_nodes_n < replicas_n) o->error_code = KERR_REPLICA_NOT_AVAILABLE;
+    }
+    if (o->leader_id < 0 || broker_endpoint(req_broker(r), r->conn, o->leader_id)) return;
+    o->error_code = r->version >= 6 ? KERR_LISTENER_NOT_FOUND : KERR_LEADER_NOT_AVAILABLE;
+    o->leader_id = -1;
+}
+
+static void fill_topic(struct req *r, struct image_topic *t, struct kp_metadata_response_topic *o)
 {
     o->name = slice_cstr(t->name);
     o->topic_id = t->id;
@@ -122,9 +169,10 @@ static void fill_topic(struct broker *b, struct req *r, struct image_topic *t,
         o->partitions[i].replica_nodes_n = p->replicas_n;
         o->partitions[i].isr_nodes = p->isr;
         o->partitions[i].isr_nodes_n = p->isr_n;
+        o->partitions[i].offline_replicas = api_offline_replicas(r, p, &o->partitions[i].offline_replicas_n);
+        if (o->partitions[i].offline_replicas_n) hide_unlisted(r, &o->partitions[i]);
         if (p->leader < 0) o->partitions[i].error_code = KERR_LEADER_NOT_AVAILABLE;
     }
-    (void)b;
 }
 
 static void answer(struct metadata *m)
@@ -154,7 +202,7 @@ static void answer(struct metadata *m)
         for (int i = 0; i < n; i++) {
             if (!api_may(r, ACL_DESCRIBE, ACL_TOPIC, slice_cstr(topics[i]->name))) continue;
             kp_metadata_response_topic_init(&out.topics[out.topics_n]);
-            fill_topic(b, r, topics[i], &out.topics[out.topics_n++]);
+            fill_topic(r, topics[i], &out.topics[out.topics_n++]);
         }
     } else {
         struct seen seen;
@@ -182,7 +230,7 @@ static void answer(struct metadata *m)
                 continue;
             }
             if (t) {
-                fill_topic(b, r, t, o);
+                fill_topic(r, t, o);
                 continue;
             }
             struct strbuf why;

@@ -117,7 +117,10 @@ static void piece_home(struct os_msg *m, void *owner)
             }
             o->record_errors_n = a->bad_records_n;
             o->error_message =
-                slice_cstr(a->err == ERR_INVALID_RECORD ? "One or more records have been rejected" : a->why);
+                slice_cstr(a->err == ERR_INVALID_RECORD ? "One or more records have been rejected"
+                           : a->err == ERR_INVALID_TIMESTAMP
+                               ? "One or more records have been rejected due to invalid timestamp"
+                               : a->why);
         }
     } else {
         o->base_offset = a->base_offset;

@@ -35,7 +35,7 @@ static void path_of(const struct controller *c, const struct snapshot_file *f, c
 static void arm(struct controller *c)
 {
     struct shard *s = c->zero->shard;
-    int64_t every = conf_i64(&c->zero->conf, CONF_METADATA_LOG_MAX_SNAPSHOT_INTERVAL_MS);
+    int64_t every = conf_ms(&c->zero->conf, CONF_METADATA_LOG_MAX_SNAPSHOT_INTERVAL_MS);
     int64_t passed = max_i64(os_wall_ms(s->os) - c->snapshot_ms, 0);
     if (every > 0) timer_set_ms(s, &c->snapshot_timer, passed < every ? every - passed : every);
 }
@@ -93,7 +93,7 @@ static void trim(struct controller *c)
 {
     const struct conf *conf = &c->zero->conf;
     int64_t bytes_max = conf_i64(conf, CONF_METADATA_MAX_RETENTION_BYTES),
-            ms_max = conf_i64(conf, CONF_METADATA_MAX_RETENTION_MS);
+            ms_max = conf_ms(conf, CONF_METADATA_MAX_RETENTION_MS);
     int64_t now = os_wall_ms(c->zero->shard->os);
     while (c->snapshots_n > 1) {
         int64_t bytes = log_bytes(c->log);

@@ -264,7 +264,7 @@ int controller_open(struct broker *zero, struct image **images, int n, const cha
     kp_writer_init(&c->batch, 4096);
     ctl_records_init(&c->bootstrap);
     sessions_init(&c->sessions, conf_i64(&zero->conf, CONF_BROKER_SESSION_TIMEOUT_MS));
-    c->sessions.gone_timeout_ms = conf_i64(&zero->conf, CONF_MOLDAU_BROKER_GONE_MS);
+    c->sessions.gone_timeout_ms = conf_ms(&zero->conf, CONF_MOLDAU_BROKER_GONE_MS);
     zero->ctl = c;
     struct load x = {.c = c, .images = images, .n = n};
     bool others = zero->conf.is_controller && zero->conf.bootstrap_n && others_vote(c);
@@ -308,7 +308,7 @@ static void log_cfg_of(const struct conf *conf, struct log_cfg *cfg)
 {
     *cfg =
         (struct log_cfg){.segment_bytes = conf_i64(conf, CONF_METADATA_LOG_SEGMENT_BYTES),
-                         .segment_ms = conf_i64(conf, CONF_METADATA_LOG_SEGMENT_MS),
+                         .segment_ms = conf_ms(conf, CONF_METADATA_LOG_SEGMENT_MS),
                          .segment_index_bytes = 10 << 20,
                          .index_interval_bytes = 4096,
                          .retention_ms = -1,

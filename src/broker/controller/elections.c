@@ -9,7 +9,7 @@
 
 static int64_t every_ms(const struct elections *x, const struct conf *conf)
 {
-    return x->how == ELECT_UNCLEAN ? conf_i64(conf, CONF_UNCLEAN_LEADER_ELECTION_INTERVAL_MS)
+    return x->how == ELECT_UNCLEAN ? conf_ms(conf, CONF_UNCLEAN_LEADER_ELECTION_INTERVAL_MS)
                                    : conf_i64(conf, CONF_LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS) * 1000;
 }
 

@@ -365,8 +365,8 @@ int kraft_new(struct controller *c, struct strbuf *why)
     struct client_conf cc = {.client_id = "kraft",
                              .retry_ms = rc.retry_backoff_ms,
                              .security = b->node->controllers_security,
-                             .connect_ms = conf_i64(conf, CONF_SOCKET_CONNECTION_SETUP_TIMEOUT_MS),
-                             .connect_ms_max = conf_i64(conf, CONF_SOCKET_CONNECTION_SETUP_TIMEOUT_MAX_MS)};
+                             .connect_ms = conf_ms(conf, CONF_SOCKET_CONNECTION_SETUP_TIMEOUT_MS),
+                             .connect_ms_max = conf_ms(conf, CONF_SOCKET_CONNECTION_SETUP_TIMEOUT_MAX_MS)};
     int err = client_new(b->shard, &cc, &k->client, why);
     cc.client_id = "broker";
     if (err == 0) err = client_new(b->shard, &cc, &k->asks, why);

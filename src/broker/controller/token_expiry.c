@@ -29,7 +29,7 @@ static void sweep(struct timer *t, struct shard *s)
     bool any = false;
     (void)t;
     MAP_FOREACH(it, struct token, k, &s->broker->tokens.by_id) any |= token_expired(k, os_wall_ms(s->os));
-    if (!any) {
+    if (!any || s->broker->phase != PHASE_RUNNING || !controller_decides(s->broker)) {
         plan(s->broker);
         return;
     }

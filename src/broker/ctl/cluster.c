@@ -53,13 +53,14 @@ int ctl_unregister_controller(const struct image *im, int32_t id, struct ctl_rec
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 #define METADATA_VERSION "metadata.version"
 #define KRAFT_VERSION "kraft.version"
+#define ALL_FAILED "The update failed for all features since the following feature had an error: "
 #define ELR_VERSION "eligible.leader.replicas.version"
 
 typedef const struct kp_update_features_request_feature_update_key update;
 
 static int invalid(struct strbuf *why, update *u, const char *reason)
 {
-    strbuf_add_cstr(why, "Invalid update version ");
+    strbuf_add_cstr(why, ALL_FAILED "Invalid update version ");
     strbuf_printf(why, "%d for feature ", u->max_version_level);
     strbuf_add(why, u->feature.p, u->feature.n);
     strbuf_printf(why, ". %s", reason);
@@ -67,14 +68,14 @@ static int invalid(struct strbuf *why, update *u, const char *reason)
 }
 
 /* NULL: neither this code nor a registered broker has anything against it. */
-static const char *not_supported(const struct image *im, update *u, char text[160])
+static const char *not_supported(const struct image *im, int self, update *u, char text[160])
 {
     size_t n;
     int16_t min = MV_FIRST, max = MV_LATEST;
     const struct feature *f = features_known(&n);
     for (size_t i = 0; i < n; i++)
         if (slice_eq_cstr(u->feature, f[i].name)) min = f[i].min, max = f[i].max;
-    snprintf(text, 160, "The controller only supports versions %d-%d", min, max);
+    snprintf(text, 160, "Local controller %d only supports versions %d-%d", self, min, max);
     if (u->max_version_level < min || u->max_version_level > max) return text;
     for (int i = 0; i < im->brokers_n; i++) {
         const struct image_range *r = NULL;
@@ -141,14 +142,14 @@ static int check_dependencies(update *u, int16_t mv, struct strbuf *why)
     return 0;
 }
 
-static int check_update(const struct image *im, int16_t mv, update *u, struct strbuf *why)
+static int check_update(const struct image *im, int self, int16_t mv, update *u, struct strbuf *why)
 {
     char text[160];
     int16_t now = level_now(im, u->feature), to = u->max_version_level;
     if (u->upgrade_type < UPGRADE || u->upgrade_type > UNSAFE_DOWNGRADE)
         return invalid(why, u, "The controller does not support the given upgrade type.");
     if (to < 0) return invalid(why, u, "A feature version cannot be less than 0.");
-    const char *reason = not_supported(im, u, text);
+    const char *reason = not_supported(im, self, u, text);
     if (reason) return invalid(why, u, reason);
     if (to < now && u->upgrade_type == UPGRADE)
         return invalid(
@@ -158,11 +159,12 @@ static int check_update(const struct image *im, int16_t mv, update *u, struct st
     if (to > now && u->upgrade_type != UPGRADE) return invalid(why, u, "Can't downgrade to a newer version.");
     if (slice_eq_cstr(u->feature, METADATA_VERSION)) {
         if (to >= now || !feature_changes_metadata(now, to)) return 0;
-        return invalid(why, u,
-                       u->upgrade_type == UNSAFE_DOWNGRADE
-                           ? "Unsafe metadata downgrade is not supported in this version."
-                           : "Refusing to perform the requested downgrade because it might delete metadata "
-                             "information.");
+        strbuf_printf(why, ALL_FAILED "Unsupported metadata.version downgrade from %d to %d. %s", now, to,
+                      u->upgrade_type == UNSAFE_DOWNGRADE
+                          ? "Unsafe metadata downgrade is not supported in this version."
+                          : "Refusing to perform the requested downgrade because it might delete metadata "
+                            "information.");
+        return ERR_INVALID_UPDATE_VERSION;
     }
     if (slice_eq_cstr(u->feature, KRAFT_VERSION) && to < now)
         return invalid(why, u, "The voters are stored in the log and may no longer match the configuration.");
@@ -189,9 +191,12 @@ int ctl_update_features(const struct image *im, const struct ctl_now *now,
 {
     struct updates x;
     int rc = updates_gather(&x, im, q, why);
+    for (int i = SLOTS_MAX;
+         i-- > 0 && rc == 0;) /* Kafka names another feature's error before metadata.version's */
+        if (x.of[i]) rc = check_update(im, (int)conf_i64(now->conf, CONF_NODE_ID), x.mv, x.of[i], why);
     for (int i = 0; i < SLOTS_MAX && rc == 0; i++) {
         update *u = x.of[i];
-        if (!u || (rc = check_update(im, x.mv, u, why)) != 0) continue;
+        if (!u) continue;
         if (slice_eq_cstr(u->feature, KRAFT_VERSION)) continue; /* a control record says its level */
         struct kp_feature_level_record r = {u->feature, u->max_version_level};
         ctl_put(rs, &kp_feature_level_record_message, 0, &r);

@@ -127,7 +127,7 @@ static void round_end(struct healer *h, bool soon)
 {
     if (h->phase != IDLE) round_fini(&h->round);
     phase_enter(h, IDLE);
-    h->due_ms = healer_now_ms(h) + (soon ? 0 : healer_setting(h, CONF_MOLDAU_BALANCE_INTERVAL_MS));
+    h->due_ms = healer_now_ms(h) + (soon ? 0 : conf_ms(&h->zero->conf, CONF_MOLDAU_BALANCE_INTERVAL_MS));
 }
 
 static void own_collected(struct sizes *s)
@@ -145,7 +145,7 @@ static void own_collected(struct sizes *s)
 static void disks_unsettle(struct healer *h)
 {
     h->settled_ms =
-        healer_now_ms(h) + healer_setting(h, CONF_LOG_SEGMENT_DELETE_DELAY_MS) + 2 * (int64_t)TICK_MS;
+        healer_now_ms(h) + conf_ms(&h->zero->conf, CONF_LOG_SEGMENT_DELETE_DELAY_MS) + 2 * (int64_t)TICK_MS;
 }
 
 static void round_begin(struct healer *h)

@@ -23,6 +23,7 @@
 #include "ctl/feature.h"
 #include "ctl/ids.h"
 #include "kp/partition_change_record.h"
+#include "host/preferred_dirs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,9 +65,10 @@ static int hashed_dir(const struct broker *b, const struct image_topic *t, int32
 }
 
 /* The log directory that the partition's record names. Where it names none, or one that this node no longer
- * has, the one that has the partition's files, else one by its hash. -1: the files are missing, and nobody
- * else is known to have the records. anew: the replica lost its files and begins with an empty log. */
-static int choose_dir(struct broker *b, const struct image_topic *t, int32_t index, bool *anew)
+ * has, the one that has the partition's files, else the preferred one or one by its hash. -1: the files are
+ * missing, and nobody else is known to have the records. anew: the replica lost its files and begins with an
+ * empty log. */
+static int choose_dir(struct broker *b, const struct image_topic *t, int32_t index, int preferred, bool *anew)
 {
     const struct node *node = b->node;
     const struct image_part *p = &t->parts[index];
@@ -87,7 +89,8 @@ static int choose_dir(struct broker *b, const struct image_topic *t, int32_t ind
     }
     if (lost && offline) return -1; /* it may lie there */
     *anew = elsewhere || (lost && p->replicas_n > 1);
-    return *anew && !others_have(b, p) ? -1 : hashed_dir(b, t, index);
+    if (*anew && !others_have(b, p)) return -1;
+    return preferred >= 0 ? preferred : hashed_dir(b, t, index);
 }
 
 /* What an earlier run's checkpoints, or an earlier try, know of its files. */
@@ -206,7 +209,9 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
                          .high_watermark = -1};
     bool anew;
     if (!is_replica(b, &t->parts[index])) return 0;
-    u.dir = choose_dir(b, t, index, &anew);
+    int preferred = preferred_dir_take(b, slice_cstr(t->name), index);
+    if (preferred >= 0 && (!b->node->dirs[preferred].online || cordons_have(b, preferred))) preferred = -1;
+    u.dir = choose_dir(b, t, index, preferred, &anew);
     if (u.dir < 0 && before && before->no_room) { /* it is missing only because it could not be created */
         u.dir = before->dir;
         anew = false;
@@ -262,6 +267,9 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
     recall_bygone(b, p);
     b->hooks->opened(b, p);
     take_duty(b, p, &t->parts[index], false);
+    if (preferred >= 0 &&
+        image_metadata_version(&b->image) >= MV_DIRECTORIES) /* the controller may have chosen */
+        mover_request(&b->mover, p, preferred, b->node->dirs[preferred].path);
     return 0;
 }
 
@@ -291,7 +299,7 @@ static void reopen(struct timer *timer, struct shard *s)
 
 static void remove_part(struct broker *b, struct uuid topic_id, int32_t index)
 {
-    int64_t delay_ms = conf_i64(&b->conf, CONF_LOG_SEGMENT_DELETE_DELAY_MS);
+    int64_t delay_ms = conf_ms(&b->conf, CONF_LOG_SEGMENT_DELETE_DELAY_MS);
     struct part *p = parts_find(&b->parts, topic_id, index);
     struct unopened *u = unopened_find(&b->unopened, topic_id, index);
     if (u && u->dir >= 0) part_discard(&b->parts, b->node->dirs[u->dir].path, u->topic, u->index, delay_ms);
@@ -321,7 +329,10 @@ static void follow_change(struct broker *b, struct image_topic *t, int32_t index
 
 static void note_change(struct broker *b, const struct image_topic *t, int32_t index, bool removed)
 {
-    if (broker_part_shard(b, t->id, index) != b->shard->id) return;
+    if (broker_part_shard(b, t->id, index) != b->shard->id) {
+        preferred_dir_take(b, slice_cstr(t->name), index);
+        return;
+    }
     struct change *c = xcalloc(1, sizeof *c);
     *c = (struct change){.topic_id = t->id, .index = index, .remove = removed};
     list_push_back(&b->changes, &c->link);
@@ -403,6 +414,7 @@ void broker_init_partitions(struct broker *b, const struct partition_hooks *hook
     list_init(&b->unopened);
     list_init(&b->changes);
     list_init(&b->bygones);
+    map_init(&b->preferred_dirs);
     b->reopen.fire = reopen;
     b->image.topic_grew = topic_grew;
     b->image.partition_changed = partition_changed;

@@ -4,6 +4,7 @@
 #include "base/grow.h"
 #include "metrics/gauges.h"
 #include "raft/raft.h"
+#include "controller/kraft.h"
 
 #include <stdlib.h>
 
@@ -189,6 +190,9 @@ static void write_quorum(const struct broker *b, struct strbuf *t)
     write_one(t, RAFT "current_epoch", s.epoch, "The quorum's epoch.");
     write_one(t, RAFT "high_watermark", s.high_watermark, "The metadata log's high watermark, or -1.");
     write_one(t, RAFT "log_end_offset", end_offset, "The metadata log's next offset.");
+    write_one(t, "kafka_server_brokermetadatametrics_last_applied_record_offset",
+              conf_alone(&b->conf) ? b->image.offset : kraft_applied(b) - 1,
+              "The last metadata record that this node has applied.");
 }
 
 static void write_requests(const struct gauges *g)

@@ -52,7 +52,7 @@ static void disks_sample(struct os_job *j)
 
 static void sample_later(struct warnings *w)
 {
-    int64_t window_ms = conf_i64(&w->zero->conf, CONF_MOLDAU_DISK_FORECAST_WINDOW_MS);
+    int64_t window_ms = conf_ms(&w->zero->conf, CONF_MOLDAU_DISK_FORECAST_WINDOW_MS);
     timer_set_ms(w->zero->shard, &w->timer, window_ms / SAMPLES);
 }
 

@@ -119,7 +119,7 @@ static int64_t settled_wait_ms(const struct fetcher *f)
     if (conf_source(c, CONF_REPLICA_FETCH_WAIT_MAX_MS) != CONF_SOURCE_DEFAULT) return wait;
     return max_i64(
         wait,
-        min_i64(conf_i64(c, CONF_BROKER_SESSION_TIMEOUT_MS), conf_i64(c, CONF_REPLICA_LAG_TIME_MAX_MS)) / 4);
+        min_i64(conf_i64(c, CONF_BROKER_SESSION_TIMEOUT_MS), conf_ms(c, CONF_REPLICA_LAG_TIME_MAX_MS)) / 4);
 }
 
 static const struct fetch_source settled_source = {settled_client,        settled_begin,

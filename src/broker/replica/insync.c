@@ -176,7 +176,7 @@ static void look(struct timer *t, struct shard *s)
         part_look_at_replicas(p);
         writable_look(p);
     }
-    timer_set_ms(s, t, max_i64(1, conf_i64(&x->b->conf, CONF_REPLICA_LAG_TIME_MAX_MS) / 2));
+    timer_set_ms(s, t, max_i64(1, conf_ms(&x->b->conf, CONF_REPLICA_LAG_TIME_MAX_MS) / 2));
 }
 
 /* ---- who is there ---- */
@@ -209,7 +209,7 @@ void insync_start(struct broker *b)
     arena_init(&x->arena);
     b->parts.isr_wanted = wanted;
     b->parts.writable_changed = writable_check;
-    timer_set_ms(b->shard, &x->look, max_i64(1, conf_i64(&b->conf, CONF_REPLICA_LAG_TIME_MAX_MS) / 2));
+    timer_set_ms(b->shard, &x->look, max_i64(1, conf_ms(&b->conf, CONF_REPLICA_LAG_TIME_MAX_MS) / 2));
 }
 
 void insync_free(struct broker *b)

@@ -31,8 +31,9 @@ static struct client *make(struct broker *b, const char *id)
 {
     struct client_conf conf = {.client_id = id,
                                .security = b->node->peers_security,
-                               .connect_ms = conf_i64(&b->conf, CONF_SOCKET_CONNECTION_SETUP_TIMEOUT_MS),
-                               .connect_ms_max = conf_i64(&b->conf, CONF_SOCKET_CONNECTION_SETUP_TIMEOUT_MAX_MS)};
+                               .connect_ms = conf_ms(&b->conf, CONF_SOCKET_CONNECTION_SETUP_TIMEOUT_MS),
+                               .connect_ms_max =
+                                   conf_ms(&b->conf, CONF_SOCKET_CONNECTION_SETUP_TIMEOUT_MAX_MS)};
     struct client *c;
     struct strbuf why;
     strbuf_init(&why);

@@ -2,6 +2,7 @@
 #include "aws/aws.h"
 #include "base/logline.h"
 #include "controller/stored.h"
+#include "auth/oauth.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@ struct peer {
     char listener[256];
     enum conf_security security;
     const char *mechanism;
+    bool tokenless; /* every login fails */
 };
 
 /* A client's settings have the names of the broker's, which may have them for this listener and mechanism. */
@@ -21,6 +23,7 @@ static const char *setting(const void *arg, const char *name)
     if (strcmp(name, "security.protocol") == 0) return conf_security_name(p->security);
     if (strcmp(name, "sasl.mechanism") == 0) return p->mechanism;
     if (!d) return NULL;
+    if (p->tokenless && d->id == CONF_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL) return "file:/dev/null";
     return conf_listener_str(p->c, p->listener, strncmp(name, "sasl.", 5) == 0 ? p->mechanism : NULL, d->id);
 }
 
@@ -32,6 +35,7 @@ static bool peer_init(struct peer *p, const struct conf *c, bool controller)
     struct slice name = !controller ? slice_cstr(c->inter_broker_listener) : n ? names[0] : (struct slice){0};
     if (c->solo || !name.p) return false;
     p->c = c;
+    p->tokenless = false;
     p->mechanism =
         conf_str(c, controller ? CONF_SASL_MECHANISM_CONTROLLER_PROTOCOL : CONF_SASL_MECHANISM_INTER_BROKER_PROTOCOL);
     snprintf(p->listener, sizeof p->listener, "%.*s", (int)name.n, (const char *)name.p);
@@ -64,8 +68,15 @@ static int open_one(struct os *os, const struct conf *c, bool controller, enum p
     const char *others = controller ? "controllers" : "brokers";
     if (!peer_init(&p, c, controller)) return 0;
     int rc = client_security_load(os, setting, &p, out, &fault);
-    if (rc == 0 && refusal != PEERS_UNASKED && (rc = client_security_probe(*out, os, &fault)) != 0 &&
-        (rc == AWS_PASSING || (refusal == PEERS_FAILS_FIRST_START && node_has_run(os, c)))) {
+    /* Apache Kafka starts without a token of its own, and a cluster's only broker needs none. */
+    if (rc && !controller && refusal != PEERS_FAILS && strstr(strbuf_cstr(&fault), OAUTH_NO_SOURCE)) {
+        logline(LOG_ERROR, "server", "cannot log in to other brokers through listener %s: %s", p.listener,
+                strbuf_cstr(&fault));
+        strbuf_reset(&fault);
+        p.tokenless = true;
+        rc = client_security_load(os, setting, &p, out, &fault);
+    } else if (rc == 0 && refusal != PEERS_UNASKED && (rc = client_security_probe(*out, os, &fault)) != 0 &&
+               (rc == AWS_PASSING || (refusal == PEERS_FAILS_FIRST_START && node_has_run(os, c)))) {
         logline(LOG_ERROR, "server", "cannot log in to other %s through listener %s for now: %s", others,
                 p.listener, strbuf_cstr(&fault));
         rc = 0;

@@ -22,6 +22,7 @@
 #include "base/hash.h"
 #include "ctl/feature.h"
 #include "ctl/mirrors.h"
+#include "host/preferred_dirs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -83,7 +84,7 @@ static void configure_background(struct broker *b)
     struct cleaner_conf cc = {
         .enable = conf_bool(c, CONF_LOG_CLEANER_ENABLE),
         .threads = conf_i64(c, CONF_LOG_CLEANER_THREADS),
-        .backoff_ms = conf_i64(c, CONF_LOG_CLEANER_BACKOFF_MS),
+        .backoff_ms = conf_ms(c, CONF_LOG_CLEANER_BACKOFF_MS),
         .dedupe_bytes = conf_i64(c, CONF_LOG_CLEANER_DEDUPE_BUFFER_SIZE),
         .io_bytes = conf_i64(c, CONF_LOG_CLEANER_IO_BUFFER_SIZE),
         .load = conf_double(c, CONF_LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
@@ -171,7 +172,7 @@ static void tick(struct timer *t, struct shard *s)
         b->retaining = os_mono_ns(s->os) >= b->retain_ns;
         if (b->retaining)
             b->retain_ns =
-                os_mono_ns(s->os) + conf_i64(&b->conf, CONF_LOG_RETENTION_CHECK_INTERVAL_MS) * 1000000;
+                os_mono_ns(s->os) + conf_ms(&b->conf, CONF_LOG_RETENTION_CHECK_INTERVAL_MS) * 1000000;
     }
     parts_end_of_turn(&b->parts); /* upkeep is of what is in the files */
     /* In slices: between them requests are served, and the map may change, so that one partition or another
@@ -185,9 +186,9 @@ static void tick(struct timer *t, struct shard *s)
     b->tick_at = 0;
     if (b->retaining) groups_prune_counters(b);
     broker_write_checkpoints(b);
-    if (conf_i64(&b->conf, CONF_CONNECTIONS_MAX_IDLE_MS) >= 0)
-        net_close_idle(&b->net, conf_i64(&b->conf, CONF_CONNECTIONS_MAX_IDLE_MS));
-    int64_t pause_ms = min_i64(conf_i64(&b->conf, CONF_LOG_RETENTION_CHECK_INTERVAL_MS),
+    if (conf_ms(&b->conf, CONF_CONNECTIONS_MAX_IDLE_MS) >= 0)
+        net_close_idle(&b->net, conf_ms(&b->conf, CONF_CONNECTIONS_MAX_IDLE_MS));
+    int64_t pause_ms = min_i64(conf_ms(&b->conf, CONF_LOG_RETENTION_CHECK_INTERVAL_MS),
                                conf_i64(&b->conf, CONF_LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS));
     timer_set_ms(s, t, min_i64(pause_ms, conf_i64(&b->conf, CONF_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS)));
 }
@@ -273,13 +274,14 @@ void broker_init(struct broker *b, struct shard *s, const struct node *node, con
     access_init(&b->access, conf, prng_next(&b->prng));
     audit_init(&b->audit, s, conf, audit_of);
     tokens_init(&b->tokens, &b->conf, prng_next(&b->prng), s->os);
+    if (s->id == 0) tokens_start(b);
     const char *sync = conf_str(conf, CONF_MOLDAU_ACK_SYNC);
     parts_init(&b->parts, s,
                strcmp(sync, "never") == 0    ? PART_SYNC_NEVER
                : strcmp(sync, "always") == 0 ? PART_SYNC_ALWAYS
                                              : PART_SYNC_ACKS_ALL,
                conf_i64(conf, CONF_PRODUCER_ID_EXPIRATION_MS), files_max);
-    b->parts.lag_max_ns = conf_i64(conf, CONF_REPLICA_LAG_TIME_MAX_MS) * 1000000;
+    b->parts.lag_max_ns = conf_ms(conf, CONF_REPLICA_LAG_TIME_MAX_MS) * 1000000;
     b->parts.silent_ns = (conf_i64(conf, CONF_BROKER_SESSION_TIMEOUT_MS) + 1000) * 1000000;
     b->parts.confirm_ns = max_i64(2 * conf_i64(conf, CONF_REPLICA_FETCH_WAIT_MAX_MS), 1000) * 1000000;
     b->parts.journal_bytes = conf_i64(conf, CONF_MOLDAU_ACK_JOURNAL_BYTES);
@@ -314,10 +316,9 @@ int broker_open_partitions(struct broker *b, const struct checkpoints *cp)
     cleaner_start(&b->cleaner);
     moves_resume(b);
     mirrors_start(b);
-    if (b->shard->id == 0) tokens_start(b);
     b->retain_ns =
         os_mono_ns(b->shard->os) +
-        min_i64(RETENTION_FIRST_MS, conf_i64(&b->conf, CONF_LOG_RETENTION_CHECK_INTERVAL_MS)) * 1000000;
+        min_i64(RETENTION_FIRST_MS, conf_ms(&b->conf, CONF_LOG_RETENTION_CHECK_INTERVAL_MS)) * 1000000;
     return failed;
 }
 
@@ -376,6 +377,7 @@ void broker_fini(struct broker *b)
     parts_fini(&b->parts);
     LIST_FOREACH(l, &b->unopened) unopened_free(LIST_ENTRY(l, struct unopened, link));
     LIST_FOREACH(l, &b->bygones) free(LIST_ENTRY(l, struct bygone, link));
+    preferred_dirs_fini(b);
     traffic_fini(b->traffic);
     free(b->traffic);
     activity_fini(b->activity);

@@ -116,8 +116,8 @@ void tier_poke_in(struct tier_part *tp, int64_t ms)
 int64_t tier_back_off(struct tier_part *tp, int failures)
 {
     struct broker *b = tp->tiers->b;
-    int64_t most = min_i64(conf_i64(&b->conf, CONF_REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MAX_MS), INT32_MAX);
-    int64_t first = min_i64(conf_i64(&b->conf, CONF_REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MS), most);
+    int64_t most = min_i64(conf_ms(&b->conf, CONF_REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MAX_MS), INT32_MAX);
+    int64_t first = min_i64(conf_ms(&b->conf, CONF_REMOTE_LOG_MANAGER_TASK_RETRY_BACKOFF_MS), most);
     int64_t ms = min_i64(first << min_i64(failures - 1, 20), most);
     ms -= (int64_t)prng_below(&b->prng, (uint64_t)ms / 5 + 1);
     tier_poke_in(tp, ms);
@@ -133,7 +133,7 @@ static void round_begin(struct timer *timer, struct shard *s)
     tier_checkpoint_consider(t);
     MAP_FOREACH(it, struct tier_part, tp, &t->parts) tier_poke(tp);
     tier_feed_sync_all(t->feed);
-    timer_set_ms(s, timer, conf_i64(&t->b->conf, CONF_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS));
+    timer_set_ms(s, timer, conf_ms(&t->b->conf, CONF_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS));
 }
 
 void tiering_open(struct broker *b)

@@ -66,9 +66,9 @@ int oauth_source_find(const struct setting_source *s, const struct jaas *j, enum
         return ERR_INVALID_CONFIG;
     } else if (!url && jaas_option(j, UNSECURED "StringClaim_sub")) *out = OAUTH_UNSECURED;
     else if (!url)
-        return refuse(why, "OAUTHBEARER has no source of tokens: set " ENDPOINT ", or for AWS "
-                           "sasl.login.callback.handler.class="
-                           "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler");
+        return refuse(why, OAUTH_NO_SOURCE ": set " ENDPOINT ", or for AWS "
+                                           "sasl.login.callback.handler.class="
+                                           "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler");
     else if (strncmp(url, "file:", 5) == 0) *out = OAUTH_FILE;
     else if (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
         return refuse(why, ENDPOINT " must start with file:, http:// or https://");

@@ -13,6 +13,7 @@ enum oauth_source {
     OAUTH_SERVER,    /* it is an identity provider's token endpoint */
     OAUTH_UNSECURED, /* an unsigned token, made from the options of sasl.jaas.config */
 };
+#define OAUTH_NO_SOURCE "OAUTHBEARER has no source of tokens"
 /* Finds the source that the settings name, without I/O. Returns ERR_INVALID_CONFIG with why if they are
  * incomplete, or name a Java class that moldau does not know. */
 int oauth_source_find(const struct setting_source *s, const struct jaas *j, enum oauth_source *out,

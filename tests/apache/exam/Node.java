@@ -26,6 +26,7 @@ class Node {
     volatile Process process;
     Path log;
     MetadataImage image = MetadataImage.EMPTY;
+    final int metricsPort = unusedPort();
     long bytesSeen;
 
     Node(SharedServer shared) {
@@ -41,12 +42,44 @@ class Node {
         return value.toString();
     }
 
+    /** These defaults of Apache Kafka take effect in moldau only when they are written out. */
+    static void stateDefaults(Properties p) {
+        String test = Main.current.folder.toString();
+        if (test.matches(".*(GroupHeartbeatRequest|ConsumerProtocolMigration)Test.*"))
+            for (String kind : List.of("consumer", "share")) p.putIfAbsent("group." + kind + ".assignment.interval.ms", "1000");
+        if (test.contains("SaslOAuthBearerSsl"))
+            p.putIfAbsent("listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class",
+                "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler");
+    }
+
+    /** The fixtures give a controller its directory id in a Java object, and may format the directory with another. */
+    void storeDirectoryId() throws IOException {
+        var given = shared.metaPropsEnsemble().logDirProps().get(config.metadataLogDir());
+        Path file = Path.of(config.metadataLogDir(), "meta.properties");
+        if (given != null && given.directoryId().isPresent() && config.getBoolean("controller.quorum.auto.join.enable"))
+            Files.writeString(
+                file, Files.readString(file).replaceAll("directory.id=.*", "directory.id=" + given.directoryId().get()));
+    }
+
+    /** Returns -1 while the node does not serve its metrics. */
+    long metric(String name) {
+        try (var in = URI.create("http://127.0.0.1:" + metricsPort + "/metrics?partitions=false").toURL().openStream()) {
+            String page = new String(in.readAllBytes());
+            int at = page.indexOf("\n" + name + " ");
+            return at < 0 ? -1 : Long.parseLong(page.substring(at + name.length() + 2, page.indexOf('\n', at + 1)));
+        } catch (IOException e) {
+            return -1;
+        }
+    }
+
     Properties settings() throws Exception {
         Properties p = new Properties();
         config.originals().forEach((k, v) -> {
             if (v != null) p.put(k, text(v));
         });
         if (!p.containsKey("log.dir")) p.putIfAbsent("log.dirs", config.metadataLogDir()); // never the default folder
+        p.put("moldau.metrics.listener", "127.0.0.1:" + metricsPort);
+        stateDefaults(p);
         String controllers = p.getProperty("controller.listener.names");
         List<String> bound = new ArrayList<>(), advertised = new ArrayList<>();
         for (String listener : p.getProperty("listeners").split("\\s*,\\s*")) {
@@ -117,6 +150,7 @@ class Node {
                 try (var out = Files.newOutputStream(file)) {
                     settings().store(out, null);
                 }
+                storeDirectoryId();
                 log = owner.folder.resolve(config.nodeId() + "-" + owner.starts.incrementAndGet() + ".log");
                 var builder = new ProcessBuilder(Main.SERVER, "server", file.toString(), "--kafka-log-lines");
                 String jaas = System.getProperty("java.security.auth.login.config");
@@ -189,16 +223,18 @@ class Node {
         return whole;
     }
 
-    /** What Kafka's own code makes of this node's metadata log. */
+    /** Kafka's own reading of this node's metadata log, as far as the node has applied it. */
     synchronized MetadataImage image() throws Exception {
         List<File> segments = files(new File(config.metadataLogDir(), "__cluster_metadata-0"), ".log");
         long bytes = segments.stream().mapToLong(f -> f.length() + f.lastModified()).sum(), last = image.offset();
         if (bytes == bytesSeen) return image;
+        long applied = alive() ? metric("kafka_server_brokermetadatametrics_last_applied_record_offset") : Long.MAX_VALUE;
         bytesSeen = bytes;
         MetadataDelta delta = new MetadataDelta.Builder().setImage(image).build();
         for (File segment : segments)
             for (RecordBatch batch : batches(segment)) {
-                if (batch.lastOffset() <= last) continue;
+                if (batch.lastOffset() > applied) bytesSeen = 0;
+                if (batch.lastOffset() <= last || batch.lastOffset() > applied) continue;
                 last = batch.lastOffset();
                 if (!batch.isControlBatch())
                     for (var r : batch) {
@@ -207,7 +243,6 @@ class Node {
                         if (!message.getClass().getName().endsWith("TransactionRecord")) delta.replay(message);
                     }
             }
-        Thread.sleep(60); // a record is in the file a moment before the node acts on it
         return image = delta.apply(new MetadataProvenance(last, 0, 0, true));
     }
 }

@@ -2,6 +2,7 @@ package exam;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import com.yammer.metrics.core.*;
 import java.io.File;
 import java.lang.reflect.*;
 import java.util.*;
@@ -13,6 +14,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.network.ListenerName;
+import org.apache.kafka.common.security.authenticator.CredentialCache;
 import org.apache.kafka.common.security.scram.internals.ScramMechanism;
 import org.apache.kafka.common.security.token.delegation.internals.DelegationTokenCache;
 import org.apache.kafka.controller.ResultOrError;
@@ -20,6 +22,7 @@ import org.apache.kafka.metadata.*;
 import org.apache.kafka.security.CredentialProvider;
 import org.apache.kafka.server.authorizer.*;
 import org.apache.kafka.server.common.KRaftVersion;
+import org.apache.kafka.server.metrics.KafkaYammerMetrics;
 import org.apache.kafka.storage.internals.log.*;
 import org.mockito.*;
 
@@ -54,6 +57,7 @@ public class Views {
         switch (name) {
             case "startup" -> {
                 n.start(server instanceof BrokerServer);
+                registerUncleanElections();
                 if (server instanceof ControllerServer c) c.socketServerFirstBoundPortFuture().complete(n.firstPort());
             }
             case "shutdown" -> {
@@ -68,6 +72,7 @@ public class Views {
     }
 
     static Object answer(Node n, String parent, String name, Object[] a, Class<?> type) throws Throwable {
+        if (name.equals("loader") && !n.alive()) return null;
         switch (name) {
             case "socketServer", "dataPlaneRequestProcessor", "replicaManager", "logManager", "groupCoordinator", "transactionCoordinator",
                  "controller", "raftManager", "raftLog", "replicatedLog", "loader", "lifecycleManager", "client":
@@ -119,12 +124,7 @@ public class Views {
                 n.image().delegationTokens().tokens().forEach((id, token) -> cache.addToken(id, token.tokenInformation()));
                 return m.invoke(cache, args);
             });
-            case "credentialProvider": {
-                Thread.sleep(500); // the caller keeps what it gets
-                var users = new CredentialProvider(ScramMechanism.mechanismNames(), null);
-                n.image().scram().mechanisms().forEach((mechanism, all) -> all.forEach((user, data) -> users.updateCredential(mechanism, user, data.toCredential())));
-                return users;
-            }
+            case "credentialProvider": return credentials(n);
             case "liveLogDirs": return n.config.logDirs().stream().map(File::new).filter(d -> new File(d, "cleaner-offset-checkpoint").exists()).toList();
             case "getLog", "localLog", "localLogOrException": return as(type, a.length > 1 && (boolean) a[1] ? null : log(n, (TopicPartition) a[0]));
             case "onlinePartition", "getPartitionOrException": return as(type, partition(n, (TopicPartition) a[0]));
@@ -132,6 +132,30 @@ public class Views {
                 if (calledFrom("kafka.server.\\w+Server.<init>")) return null;
                 throw internals(n, parent + name);
         }
+    }
+
+    /** The tests keep a mechanism's cache, and poll it. */
+    static CredentialProvider credentials(Node n) throws Exception {
+        var provider = new CredentialProvider(List.of(), null);
+        var field = CredentialProvider.class.getField("credentialCache");
+        field.setAccessible(true);
+        field.set(provider, view(CredentialCache.class, (cache, mechanism) -> view(CredentialCache.Cache.class, (m, args) -> {
+            var users = new CredentialProvider(ScramMechanism.mechanismNames(), null);
+            n.image().scram().mechanisms().forEach((each, all) -> all.forEach((user, data) -> users.updateCredential(each, user, data.toCredential())));
+            return m.invoke(cache.invoke(users.credentialCache, mechanism), args);
+        })));
+        return provider;
+    }
+
+    static void registerUncleanElections() throws Exception {
+        var add = MetricsRegistry.class.getDeclaredMethod("getOrAdd", MetricName.class, Metric.class);
+        add.setAccessible(true);
+        add.invoke(KafkaYammerMetrics.defaultRegistry(), new MetricName("kafka.controller", "ControllerStats", "UncleanLeaderElectionsPerSec"),
+            view(Meter.class, (m, args) -> m.getName().equals("count") ? uncleanElections() : null));
+    }
+
+    static long uncleanElections() {
+        return Main.current.nodes.stream().mapToLong(n -> n.metric("kafka_controller_controllerstats_uncleanleaderelections_total")).max().orElseThrow();
     }
 
     static PartitionRegistration state(Node n, TopicPartition tp) throws Exception {

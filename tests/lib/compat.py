@@ -1,4 +1,4 @@
-"""Writes docs/COMPATIBILITY.md from what a running broker advertises and what the client matrix saw."""
+"""Writes docs/COMPATIBILITY.md, from its section on APIs on, from what a running broker advertises and what the client matrix saw."""
 import glob
 import os
 import re
@@ -32,25 +32,6 @@ def kafka():
             adv = re.search(r"advertise (\d+)", m[3])
             out[int(m[1])] = (m[2], (int(adv[1]) if adv else int(lo), hi), "broker" in m[3].split())
     return out
-
-
-# Only what tests/promises/promises.test checks.
-PROMISES = """## Earlier versions
-
-The released versions are the commits de569a4, 0819c90, e71b1e4 and 9570470. `./test promises` checks that this version keeps two promises to their users:
-
-- **Stored data opens, and nothing in it is lost.** This holds for the log directory of a broker of any release, also after `kill -9`: records,
-  committed offsets, settings, from 0819c90 on transactions, ACLs, SCRAM users and quotas, and from e71b1e4 on share groups, streams groups and the
-  IDs and versions in `_schemas`. It also holds for what is kept elsewhere: from 0819c90 on the folders of `moldau up` and `moldau up --msk`, the
-  history and alarms of `moldau lag` and the once-file of `moldau listen`, and from e71b1e4 on the console's history and downloaded records.
-  From 9570470 on, backups, archives, running mirrors with their logins and ACLs, tiered topics with their stores, and the services of
-  `moldau up --services` also continue where they stopped.
-- **Programs and scripts keep working.** Every command, option, broker setting, environment variable, HTTP route and metric from 0819c90 on is
-  still there, and so is every function, constant and field of `moldau/listen.h`. From e71b1e4 on this includes the abbreviations of options,
-  `moldau/broker.h`, and the APIs of the fixtures for Python, Node.js, JUnit and Go.
-
-Opening the data with an older version again is not tested.
-"""
 
 
 # Features beyond the common ones, each with a pattern for the steps that test it.
@@ -95,7 +76,7 @@ def write(port, matrix):
     have, want = advertised(port), kafka()
     with Broker(moldau_metrics_clients_enable="true", moldau_metrics_listener="127.0.0.1:%d" % free_port()) as b:
         optional = advertised(b.port)
-    out = ["# Compatibility", "", "Use this page to check whether an upgrade, an API version or a client is supported. `./test clients` generates it; do not edit it.", "", *PROMISES.split("\n"), "## APIs", "",
+    out = ["## APIs", "",
            "The table compares moldau's API versions with Apache Kafka's. The broker offers the APIs marked \"if enabled\" only with",
            "`moldau.metrics.clients.enable=true` ([TOOLS](TOOLS.md#client-metrics)).", "",
            "| Key | API | moldau | Apache Kafka 4.4.0 |", "|---|---|---|---|"]
@@ -107,7 +88,8 @@ def write(port, matrix):
         out.append("| %d | %s | %s | %d-%d |" % (key, name, mine, lo, hi))
     out += ["", "## Clients", "", "The test suite uses each of these clients to create and delete a topic, produce, consume in a group and commit offsets.", "",
             "| Client | Compression | Also tested |", "|---|---|---|", *client_rows(matrix), "", *older_kafka_lines()]
-    text = "\n".join(out)
     path = ROOT + "/docs/COMPATIBILITY.md"
-    if not os.path.exists(path) or open(path).read() != text:
+    before = open(path).read()
+    text = before[:before.index("## APIs")] + "\n".join(out)
+    if before != text:
         open(path, "w").write(text)

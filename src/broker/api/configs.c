@@ -120,6 +120,7 @@ static void describe_unknown(struct describing *x, struct slice resource)
         for (int32_t k = 0; k < described_n; k++) described |= slice_eq(x->o->configs[k].name, c->v[i].name);
         if (described) continue;
         const char *name = arena_strndup(&x->arena, (const char *)c->v[i].name.p, c->v[i].name.n);
+        if (strlen(name) < c->v[i].name.n) continue;
         describe_entry(x, &(struct conf_entry){.name = name,
                                                .source = source,
                                                .sensitive = true,

@@ -505,7 +505,7 @@ TEST(local_retention_is_at_most_the_total)
     o[2].value = slice_cstr("1001");
     CHECK_INT(conf_topic_check(&f.c, o, NELEMS(o), &f.errors), ERR_INVALID_CONFIG);
     CHECK_STR(strbuf_cstr(&f.errors), "Invalid value 1001 for configuration local.retention.ms: Value must "
-                                      "not be more than retention.ms, which is 1000");
+                                      "not be more than retention.ms property value: 1000");
     o[2].value = slice_cstr("-1");
     CHECK_INT(conf_topic_check(&f.c, o, NELEMS(o), &f.errors), ERR_INVALID_CONFIG);
     o[1].value = slice_cstr("-1");

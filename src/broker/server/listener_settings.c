@@ -32,6 +32,44 @@ const char *listener_client_auth(const struct conf *c, const char *listener)
     return exempt ? "none" : conf_listener_str(c, listener, NULL, CONF_SSL_CLIENT_AUTH);
 }
 
+bool listener_enables(const struct conf *c, const char *listener, const char *mechanism)
+{
+    const char *p = conf_listener_str(c, listener, NULL, CONF_SASL_ENABLED_MECHANISMS);
+    for (; p && *(p += strspn(p, ", ")); p += strcspn(p, ", "))
+        if (sasl_mechanism_find(slice_of(p, strcspn(p, ", "))) == sasl_mechanism_find(slice_cstr(mechanism)))
+            return true;
+    return false;
+}
+
+static bool token_setting_given(const struct conf *c, const char *listener, enum conf_id id)
+{
+    const char *text = conf_listener_str(c, listener, "OAUTHBEARER", id);
+    return text && *text;
+}
+
+bool listener_skips_tokens(const struct conf *c, const char *listener)
+{
+    return listener_enables(c, listener, "OAUTHBEARER") &&
+           strchr(conf_listener_str(c, listener, NULL, CONF_SASL_ENABLED_MECHANISMS), ',') &&
+           !conf_has(c, CONF_MOLDAU_IAM_CREDENTIALS_FILE) &&
+           !token_setting_given(c, listener, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL) &&
+           !token_setting_given(c, listener, CONF_SASL_SERVER_CALLBACK_HANDLER_CLASS) &&
+           strcmp(conf_str(c, CONF_SASL_MECHANISM_INTER_BROKER_PROTOCOL), "OAUTHBEARER") != 0 &&
+           strcmp(conf_str(c, CONF_SASL_MECHANISM_CONTROLLER_PROTOCOL), "OAUTHBEARER") != 0;
+}
+
+void listener_advise_tokens(struct strbuf *out, const char *listener)
+{
+    strbuf_printf(out,
+                  "listener %s: OAUTHBEARER has no credentials to check: set moldau.iam.credentials.file or "
+                  "sasl.oauthbearer.jwks.endpoint.url. To let anyone log in with an unsigned token, as "
+                  "Apache Kafka does, set ",
+                  listener);
+    listener_setting_name(out, listener, "OAUTHBEARER", CONF_SASL_SERVER_CALLBACK_HANDLER_CLASS);
+    strbuf_add_cstr(out, "=org.apache.kafka.common.security.oauthbearer.internals.unsecured."
+                         "OAuthBearerUnsecuredValidatorCallbackHandler");
+}
+
 static void listener_take_logins(struct conf *c, const char *listener, const struct jaas_file *f,
                                  struct strbuf *warnings)
 {
@@ -76,6 +114,12 @@ void listeners_warn(const struct conf *c, struct strbuf *warnings)
     for (size_t i = 0; i < c->listeners_n; i++) {
         const char *name = c->listeners[i].name,
                    *written = conf_listener_str(c, name, NULL, CONF_SSL_CLIENT_AUTH);
+        enum conf_security security = c->listeners[i].security;
+        if ((security == CONF_SASL_PLAINTEXT || security == CONF_SASL_SSL) &&
+            listener_skips_tokens(c, name)) {
+            listener_advise_tokens(warnings, name);
+            strbuf_add_char(warnings, '\n');
+        }
         if (strcmp(written, listener_client_auth(c, name)) == 0) continue;
         strbuf_printf(warnings,
                       "ssl.client.auth=%s does not apply to the SASL_SSL listener %s, whose clients need no "

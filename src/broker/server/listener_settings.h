@@ -15,5 +15,12 @@ const char *listener_client_auth(const struct conf *c, const char *listener);
 void listeners_take_jaas_file(struct conf *c, struct strbuf *warnings);
 /* Appends a line for each setting that does less than it seems to. */
 void listeners_warn(const struct conf *c, struct strbuf *warnings);
+/* Whether the listener's sasl.enabled.mechanisms has this one. */
+bool listener_enables(const struct conf *c, const char *listener, const char *mechanism);
+/* Whether OAUTHBEARER is enabled with nothing to check tokens against, but the listener is of use without it.
+ * It then runs and refuses every token. */
+bool listener_skips_tokens(const struct conf *c, const char *listener);
+/* Appends the ways to make OAUTHBEARER work. */
+void listener_advise_tokens(struct strbuf *out, const char *listener);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/logline.h"
 #include "controller/stored.h"
 #include "auth/oauth.h"
+#include "server/listener_settings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -111,6 +112,26 @@ void peers_check_scram(struct os *os, const struct conf *c, struct strbuf *probl
                       "sasl.mechanism.controller.protocol=%s cannot form a quorum: SCRAM users are in the "
                       "metadata, which needs a quorum first. Use PLAIN or certificates between controllers\n",
                       p.mechanism);
+}
+
+static void mechanism_check(const struct conf *c, bool controller, struct strbuf *problems)
+{
+    struct peer p;
+    if (!peer_init(&p, c, controller) || p.security == CONF_PLAINTEXT || p.security == CONF_SSL ||
+        listener_enables(c, p.listener, p.mechanism))
+        return;
+    const char *enabled = conf_listener_str(c, p.listener, NULL, CONF_SASL_ENABLED_MECHANISMS);
+    bool keep = enabled && *enabled && strcmp(enabled, conf_def(CONF_SASL_ENABLED_MECHANISMS)->def) != 0;
+    strbuf_printf(problems, "listener %s does not accept %s, so the nodes cannot log in to each other: set ",
+                  p.listener, p.mechanism);
+    listener_setting_name(problems, p.listener, NULL, CONF_SASL_ENABLED_MECHANISMS);
+    strbuf_printf(problems, "=%s%s%s\n", p.mechanism, keep ? "," : "", keep ? enabled : "");
+}
+
+void peers_check_mechanisms(const struct conf *c, struct strbuf *problems)
+{
+    if (c->is_broker) mechanism_check(c, false, problems);
+    if (c->is_controller) mechanism_check(c, true, problems);
 }
 
 void peers_update(const struct conf *c, struct client_security *brokers, struct client_security *controllers)

@@ -64,6 +64,7 @@ static uint64_t stamp_logins(struct os *os, const struct conf *c, const char *li
                              const struct sasl_rules *r)
 {
     const char *texts[] = {
+        conf_listener_str(c, listener, NULL, CONF_SASL_ENABLED_MECHANISMS),
         conf_listener_str(c, listener, "PLAIN", CONF_SASL_JAAS_CONFIG),
         conf_listener_str(c, listener, "GSSAPI", CONF_SASL_JAAS_CONFIG),
         conf_listener_str(c, listener, "GSSAPI", CONF_SASL_KERBEROS_SERVICE_NAME),

@@ -60,11 +60,13 @@ static int aws_keys(struct os *os, const struct conf *c, const char *l, struct s
 {
     const char *path = conf_str(c, CONF_MOLDAU_IAM_CREDENTIALS_FILE),
                *cluster = conf_str(c, CONF_MOLDAU_IAM_CLUSTER_ARN);
-    if (!path && r->tokens && !r->enabled[SASL_AWS_MSK_IAM]) return 0;
+    if (!path && !r->enabled[SASL_AWS_MSK_IAM] && (r->tokens || listener_skips_tokens(c, l))) return 0;
     if (!path) {
-        strbuf_printf(why, "listener %s: %s has no credentials to check: set moldau.iam.credentials.file%s",
-                      l, r->enabled[SASL_AWS_MSK_IAM] ? "AWS_MSK_IAM" : "OAUTHBEARER",
-                      r->enabled[SASL_AWS_MSK_IAM] ? "" : " or sasl.oauthbearer.jwks.endpoint.url");
+        if (!r->enabled[SASL_AWS_MSK_IAM]) listener_advise_tokens(why, l);
+        else
+            strbuf_printf(
+                why, "listener %s: AWS_MSK_IAM has no credentials to check: set moldau.iam.credentials.file",
+                l);
         return ERR_INVALID_CONFIG;
     }
     r->cluster_arn = cluster && *cluster ? xstrdup(cluster) : NULL;

@@ -329,6 +329,7 @@ static int options_check(const struct options *o, struct conf *c)
     }
     conf_report_init(&r, c);
     listeners_warn(c, &unknown);
+    peers_check_mechanisms(c, conf_alone(c) ? &unknown : &r.unsupported);
     peers_check_scram(NULL, c, c->voters_n ? &r.unsupported : &unknown);
     if (access_check(c, &why) || tokens_check(c, &why) || settings_try_security(NULL, c, &why) ||
         tiers_check(NULL, c, &why))

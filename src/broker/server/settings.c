@@ -7,6 +7,7 @@
 #include "server/listener_settings.h"
 #include "server/peers.h"
 #include "server/secure.h"
+#include "server/token_keys.h"
 
 #include <stdio.h>
 
@@ -105,6 +106,7 @@ static int security_try(struct os *os, const struct conf *c, enum peers_refusal 
         struct net_listener l = {.name = c->listeners[i].name};
         struct sasl_rules *rules = NULL;
         rc = secure_open(os, c, c->listeners[i].security, &l, &rules, why);
+        if (rc == 0) rc = token_keys_check(os, c, &l, rules, why);
         tls_context_put(l.tls);
         name_rules_free(l.names);
         sasl_rules_put(rules);
@@ -136,6 +138,7 @@ void settings_for_start(struct os *os, const struct conf *c, struct conf *out)
     }
     strbuf_reset(&why);
     listeners_warn(out, &why);
+    peers_check_mechanisms(out, &why);
     peers_check_scram(os, out, &why);
     for (const char *p = strbuf_cstr(&why); *p; p += strcspn(p, "\n") + 1)
         logline(LOG_WARN, "config", "%.*s", (int)strcspn(p, "\n"), p);

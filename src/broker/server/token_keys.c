@@ -178,8 +178,8 @@ static int trust(struct token_keys *k, const struct conf *c, struct strbuf *why)
     jaas_fini(&j);
     return rc ? rc : http_load(why);
 }
-int token_keys_open(struct os *os, const struct conf *c, const struct net_listener *l,
-                    const struct sasl_rules *r, struct token_keys **out, struct strbuf *why)
+static int keys_open(struct os *os, const struct conf *c, const struct net_listener *l,
+                     const struct sasl_rules *r, bool fetch, struct token_keys **out, struct strbuf *why)
 {
     if (!r || !r->tokens || r->tokens->unsecured) return 0;
     const char *url = setting(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL);
@@ -206,7 +206,7 @@ int token_keys_open(struct os *os, const struct conf *c, const struct net_listen
     k->backoff_ms = max_i64(number(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS), 1);
     k->backoff_ms_max = number(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS);
     int rc = http ? trust(k, c, why) : 0;
-    if (rc) return rc;
+    if (rc || (http && !fetch)) return rc;
     read_keys(k);
     k->now = k->fresh;
     k->fresh = NULL;
@@ -219,6 +219,19 @@ int token_keys_open(struct os *os, const struct conf *c, const struct net_listen
     k->failures = k->rc != 0;
     strbuf_reset(&k->why);
     return 0;
+}
+int token_keys_open(struct os *os, const struct conf *c, const struct net_listener *l,
+                    const struct sasl_rules *r, struct token_keys **out, struct strbuf *why)
+{
+    return keys_open(os, c, l, r, true, out, why);
+}
+int token_keys_check(struct os *os, const struct conf *c, const struct net_listener *l,
+                     const struct sasl_rules *r, struct strbuf *why)
+{
+    struct token_keys *k = NULL;
+    int rc = keys_open(os, c, l, r, false, &k, why);
+    token_keys_free(k);
+    return rc;
 }
 struct jwks *token_keys_now(const struct token_keys *k)
 {

@@ -19,6 +19,9 @@ struct token_keys;
  * server that does not answer is asked again, and until then nobody logs in with a token. */
 int token_keys_open(struct os *os, const struct conf *c, const struct net_listener *l,
                     const struct sasl_rules *r, struct token_keys **out, struct strbuf *why) MUST_USE;
+/* Fails where token_keys_open would, but asks no server. Blocks. */
+int token_keys_check(struct os *os, const struct conf *c, const struct net_listener *l,
+                     const struct sasl_rules *r, struct strbuf *why) MUST_USE;
 /* Held for the caller; NULL if there are none. k may be NULL here and below. */
 struct jwks *token_keys_now(const struct token_keys *k);
 /* On shard 0: from now on they are kept fresh on every shard. */

@@ -21,12 +21,15 @@ struct login {
 };
 
 /* Returns what stands for the file in the settings. */
-static const char *attach(struct login *l, const char *path)
+static const char *attach(struct login *l, const char *name, const char *path)
 {
     struct kp_alter_mirror_request *q = l->request;
     struct strbuf bytes = {0};
     if (q->files_n == MIRROR_FILES_MAX) cli_die("%s names more than %d files.", l->path, MIRROR_FILES_MAX);
-    if (os_read_file(NULL, path, FILE_BYTES_MAX, &bytes))
+    if (strcmp(name, "ssl.ca.location") == 0 && client_authorities_read(NULL, path, &bytes)) {
+        if (!bytes.n) cli_die("%s: %s has no certificates; run `openssl rehash` on it.", l->path, path);
+        if (bytes.n > FILE_BYTES_MAX) cli_die("%s: %s has too many certificates.", l->path, path);
+    } else if (os_read_file(NULL, path, FILE_BYTES_MAX, &bytes))
         cli_die("%s: cannot read %s: %s", l->path, path, os_why());
     q->files[q->files_n].contents = arena_slice_dup(l->arena, strbuf_slice(&bytes));
     strbuf_fini(&bytes);
@@ -82,7 +85,8 @@ static const char *jaas_for_brokers(struct login *l, const char *text, bool aws)
     for (int i = 0; i < j.options_n; i++) {
         const struct jaas_option *o = &j.options[i];
         if (strcmp(o->name, "awsProfileName") == 0) continue;
-        option_add(&out, o->name, mirror_names_file(slice_cstr(o->name)) ? attach(l, o->value) : o->value);
+        option_add(&out, o->name,
+                   mirror_names_file(slice_cstr(o->name)) ? attach(l, o->name, o->value) : o->value);
     }
     if (aws && !jaas_option(&j, "awsRoleAccessKeyId"))
         aws_keys_add(l, jaas_option(&j, "awsProfileName"), &out);
@@ -163,7 +167,7 @@ void mirror_login_read(struct arena *a, const char *path, const char *source,
             continue;
         }
         if (strcmp(name, "sasl.jaas.config") == 0) value = jaas_for_brokers(&l, value, aws);
-        else if (mirror_names_file(slice_cstr(name))) value = attach(&l, value);
+        else if (mirror_names_file(slice_cstr(name))) value = attach(&l, name, value);
         if (strlen(value) > KP_STRING_BYTES_MAX)
             cli_die("%s: %s is too long; put it into a file.", path, name);
         q->settings[q->settings_n++] = (struct kp_alter_mirror_request_setting){

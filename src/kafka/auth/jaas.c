@@ -7,6 +7,19 @@ static bool blank(uint8_t c)
 {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
+/* Not before a value, which may begin with slashes. */
+static void comments_skip(struct slice *in)
+{
+    for (;;) {
+        while (in->n && blank(*in->p)) in->p++, in->n--;
+        if (in->n < 2 || in->p[0] != '/' || (in->p[1] != '/' && in->p[1] != '*')) return;
+        const char *close = in->p[1] == '*' ? "*/" : "\n";
+        const uint8_t *end = memmem(in->p + 2, in->n - 2, close, strlen(close));
+        if (!end) return;
+        size_t n = (size_t)(end - in->p) + strlen(close);
+        in->p += n, in->n -= n;
+    }
+}
 /* The next word, without quotes; an '=' or ';' is one of its own. False: the text ends, or a quote is open.
  */
 static bool word(struct slice *in, struct strbuf *out, bool *quoted)
@@ -46,6 +59,7 @@ int jaas_read(struct slice in, struct jaas *j, struct strbuf *why)
     *j = (struct jaas){0};
     strbuf_init(&w);
     strbuf_init(&value);
+    comments_skip(&in);
     if (!word(&in, &w, &quoted)) what = "it is empty";
     else {
         j->module = xstrdup(strbuf_cstr(&w));
@@ -55,6 +69,7 @@ int jaas_read(struct slice in, struct jaas *j, struct strbuf *why)
             what = "the module name must be followed by `required`";
     }
     while (!what && !ended) {
+        comments_skip(&in);
         if (!word(&in, &w, &quoted)) what = "it must end with a semicolon, and all quotes must be closed";
         else if (!quoted && strcmp(strbuf_cstr(&w), ";") == 0) ended = true;
         else if (!word(&in, &value, &quoted) || quoted || strcmp(strbuf_cstr(&value), "=") != 0 ||

@@ -183,7 +183,7 @@ static int pem_read(struct os *os, const char *path, struct strbuf *out, struct 
 struct authorities {
     struct os *os;
     const char *dir;
-    struct strbuf pem;
+    struct strbuf *pem;
 };
 
 /* As OpenSSL does, this takes the files that are named by a hash, and passes over those that it cannot read.
@@ -195,10 +195,15 @@ static int authority_add(void *arg, const char *name, bool is_dir)
     bool hashed = !is_dir && strspn(name, "0123456789abcdef") == 8 && name[8] == '.' && name[9] != 'r';
     strbuf_printf(&path, "%s/%s", x->dir, name);
     if (hashed && os_read_file(x->os, path.s, PEM_BYTES_MAX, &pem) == 0)
-        strbuf_printf(&x->pem, "%s\n", strbuf_cstr(&pem));
+        strbuf_printf(x->pem, "%s\n", strbuf_cstr(&pem));
     strbuf_fini(&path);
     strbuf_fini(&pem);
     return 0;
+}
+
+bool client_authorities_read(struct os *os, const char *dir, struct strbuf *pem)
+{
+    return os_list_dir(os, dir, authority_add, &(struct authorities){os, dir, pem}) == 0;
 }
 
 static int tls_load(struct os *os, struct credentials *c, struct strbuf *why)
@@ -213,10 +218,11 @@ static int tls_load(struct os *os, struct credentials *c, struct strbuf *why)
     const char *store = value(x, "ssl.truststore.location"),
                *trusted = value(x, "ssl.truststore.certificates"),
                *identification = value(x, "ssl.endpoint.identification.algorithm");
-    struct authorities listed = {.os = os, .dir = value(x, "ssl.ca.location")};
-    if (!store && !trusted && listed.dir && *listed.dir && !same(listed.dir, "probe")) {
-        store = listed.dir;
-        if (os_list_dir(os, listed.dir, authority_add, &listed) == 0) trusted = listed.pem.s;
+    const char *location = value(x, "ssl.ca.location");
+    struct strbuf listed = {0};
+    if (!store && !trusted && location && *location && !same(location, "probe")) {
+        store = location;
+        if (client_authorities_read(os, location, &listed)) trusted = listed.s;
     }
     const struct tls_conf t = {
         .keystore = value(x, "ssl.keystore.location"),
@@ -236,7 +242,7 @@ static int tls_load(struct os *os, struct credentials *c, struct strbuf *why)
     if (key.n) explicit_bzero(key.s, key.n);
     strbuf_fini(&key);
     strbuf_fini(&chain);
-    strbuf_fini(&listed.pem);
+    strbuf_fini(&listed);
     return rc;
 }
 

@@ -33,6 +33,10 @@ int client_security_load(struct os *os, settings_cb *get, const void *arg, struc
 int client_security_probe(const struct client_security *s, struct os *os, struct strbuf *why) MUST_USE;
 void client_security_free(struct client_security *s);
 
+/* Appends the certificates in a directory that `openssl rehash` has prepared. Returns false if dir cannot be
+ * listed. Blocks. */
+bool client_authorities_read(struct os *os, const char *dir, struct strbuf *pem);
+
 /* Has later connections use these settings; any thread, and it does not block. Settings that cannot be used,
  * or that have another security.protocol, are logged and ignored. s may be NULL. */
 void client_security_update(struct client_security *s, settings_cb *get, const void *arg);

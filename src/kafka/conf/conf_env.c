@@ -1,4 +1,5 @@
 #include "conf/conf_env.h"
+#include "base/props.h"
 #include "conf/conf.h"
 
 #include <ctype.h>
@@ -82,6 +83,41 @@ static void env_add_escaped(struct strbuf *out, const char *p)
     }
 }
 
+/* The other images paste a value into a properties file, so their users write that format's escapes. Here a
+ * backslash stands for itself, as in a password, unless that makes no sense: at the end of a line, in PEM
+ * text, or outside the quotes of a JAAS login. */
+static bool env_has_escapes(const char *name, const char *value)
+{
+    if (!strchr(value, '\\')) return false;
+    if (strstr(value, "\\\n") || strstr(value, "\\\r\n") || strstr(value, "-----BEGIN ")) return true;
+    if (!strstr(name, "sasl.jaas.config")) return false;
+    char quote = 0;
+    for (const char *p = value; p[0] && p[1]; p++) {
+        if (*p == '\\' && !quote && (p[1] == ' ' || p[1] == '"')) return true;
+        if (*p == '\\') p++;
+        else if (*p == quote) quote = 0;
+        else if (!quote && (*p == '"' || *p == '\'')) quote = *p;
+    }
+    return false;
+}
+
+/* Returns false, and adds nothing, unless the text is the value of a single property. */
+static bool env_add_property_value(struct strbuf *out, const char *text)
+{
+    struct strbuf line = {0}, value = {0};
+    struct props p;
+    strbuf_printf(&line, "name=%s", text);
+    props_init(&p, strbuf_slice(&line));
+    bool single = props_next(&p) == 1;
+    env_add_escaped(&value, strbuf_cstr(&p.value));
+    single = single && props_next(&p) == 0;
+    if (single) strbuf_add_slice(out, strbuf_slice(&value));
+    props_fini(&p);
+    strbuf_fini(&line);
+    strbuf_fini(&value);
+    return single;
+}
+
 static void env_add(const char *entry, const char *prefix, struct strbuf *out, struct strbuf *warnings)
 {
     const char *eq = strchr(entry, '=');
@@ -94,7 +130,12 @@ static void env_add(const char *entry, const char *prefix, struct strbuf *out, s
     if (!unknown.n) {
         env_add_escaped(out, strbuf_cstr(&name));
         strbuf_add_char(out, '=');
-        env_add_escaped(out, eq + 1);
+        if (!env_has_escapes(strbuf_cstr(&name), eq + 1) || !env_add_property_value(out, eq + 1)) {
+            env_add_escaped(out, eq + 1);
+            if (strstr(eq, "\\\\"))
+                strbuf_printf(warnings, "%s keeps both backslashes of \\\\; Apache Kafka's image keeps one\n",
+                              variable.s);
+        }
         strbuf_add_char(out, '\n');
     } else if (!env_is_foreign(variable.s)) env_warn(variable.s, prefix, strbuf_slice(&name), warnings);
     strbuf_fini(&variable);

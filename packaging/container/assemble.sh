@@ -42,6 +42,9 @@ files=("$system"/usr/lib/*/lib{ssl.so.3,curl.so.4,gssapi_krb5.so.2,jansson.so.4,
 needed=$(libraries "${files[@]}" opt/kafka/libexec/* | sort -u)
 mapfile -t -O ${#files[@]} files <<<"$needed"
 for file in "${files[@]}"; do install -D "$file" ".${file#"$system"}"; done
+install -t usr/bin "$here"/{nc,cub}
+# As in Confluent's image, whose health checks use /dev/tcp.
+ln -s bash usr/bin/sh
 for name in $(busybox --list); do [ -e "bin/$name" ] || ln -s busybox "bin/$name"; done
 install -D -m 644 {,.}/etc/ssl/certs/ca-certificates.crt
 install -d usr/lib/ssl var/lib/dpkg
@@ -58,9 +61,11 @@ cp -RL --parents /usr/share/common-licenses /etc/os-release /etc/debian_version 
 printf '%s\n' root:x:0:0::/:/bin/bash appuser:x:1000:0::/home/appuser:/bin/bash >etc/passwd
 echo root:x:0: >etc/group
 
-install -t etc/confluent/docker "$here"/{run,configure,launch,bash-config,bitnami}
-for name in run configure launch bash-config; do ln -s /etc/confluent/docker/$name etc/kafka/docker; done
-ln -s /etc/confluent/docker/run opt/bitnami/scripts/kafka/run.sh
+install -t etc/confluent/docker "$here"/{run,configure,configureDefaults,ensure,launch,bash-config,bitnami,storage,setup,entrypoint}
+for name in run configure configureDefaults launch bash-config; do ln -s /etc/confluent/docker/$name etc/kafka/docker; done
+for path in {.,opt/bitnami/scripts/kafka}/run.sh; do ln -s /etc/confluent/docker/run "$path"; done
+for path in {__cacert_,,opt/bitnami/scripts/kafka/}entrypoint.sh; do ln -s /etc/confluent/docker/entrypoint "$path"; done
+ln -s /etc/confluent/docker/configure opt/bitnami/scripts/kafka/setup.sh
 ln -s /opt/kafka opt/bitnami/kafka
 # Confluent's commands have no .sh.
 for script in opt/kafka/bin/*; do ln -s "/$script" "usr/bin/$(basename "$script" .sh)"; done

@@ -7,6 +7,10 @@ if [ $# = 0 ]; then
     echo "USAGE: $0 classname [opts]" >&2
     exit 1
 fi
+if [ "$1" = kafka.docker.KafkaDockerWrapper ] && [ -x /etc/confluent/docker/setup ]; then # in moldau's image
+    shift
+    exec /etc/confluent/docker/setup "$@"
+fi
 if [ -z "${CLASSPATH-}" ] && ! ls "$base"/libs/*.jar >/dev/null 2>&1; then
     echo "moldau does not include Apache Kafka's jars; fetch them with: mvn -q -f '$base/libs'" >&2
     exit 1

@@ -12,6 +12,9 @@
 #include <stdlib.h>
 
 #define REPLICA_DEBUG (-2) /* may ask a follower */
+#define REPLICA_CLIENT (-1)
+#define CATCH_UP_LOOKS 50
+#define CATCH_UP_LOOK_MS 20
 #define LOOK_AGAIN_MS 500
 #define WAIT_MS_MAX 3600000
 
@@ -30,6 +33,7 @@ struct lo_part {
     struct log_warm warm;
     struct part_watch watch; /* while the remote store is searched */
     struct timer timer;
+    int looks; /* at a high watermark that lags */
     struct lo *lo;
     struct uuid topic_id;
     const struct kp_list_offsets_request_partition *in;
@@ -129,6 +133,20 @@ static void await_download(struct lo_part *x, struct part *p, struct shard *s)
     (void)!part_watch(p, &x->watch);
 }
 
+/* KIP-207: until a new leader's followers have fetched, its high watermark may be below the old leader's. */
+static bool may_go_back(const struct part *p, const struct lo_part *x)
+{
+    int64_t t = x->in->timestamp;
+    if (x->lo->in.replica_id != REPLICA_CLIENT || !p->isr || p->high_watermark >= p->isr->epoch_start)
+        return false;
+    return t == TIME_LATEST || (x->out->offset < 0 && (t >= 0 || t == TIME_MAX));
+}
+
+static void look_again(struct timer *t, struct shard *s)
+{
+    visit(&CONTAINER_OF(t, struct lo_part, timer)->msg, s);
+}
+
 static void visit(struct os_msg *m, void *owner)
 {
     struct shard *s = owner;
@@ -153,6 +171,15 @@ static void visit(struct os_msg *m, void *owner)
         return;
     }
     if (rc == PART_PENDING) rc = ERR_REQUEST_TIMED_OUT;
+    if (rc == 0 && may_go_back(p, x)) {
+        if (x->looks++ < CATCH_UP_LOOKS) {
+            x->timer.fire = look_again;
+            timer_set_ms(s, &x->timer, CATCH_UP_LOOK_MS);
+            return;
+        }
+        rc = x->lo->r->version >= 5 ? ERR_OFFSET_NOT_AVAILABLE : ERR_LEADER_NOT_AVAILABLE;
+        x->out->leader_epoch = -1;
+    }
     if (rc) {
         x->out->offset = x->out->timestamp = -1;
         x->out->error_code = err_kafka(rc);

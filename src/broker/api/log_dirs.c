@@ -88,7 +88,8 @@ static void dirs_done(struct spread *s)
     for (int i = 0; i < b->node->dirs_n; i++) {
         struct kp_describe_log_dirs_response_result *o = &out.results[i];
         kp_describe_log_dirs_response_result_init(o);
-        o->log_dir = slice_cstr(b->node->dirs[i].path);
+        o->log_dir =
+            slice_cstr(b->node->dirs[i].absolute ? b->node->dirs[i].absolute : b->node->dirs[i].path);
         o->is_cordoned = image_metadata_version(&b->image) >= MV_CORDON && cordons_have(b, i);
         if (os_disk_usage(b->shard->os, b->node->dirs[i].path, &o->total_bytes, &o->usable_bytes))
             o->total_bytes = o->usable_bytes = -1;

@@ -621,7 +621,8 @@ void grp_on_offset_delete(struct grp_ctx *c)
             struct grp_offset *o = grp_offset_find(c->s, g, q->topics[t].name, partition);
             r->topics[t].partitions[p].partition_index = partition;
             r->topics[t].partitions[p].error_code = subscribed ? KERR_GROUP_SUBSCRIBED_TO_TOPIC : KERR_NONE;
-            if (o && !subscribed) tombstone(c, o);
+            /* An earlier tombstone may still be uncommitted, so the response waits for one of its own. */
+            if (o && !subscribed) grp_record_offset_tombstone(c, o);
         }
     }
     grp_write_end(c, w, r);

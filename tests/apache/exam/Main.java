@@ -13,15 +13,16 @@ import org.junit.platform.launcher.core.*;
 
 /** Runs each class that standard input names, writes CLASS/results.tsv, and prints "done". */
 public class Main {
-    static final String SERVER = System.getProperty("server");
-    static volatile Case current;
+    public static final String SERVER = System.getProperty("server");
+    public static volatile Case current;
+    static volatile Case whole; // of the class
 
-    static class Case {
-        final Path folder;
+    public static class Case {
+        public final Path folder;
         final long began = System.currentTimeMillis();
-        final List<Node> nodes = new CopyOnWriteArrayList<>();
-        final Set<String> notes = new ConcurrentSkipListSet<>();
-        final AtomicInteger starts = new AtomicInteger(), keys = new AtomicInteger();
+        public final List<AutoCloseable> nodes = new CopyOnWriteArrayList<>();
+        public final Set<String> notes = new ConcurrentSkipListSet<>();
+        public final AtomicInteger starts = new AtomicInteger(), keys = new AtomicInteger();
 
         Case(Path folder) {
             this.folder = folder;
@@ -31,7 +32,7 @@ public class Main {
             if (notes.stream().anyMatch(note -> note.startsWith("CRASH"))) return "CRASH";
             if (result.getStatus() == TestExecutionResult.Status.FAILED) return "FAIL";
             if (result.getStatus() == TestExecutionResult.Status.ABORTED) return "SKIP";
-            boolean served = starts.get() > 0 || !Views.nodes.isEmpty() || SERVER.equals("kafka");
+            boolean served = starts.get() > 0 || whole.starts.get() > 0 || SERVER.equals("kafka");
             return served ? "PASS" : "NOBROKER";
         }
 
@@ -48,10 +49,7 @@ public class Main {
         }
 
         void end() throws Exception {
-            for (Node n : nodes) {
-                n.stop(false);
-                Views.nodes.remove(n.shared);
-            }
+            for (AutoCloseable node : nodes) node.close();
         }
     }
 
@@ -89,7 +87,7 @@ public class Main {
                           .filters(chosen)
                           .configurationParameter("junit.jupiter.extensions.autodetection.enabled", "true")
                           .configurationParameter("junit.jupiter.execution.timeout.default", "120s");
-        Case whole = current = new Case(folder.resolve("0"));
+        whole = current = new Case(folder.resolve("0"));
         try (var output = new PrintStream(folder.resolve("output").toFile());
              var results = new PrintStream(folder.resolve("results.tsv").toFile())) {
             System.setOut(output);
@@ -98,6 +96,7 @@ public class Main {
                 .execute(request.build(), new Recorder(folder, results, new AtomicInteger()));
         }
         whole.end();
+        if (whole.notes.stream().anyMatch(note -> note.startsWith("CRASH"))) throw new IllegalStateException(name + whole.notes);
     }
 
     public static void main(String[] args) {

@@ -32,7 +32,10 @@ class Node {
     Node(SharedServer shared) {
         this.shared = shared;
         config = shared.brokerConfig();
-        owner.nodes.add(this);
+        owner.nodes.add(() -> {
+            stop(false);
+            Views.nodes.remove(shared);
+        });
     }
 
     static String text(Object value) {
@@ -56,7 +59,7 @@ class Node {
     void storeDirectoryId() throws IOException {
         var given = shared.metaPropsEnsemble().logDirProps().get(config.metadataLogDir());
         Path file = Path.of(config.metadataLogDir(), "meta.properties");
-        if (given != null && given.directoryId().isPresent() && config.getBoolean("controller.quorum.auto.join.enable"))
+        if (given != null && given.directoryId().isPresent() && config.originals().containsKey("controller.quorum.auto.join.enable"))
             Files.writeString(
                 file, Files.readString(file).replaceAll("directory.id=.*", "directory.id=" + given.directoryId().get()));
     }
@@ -169,6 +172,11 @@ class Node {
                     return false;
                 }
             });
+    }
+
+    Stream<String> logDirs() {
+        var given = config.originals();
+        return Stream.of(text(given.getOrDefault("log.dirs", given.get("log.dir"))).split(","));
     }
 
     int firstPort() {

@@ -40,7 +40,7 @@ public class Patch implements Opcodes {
                     m.instructions.insertBefore(c, new VarInsnNode(ALOAD, 0));
                     m.instructions.set(c,
                         new MethodInsnNode(
-                            INVOKESTATIC, "exam/Patch", "keys", "(L" + c.owner + ";Ljava/lang/Object;)Ljava/util/Map;"));
+                            INVOKESTATIC, "exam/Patch", "keys", "(Ljava/lang/Object;Ljava/lang/Object;)Ljava/util/Map;"));
                 }
         });
         edit(both, "org/apache/kafka/test/TestSslUtils", "generateKeyPair", m -> {
@@ -66,11 +66,12 @@ public class Patch implements Opcodes {
         return v.isProduction() ? v : MetadataVersion.latestProduction();
     }
 
-    public static Map<String, Object> keys(org.apache.kafka.common.test.SslManager maker, Object builder) throws Exception {
+    public static Map<?, ?> keys(Object maker, Object builder) throws Exception {
         for (String role : List.of("broker", "controller")) {
             var protocol = builder.getClass().getDeclaredField(role + "SecurityProtocol");
             protocol.setAccessible(true);
-            if (protocol.get(builder).toString().contains("SSL")) return maker.createSslConfig();
+            if (protocol.get(builder).toString().contains("SSL"))
+                return (Map<?, ?>) maker.getClass().getMethod("createSslConfig").invoke(maker);
         }
         return new HashMap<>();
     }

@@ -125,7 +125,7 @@ public class Views {
                 return m.invoke(cache, args);
             });
             case "credentialProvider": return credentials(n);
-            case "liveLogDirs": return n.config.logDirs().stream().map(File::new).filter(d -> new File(d, "cleaner-offset-checkpoint").exists()).toList();
+            case "liveLogDirs": return n.logDirs().map(File::new).filter(d -> new File(d, "cleaner-offset-checkpoint").exists()).toList();
             case "getLog", "localLog", "localLogOrException": return as(type, a.length > 1 && (boolean) a[1] ? null : log(n, (TopicPartition) a[0]));
             case "onlinePartition", "getPartitionOrException": return as(type, partition(n, (TopicPartition) a[0]));
             default:
@@ -155,7 +155,7 @@ public class Views {
     }
 
     static long uncleanElections() {
-        return Main.current.nodes.stream().mapToLong(n -> n.metric("kafka_controller_controllerstats_uncleanleaderelections_total")).max().orElseThrow();
+        return nodes.values().stream().mapToLong(n -> n.metric("kafka_controller_controllerstats_uncleanleaderelections_total")).max().orElseThrow();
     }
 
     static PartitionRegistration state(Node n, TopicPartition tp) throws Exception {
@@ -190,7 +190,7 @@ public class Views {
     }
 
     static UnifiedLog log(Node n, TopicPartition tp) {
-        File folder = n.config.logDirs().stream().map(d -> new File(d, tp.toString()).getAbsoluteFile()).filter(File::exists).findAny().orElse(null);
+        File folder = n.logDirs().map(d -> new File(d, tp.toString()).getAbsoluteFile()).filter(File::exists).findAny().orElse(null);
         return folder == null ? null : view(UnifiedLog.class, (m, a) -> switch (m.getName()) {
             case "dir" -> folder;
             case "parentDir" -> folder.getParent();

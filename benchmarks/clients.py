@@ -4,12 +4,12 @@
 import itertools
 import os
 import resource
-import subprocess
 from collections.abc import Callable
 from typing import Any
 
 import rounds
 from broker import ROOT
+from messaging import java_clients
 from warm import warm_up
 
 CASE_NAMES = ["records", "messaging", "fanout", "connections"]
@@ -82,12 +82,9 @@ def highest_rate(p99_ms: Callable[[int], float]) -> int:
 
 def messaging_figures(s: Any, seconds: int) -> dict[str, float]:
     """On a small machine the clients alone can exceed the latency limit, so a fixed rate is reported as well."""
-    command = [ROOT + "/tests/peer/kafka-peer", "class", "-Xmx1g", ROOT + "/benchmarks/Messaging.java", f"127.0.0.1:{s.port}", "t", str(seconds)]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, "LOG_LEVEL": "ERROR"}) as java:
+    with java_clients(s.port, 100, "linger.ms=1", "compression.type=lz4", f"buffer.memory={128 << 20}") as load:
         def p99_ms(rate: int) -> float:
-            assert java.stdin and java.stdout
-            print(rate, file=java.stdin, flush=True)
-            return float(next(line for line in java.stdout if line.startswith("p99 ")).split()[1])
+            return load(rate, seconds)
         warm_up(lambda: 1 / p99_ms(FIXED_RATE))  # the clients need it, too
         cpu = s.cpu_seconds()
         return {f"{FIXED_RATE:,} records a second: p99 (ms)": p99_ms(FIXED_RATE),

@@ -4,8 +4,9 @@ import statistics
 from collections.abc import Callable, Iterable, Mapping
 
 Figures = Mapping[str, float | None]  # by system
-SYSTEMS = ("floor", "moldau", "kafka")
+SYSTEMS = ("floor", "moldau", "kafka", "other")  # other: the commit of --against
 tables: dict[str, dict[str, list[Figures]]] = {}  # title, label, round
+printed: dict[str, dict[str, list[Figures]]] = {}
 
 
 def table(title: str, rows: Iterable[tuple[str, Figures]]) -> None:
@@ -44,6 +45,7 @@ def print_tables() -> None:
         print("\n" + title)
         for line in lines:
             print("   ".join(text.ljust(width) for text, width in zip(line, widths, strict=True)).rstrip(), flush=True)
+    printed.update(tables)
     tables.clear()
 
 

@@ -160,6 +160,17 @@ static void check_batch(const struct peer *n, int p, struct replica *r, const ui
                    (long long)t->next - 1, t->epoch, t->crc == s.crc ? "" : " with other records");
 }
 
+/* Readers may get the same bytes from the shard's cache. This look does not count as a read. */
+static void check_cached(const struct peer *n, const struct log_seg *s, const uint8_t *batch, int64_t pos)
+{
+    uint8_t head[BATCH_HEAD_BYTES];
+    struct log_cached recent = s->recent;
+    if (log_cache_read(&s->files->cache, &recent, head, pos, sizeof head) &&
+        memcmp(head, batch, sizeof head) != 0)
+        world_fail("node %d has cached a batch that is not at position %lld of segment %lld", n->id,
+                   (long long)pos, (long long)s->base_offset);
+}
+
 /* Compares what has come below `limit` since the last look. */
 static void check_records(const struct peer *n, struct part *part, struct replica *r, int64_t limit)
 {
@@ -180,6 +191,7 @@ static void check_records(const struct peer *n, struct part *part, struct replic
         struct slice left = slice_of(bytes, (size_t)max_i64(got, 0));
         while (left.n && !world.failed && batch_head_parse(left, &h) == 0 && (int64_t)left.n >= h.bytes) {
             check_batch(n, p, r, left.p, &h);
+            check_cached(n, range.seg, left.p, range.pos + (left.p - bytes));
             if (log_epoch_of(part->log, h.last_offset) != h.leader_epoch)
                 world_fail("partition %d: node %d takes offset %lld for epoch %d, but it is of epoch %d", p,
                            n->id, (long long)h.last_offset, log_epoch_of(part->log, h.last_offset),

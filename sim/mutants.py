@@ -71,6 +71,13 @@ CLUSTER_MUTANTS = [
     ("recovery-reuses-epochs", "src/broker/ctl/recovery.c", "p->leader_epoch + RECOVERY_EPOCH_LEAP", "p->leader_epoch", 40, "--recover"),
     ("leader-counts-alone", "src/broker/repl/isr.c", "if (r->in_sync || r->asked || joins) to", "if (joins && !r->in_sync) to", 40),
     ("gone-before-it-is-told", "src/broker/repl/isr.c", "if (r->in_sync || r->asked || joins) to", "if ((s->asking ? r->asked : r->in_sync) || joins) to", 400),
+    ("cache-outlives-truncation", "src/broker/part/replicas.c", """    if (rc == 0 && (rc = log_cut(l, offset)) != 0) return interrupted(p, offset, false, rc);
+    if (rc == 0) rc = reopen(p, offset);
+""", """    uint64_t newest = log_active_segment(l)->recent.newest;
+    if (rc == 0 && (rc = log_cut(l, offset)) != 0) return interrupted(p, offset, false, rc);
+    if (rc == 0) rc = reopen(p, offset);
+    log_active_segment(p->log)->recent.newest = newest;
+""", 80),
     ("logs-not-compared", "src/broker/api/fetch_read.c", "if (epoch < x->want->last_epoch || end < x->want->offset) {", "if (false) {", 40),
     ("votes-for-everybody", "src/broker/raft/role.c", "if (r->election.voted.id >= 0) return raft_key_fits(&r->election.voted, &q->from);", "", 400),
     ("claimed-after-a-cut", "src/broker/part/replicas.c", "    return p->cut_offset >= 0;\n", "    return false;\n", 400),

@@ -194,7 +194,9 @@ static void copy_small_ranges(struct fetch_shard *fs, struct shard *s)
     for (int i = 0; i < fs->parts_n && total; i++) {
         struct fetch_part *x = &fs->parts[i];
         if (!range_is_small(x, total)) continue;
-        if (os_pread_cached(s->os, x->range.seg->fd, to, (size_t)x->range.bytes, x->range.pos) != x->range.bytes)
+        if (!log_read_recent(x->range.seg, to, x->range.pos, x->range.bytes) &&
+            os_pread_cached(s->os, x->range.seg->fd, to, (size_t)x->range.bytes, x->range.pos) !=
+                x->range.bytes)
             continue;
         log_seg_put(x->range.seg);
         x->range.seg = NULL;

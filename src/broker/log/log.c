@@ -116,6 +116,8 @@ int log_flush(struct log *l)
     if (open) rc = os_pwritev(l->os, s->fd, l->iov, l->iov_n, s->size - l->pending_bytes);
     if (err_passes(rc) && take_back(l, open)) rc = ERR_IO;
     if (rc) return fault(l, rc);
+    log_cache_add(&l->files->cache, &s->recent, l->iov, l->iov_n, s->size - l->pending_bytes,
+                  l->pending_bytes);
     l->iov_n = 0;
     l->pending_bytes = 0;
     l->flushed_offset = l->end_offset;

@@ -9,6 +9,7 @@
 #define MOLDAU_LOG_H
 
 #include "kp/batch_head.h"
+#include "log/cache.h"
 #include "os/os.h"
 
 struct log_cfg {
@@ -32,6 +33,7 @@ struct log_files {
      */
     void (*dropped)(void *arg, char *path_take, int64_t delay_ms);
     void *dropped_arg;
+    struct log_cache cache;
 };
 void log_files_init(struct log_files *f, int open_max);
 /* Half of them may be held by those who can do with less; the rest stays free for appends and syncs. */
@@ -57,6 +59,7 @@ struct log_seg {
     struct log *log;             /* not to be used when doomed */
     struct os *os;
     struct log_files *files;
+    struct log_cached recent; /* its writes in files->cache */
     bool doomed; /* deleted: freed when refs drop to 0 */
     bool cached; /* a piece of a remote segment, in a file without a name (part/remote.h) */
 };
@@ -255,6 +258,11 @@ struct log_warm {
     void (*again)(struct log_warm *w, void *owner);
 };
 void log_warm(struct log *l, struct log_warm *w);
+/* Copies bytes that were written lately from memory. Returns false if the file has to be read. */
+static inline bool log_read_recent(struct log_seg *s, void *to, int64_t pos, int64_t bytes)
+{
+    return log_cache_read(&s->files->cache, &s->recent, to, pos, bytes);
+}
 /* Reads as os_pread does, under the rule of nowait. Suffix: which of the segment's files fd is. */
 ssize_t log_pread(struct log_seg *s, const char *suffix, int fd, void *p, size_t n, int64_t pos) MUST_USE;
 

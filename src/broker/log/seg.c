@@ -87,6 +87,7 @@ void log_seg_free(struct log_seg *s)
 int log_seg_truncate(struct log_seg *s, int64_t size)
 {
     struct os *os = s->log->os;
+    s->recent = (struct log_cached){0};
     int rc = os_ftruncate(os, s->fd, size);
     if (rc || (rc = os_fdatasync(os, s->fd)) == 0) return rc;
     /* The page cache now passes for written, also what stays of this segment, and the next sync would

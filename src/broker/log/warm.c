@@ -8,6 +8,7 @@
 ssize_t log_pread(struct log_seg *s, const char *suffix, int fd, void *p, size_t n, int64_t pos)
 {
     struct log *l = s->log;
+    if (fd == s->fd && log_read_recent(s, p, pos, (int64_t)n)) return (ssize_t)n;
     if (!l->nowait) return os_pread(l->os, fd, p, n, pos);
     size_t got = 0;
     /* A short answer is the end of the file or of what is cached; the next look tells which. */

@@ -49,6 +49,7 @@ struct round {
         struct part *p;
         struct log_seg *seg;
         int64_t from, to, target;
+        size_t unread_at; /* where in the frame the pool has to put its bytes; 0: they are there */
     } v[ROUND_PARTS_MAX];
 };
 
@@ -220,17 +221,27 @@ void part_stop_journal(struct part *p)
     if (c && c->state == ON) off(c, "a partition failed");
 }
 
+/* Runs on the shard, which has most of the bytes in memory. */
+static void round_compose(struct round *r)
+{
+    journal_begin(&r->frame, r->c->run, r->c->sequence);
+    for (struct round_part *x = r->v; x < r->v + r->n; x++) {
+        uint8_t *room = journal_add(&r->frame, x->p->topic_id, x->p->index, (size_t)(x->to - x->from));
+        if (!log_read_recent(x->seg, room, x->from, x->to - x->from))
+            x->unread_at = (size_t)(room - r->frame.p);
+    }
+}
+
 static void round_run(struct os_job *j)
 {
     struct round *r = CONTAINER_OF(j, struct round, job);
     struct commit *c = r->c;
     struct os *os = c->home->shard->os;
-    journal_begin(&r->frame, c->run, c->sequence);
     for (int i = 0; i < r->n && r->rc == 0; i++) {
         struct round_part *x = &r->v[i];
         size_t n = (size_t)(x->to - x->from);
-        uint8_t *room = journal_add(&r->frame, x->p->topic_id, x->p->index, n);
-        ssize_t got = os_pread(os, x->seg->fd, room, n, x->from);
+        if (!x->unread_at) continue;
+        ssize_t got = os_pread(os, x->seg->fd, r->frame.p + x->unread_at, n, x->from);
         if (got != (ssize_t)n) r->rc = got < 0 ? (int)got : ERR_IO;
     }
     if (r->rc == 0) {
@@ -320,7 +331,7 @@ static void start_round(struct commit *c)
         log_seg_get(s);
         part_pin(p);
         p->committing = true;
-        r->v[r->n++] = (struct round_part){p, s, p->durable_pos, s->size, log_flushed_offset(p->log)};
+        r->v[r->n++] = (struct round_part){p, s, p->durable_pos, s->size, log_flushed_offset(p->log), 0};
         bytes += n;
     }
     if (c->state != ON) give_up_round(r);
@@ -328,6 +339,7 @@ static void start_round(struct commit *c)
     r->pos = c->half * c->half_bytes + c->at;
     c->at += (int64_t)journal_frame_bytes((size_t)r->n, bytes);
     c->sequence++;
+    round_compose(r);
     c->busy = true;
     r->job.run = round_run;
     r->job.durability = true;

@@ -45,6 +45,15 @@ static void segment_dropped(void *arg, char *path_take, int64_t delay_ms)
     trash_add(arg, path_take, false, delay_ms);
 }
 
+#define CACHE_BYTES ((size_t)256 << 10) /* little enough to stay in the processor's cache */
+#define CACHE_TRIM_MS 2000
+
+static void cache_trim_fire(struct timer *t, struct shard *s)
+{
+    if (!log_cache_trim(&CONTAINER_OF(t, struct parts, cache_trim)->files.cache))
+        timer_set_ms(s, t, CACHE_TRIM_MS);
+}
+
 void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t producer_expire_ms,
                 int files_max)
 {
@@ -53,6 +62,8 @@ void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t 
     log_files_init(&ps->files, files_max);
     ps->files.dropped = segment_dropped;
     ps->files.dropped_arg = &ps->trash;
+    ps->files.cache.bytes = CACHE_BYTES;
+    ps->cache_trim.fire = cache_trim_fire;
     map_init(&ps->map);
     list_init(&ps->dirty);
     parts_init_syncs(ps);
@@ -471,6 +482,8 @@ void parts_end_of_turn(struct parts *ps)
     struct list *l;
     while ((l = list_pop_front(&ps->dirty)) != NULL) part_flush(LIST_ENTRY(l, struct part, in_dirty));
     parts_commit(ps);
+    if (ps->files.cache.ring && !timer_armed(&ps->cache_trim))
+        timer_set_ms(ps->shard, &ps->cache_trim, CACHE_TRIM_MS);
 }
 
 /* The invariants of this file's head, and those of commit.c and sync.c, between turns. */
@@ -657,5 +670,7 @@ void parts_fini(struct parts *ps)
     free(ps->roots);
     if (ps->unpack) kp_unpack_free(ps->unpack);
     free(ps->scan);
+    timer_cancel(ps->shard, &ps->cache_trim);
+    log_cache_fini(&ps->files.cache);
     trash_fini(&ps->trash);
 }

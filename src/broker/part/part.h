@@ -127,6 +127,7 @@ struct part {
 struct parts {
     struct shard *shard;
     struct log_files files;
+    struct timer cache_trim; /* armed while files.cache holds memory */
     struct trash trash;
     struct map map;
     struct list dirty;

@@ -1,24 +1,24 @@
 /* Fetch: reads from the partitions' shards, long poll, sessions (KIP-227).
  *
- *   READ on every shard concerned --enough----> answer
- *     ^                           \--not yet--> WATCH on every shard
- *     +-- a share of what lacks, time is up, or the connection is gone --+
+ *   READING: the shares that are outdated --enough---> answer
+ *     ^  ^                                \--not yet--> WAITING: all shares are armed
+ *     |  +-- one has read by itself, or the connection is gone --+
+ *     +----- a sweep <-- OVERDUE <-- time is up -----------------+
+ *
+ * A sweep reads every partition, changed or not. That notices what depends on time alone: a leader that is
+ * cut off, and a follower that is still there.
  *
  * Ranges that are not in the page cache are read once on the pool before the answer goes home, and so are the
  * index pages that lead to them.
  *
  * Invariants
- * 1. While a message of a fetch is on its way to a shard, the home shard does not touch what the message
- *    leads to.
- * 2. Before the answer is built no watch is linked and no notice of one is on its way: READ takes the watches
- *    back, and an answer waits for the notices (DRAINING). Those of other shards came before READ did, one of
- *    the home shard may lie in its own queue.
+ * 1. While a share is away, the home shard changes neither it nor the set (fetch_share.h).
+ * 2. The answer is built when all shares are at home.
  * 3. File ranges are referenced on the partition's shard and given back there after the reply has left. Small
  *    ones are copied there instead.
  * 4. Nothing of a fetch points into the request's frame, which is gone once it is decoded: a fetch may wait
  *    for long. */
 #include "api/fetch_int.h"
-#include "api/inject.h"
 #include "metrics/traffic.h"
 #include "api/led_by.h"
 #include "kp/fetch.h"
@@ -32,11 +32,16 @@
 #define REPLY_BYTES_MAX ((int64_t)INT32_MAX - 65536)
 #define REPLY_PART_BYTES 192 /* at most of what a reply says of a partition, but for records and names */
 
-static void read_all(struct fetch *f);
+#define SWEEP_NS 5000000000ll
+#define FOLLOWER_SWEEP_NS 50000000ll /* a leader underestimates by so much when it last heard of a follower  \
+                                      */
+
+static void read_all(struct fetch *f, const struct fetch_share *fresh);
 
 struct release {
     struct os_msg msg;
-    int n;
+    struct release *next;
+    int shard_id, n;
     struct log_seg *segs[];
 };
 static void on_release(struct os_msg *m, void *owner)
@@ -47,37 +52,38 @@ static void on_release(struct os_msg *m, void *owner)
     free(rel);
 }
 
+/* Takes the records out of a share. Their segments stay referenced until give_back. */
+static void share_clear(struct fetch *f, struct fetch_share *fs)
+{
+    struct release *rel = NULL;
+    if (fs->found.files_n) {
+        rel = xmalloc(sizeof *rel + (size_t)fs->found.files_n * sizeof rel->segs[0]);
+        *rel = (struct release){.msg.run = on_release, .next = f->releases, .shard_id = fs->shard_id};
+        f->releases = rel;
+    }
+    for (int i = 0; fs->found.bytes && i < fs->parts_n; i++) {
+        struct fetch_part *x = fs->parts[i];
+        if (x->range.seg) rel->segs[rel->n++] = x->range.seg;
+        x->range = (struct log_range){0};
+        aborted_txns_fini(&x->aborted);
+    }
+    free(fs->copies);
+    fs->copies = NULL;
+    fs->found = (struct fetch_found){0};
+}
+
 static void give_back(struct fetch *f)
 {
-    struct shard *home = f->r->net->shard;
-    for (int s = 0; s < home->n; s++) {
-        struct fetch_shard *fs = &f->shards[s];
-        if (!fs->found.files_n) continue;
-        struct release *rel = xcalloc(1, sizeof *rel + (size_t)fs->found.files_n * sizeof rel->segs[0]);
-        for (struct fetch_part *x = fs->parts; rel->n < fs->found.files_n; x++) {
-            if (!x->range.seg) continue;
-            rel->segs[rel->n++] = x->range.seg;
-            x->range = (struct log_range){0};
-        }
-        fs->found.files_n = 0;
-        rel->msg.run = on_release;
-        shard_send(home, s, &rel->msg);
+    while (f->releases) {
+        struct release *rel = f->releases;
+        f->releases = rel->next;
+        shard_send(f->r->net->shard, rel->shard_id, &rel->msg);
     }
 }
 
 static void fetch_free(struct req *r)
 {
-    struct fetch *f = r->cleanup_arg;
-    give_back(f);
-    buf_put(f->parts_memory);
-}
-
-static void free_copies(struct fetch *f)
-{
-    for (int s = 0; s < f->r->net->shard->n; s++) {
-        free(f->shards[s].copies);
-        f->shards[s].copies = NULL;
-    }
+    give_back(r->cleanup_arg);
 }
 
 static void tell_aborted(struct req *r, const struct fetch_part *x,
@@ -103,24 +109,67 @@ static void tell_part(struct fetch *f, struct fetch_want *w, int64_t bytes,
     o->last_stable_offset = x ? x->last_stable : -1;
     o->log_start_offset = x ? x->log_start : -1;
     o->diverging_epoch = x ? x->diverging : (struct kp_fetch_response_epoch_end_offset){-1, -1};
-    o->aborted_transactions_n = !x || (f->committed && x->err == 0) ? 0 : -1;
+    o->aborted_transactions_n = !x || (f->reader.committed && x->err == 0) ? 0 : -1;
     if (bytes && x->aborted.n) tell_aborted(f->r, x, o);
     o->preferred_read_replica = x && x->err == 0 ? x->nearer : -1;
     o->records.s = KP_EMPTY;
     if (bytes && x->copy) o->records.s = slice_of(x->copy, (size_t)bytes);
     else if (bytes) {
-        o->records.ext = &x->file;
+        struct req_file *file = arena_alloc(&f->r->arena, sizeof *file);
+        *file = (struct req_file){.fd = x->range.seg->fd, .pos = x->range.pos};
+        o->records.ext = file;
         o->records.ext_n = (uint32_t)bytes;
     }
 }
 
+/* Whether an incremental response has to name it even without records. */
+static bool has_news(const struct fetch_want *w)
+{
+    const struct fetch_part *x = w->part;
+    return !x || x->err || x->nearer >= 0 || x->diverging.epoch != -1 ||
+           x->high_watermark != w->told_high_watermark || x->log_start != w->told_log_start;
+}
+
+/* Also remembers what the client is told. */
 static bool belongs(struct fetch *f, struct fetch_want *w, int64_t bytes)
 {
     const struct fetch_part *x = w->part;
-    if (!f->session || (x && x->err == 0 && x->nearer >= 0)) return true;
-    return fetch_session_changed(f->session, w, x ? x->err : w->err, x ? x->high_watermark : -1,
-                                 x ? x->log_start : -1, bytes > 0, x && x->diverging.epoch != -1,
-                                 f->incremental);
+    if (!f->session_id || (x && x->err == 0 && x->nearer >= 0)) return true;
+    if (f->incremental && !bytes && !has_news(w)) return false;
+    w->told_high_watermark = x && !x->err ? x->high_watermark : -1;
+    w->told_log_start = x && !x->err ? x->log_start : -1;
+    /* When an answer has room for a few partitions only, the next one begins with those that waited. */
+    if (bytes && f->incremental) fetch_set_move_last(f->set, w);
+    return true;
+}
+
+static int want_compare(const void *a, const void *b)
+{
+    const struct fetch_want *const *x = a, *const *y = b;
+    return ((*x)->rank > (*y)->rank) - ((*x)->rank < (*y)->rank);
+}
+
+static bool has_errors(const struct fetch *f)
+{
+    return f->set->parts_n < fetch_set_size(f->set);
+}
+
+static void choose_wants(struct fetch *f)
+{
+    if (!f->incremental || has_errors(f)) {
+        f->wants = arena_alloc(&f->r->arena, (size_t)fetch_set_size(f->set) * sizeof *f->wants);
+        LIST_FOREACH(l, &f->set->order) f->wants[f->wants_n++] = LIST_ENTRY(l, struct fetch_want, in_order);
+        return;
+    }
+    size_t listed = 0;
+    for (int s = 0; s < f->shares_n; s++) listed += (size_t)f->shares[s]->parts_n;
+    f->wants = arena_alloc(&f->r->arena, listed * sizeof *f->wants);
+    for (int s = 0; s < f->shares_n; s++)
+        for (int i = 0; i < f->shares[s]->parts_n; i++) {
+            const struct fetch_part *x = f->shares[s]->parts[i];
+            if (x->range.bytes || has_news(x->want)) f->wants[f->wants_n++] = x->want;
+        }
+    if (f->wants_n > 1) qsort(f->wants, (size_t)f->wants_n, sizeof *f->wants, want_compare);
 }
 
 /* How much of what was read for w the answer has room for; called in their order, with what is left of
@@ -139,47 +188,55 @@ static void fetch_count(const struct fetch *f, const struct fetch_want *w, int64
 {
     const struct fetch_part *x = w->part;
     struct broker *b = req_broker(f->r);
-    int64_t *counts = traffic_of(b->traffic, &b->image, w->topic_id);
-    counts[TRAFFIC_FETCHES]++;
+    int64_t *counts = traffic_of(b->traffic, &b->image, w->topic->id);
     counts[TRAFFIC_FAILED_FETCHES] += traffic_is_failure(x->err);
-    if (f->replica >= 0) b->traffic->replication_bytes_out += bytes;
+    if (f->reader.replica >= 0) b->traffic->replication_bytes_out += bytes;
     else if (bytes) {
-        traffic_add(b->traffic, &b->image, w->topic_id, w->index,
+        traffic_add(b->traffic, &b->image, w->topic->id, w->index,
                     (struct partition_traffic){.bytes_out = bytes});
         activity_add(b->activity, f->client, 0, 0, bytes);
     }
     b->bytes_out += bytes;
 }
 
+static void fetch_count_topics(const struct fetch *f)
+{
+    struct broker *b = req_broker(f->r);
+    LIST_FOREACH(l, &f->set->topics)
+    {
+        const struct fetch_topic *t = LIST_ENTRY(l, struct fetch_topic, link);
+        if (t->parts_n) traffic_of(b->traffic, &b->image, t->id)[TRAFFIC_FETCHES] += t->parts_n;
+    }
+}
+
 static void fill(struct fetch *f, struct kp_fetch_response *out)
 {
     struct req *r = f->r;
     out->session_id = f->session_id;
-    /* Not cleared: an incremental response uses few of them. */
+    fetch_count_topics(f);
     out->responses = arena_alloc(&r->arena, (size_t)f->wants_n * sizeof *out->responses);
     struct kp_fetch_response_partition_data *pd = arena_alloc(&r->arena, (size_t)f->wants_n * sizeof *pd);
+    struct kp_fetch_response_fetchable_topic *t = NULL;
+    const struct fetch_topic *topic = NULL;
     int64_t left = f->max_bytes;
     bool first = true;
     for (int i = 0; i < f->wants_n; i++) {
-        struct fetch_want *w = &f->wants[i];
+        struct fetch_want *w = f->wants[i];
         int64_t bytes = share_of(w, &left, &first);
-        if (w->part) fetch_count(f, w, bytes);
+        if (w->part && (bytes || w->part->err)) fetch_count(f, w, bytes);
         if (!belongs(f, w, bytes)) continue;
-        struct kp_fetch_response_fetchable_topic *t =
-            out->responses_n ? &out->responses[out->responses_n - 1] : NULL;
-        bool same =
-            t && (r->version >= 13 ? uuid_eq(t->topic_id, w->topic_id) : slice_eq(t->topic, w->topic));
-        if (!same) {
+        if (w->topic != topic) {
+            topic = w->topic;
             t = &out->responses[out->responses_n++];
             *t = (struct kp_fetch_response_fetchable_topic){
-                .topic = w->topic, .topic_id = w->topic_id, .partitions = pd};
+                .topic = topic->name, .topic_id = w->topic->id, .partitions = pd};
         }
         t->partitions_n++;
         tell_part(f, w, bytes, pd);
         bool moved =
             pd->error_code == KERR_NOT_LEADER_OR_FOLLOWER || pd->error_code == KERR_FENCED_LEADER_EPOCH;
         if (moved && w->part && r->version >= LEADERS_TOLD)
-            PUT_LED_BY(r, image_topic_by_id(&req_broker(r)->image, w->topic_id), w->index, pd, out);
+            PUT_LED_BY(r, image_topic_by_id(&req_broker(r)->image, w->topic->id), w->index, pd, out);
         pd++;
     }
 }
@@ -189,9 +246,10 @@ static void tell(struct fetch *f, bool held)
 {
     struct req *r = f->r;
     struct kp_fetch_response out;
-    bool heard = !r->conn->closing, unmade = held && f->session && !f->incremental;
+    bool heard = !r->conn->closing, unmade = held && f->session_id && !f->incremental;
     kp_fetch_response_init(&out);
     if (heard && !held) fill(f, &out);
+    else f->set->sweep_ns = 0; /* what was read is still news */
     if (held && f->incremental) out.session_id = f->session_id;
     r->conn->fetched_ns = os_mono_ns(r->net->shard->os);
     r->cancel = NULL;
@@ -201,10 +259,9 @@ static void tell(struct fetch *f, bool held)
         req_begin(r);
         kp_fetch_response_write(&r->out, r->version, &out);
     }
-    free_copies(f);
+    for (int s = 0; s < f->shares_n; s++) share_clear(f, f->shares[s]);
     if (unmade) fetch_session_unmake(req_broker(r), f->session);
-    else if (f->session) fetch_session_done(req_broker(r), f->session);
-    for (int i = 0; f->committed && i < f->parts_n; i++) aborted_txns_fini(&f->parts[i].aborted);
+    else fetch_session_done(req_broker(r), f->session);
     req_reply(r);
 }
 
@@ -219,51 +276,46 @@ static void answer(struct fetch *f)
     struct req *r = f->r;
     int64_t left = f->max_bytes, bytes = 0;
     bool first = true;
-    for (int s = 0; s < r->net->shard->n; s++) VERIFY(!f->shards[s].notify_out);
+    for (int s = 0; s < f->shares_n; s++) ASSERT(!f->shares[s]->away);
+    choose_wants(f);
     timer_cancel(r->net->shard, &f->timer);
     if (!req_metered(r) || r->conn->closing) {
         tell(f, false);
         return;
     }
-    for (int i = 0; i < f->wants_n; i++) bytes += share_of(&f->wants[i], &left, &first);
+    for (int i = 0; i < f->wants_n; i++) bytes += share_of(f->wants[i], &left, &first);
     quotas_ask_fetch(&f->quota, r, bytes, weighed);
 }
 
 static void cancel(struct req *r)
 {
     struct fetch *f = r->cancel_arg;
-    if (f->state != WATCHING) return; /* it is on its way to an answer */
-    f->cancelled = true;
-    read_all(f);
+    if (f->state == WAITING) read_all(f, NULL); /* otherwise it is on its way to an answer */
 }
 
-static void wait_more(struct fetch *f)
+/* While no share has gained its part of the bytes that are lacking, all together have not enough. */
+static void wait_more(struct fetch *f, int64_t lacking)
 {
-    struct shard *home = f->r->net->shard;
-    f->state = WATCHING;
+    int64_t each = max_i64((lacking + f->shares_n - 1) / f->shares_n, 1);
+    bool quiet = true;
+    f->state = WAITING;
     f->r->cancel = cancel;
     f->r->cancel_arg = f;
-    timer_set(home, &f->timer, f->wake_ns);
-    for (int s = 0; s < home->n; s++) {
-        if (!f->shards[s].parts_n) continue;
-        f->shards[s].watch.run = fetch_on_watch;
-        shard_send(home, s, &f->shards[s].watch);
-    }
+    timer_set(f->r->net->shard, &f->timer, f->wake_ns);
+    f->away_n = f->shares_n;
+    for (int s = 0; s < f->shares_n; s++) quiet &= fetch_share_arm(f->shares[s], each);
+    if (!quiet) read_all(f, NULL);
 }
 
-static bool enough(struct fetch *f)
+static bool enough(struct fetch *f, int64_t total)
 {
-    int64_t total = 0;
     bool pending = false;
-    if (f->r->conn->closing || f->wants_n == 0) return true;
-    if (f->parts_n < f->wants_n) return true; /* there are errors to tell */
-    for (int s = 0; s < f->r->net->shard->n; s++) {
-        const struct fetch_found *found = &f->shards[s].found;
-        if (found->urgent) return true;
-        total += found->bytes;
-        pending |= found->pending;
+    if (f->r->conn->closing || f->set->parts_n == 0 || has_errors(f)) return true;
+    if (f->state == OVERDUE) return false;
+    for (int s = 0; s < f->shares_n; s++) {
+        if (f->shares[s]->found.urgent) return true;
+        pending |= f->shares[s]->found.pending;
     }
-    f->share = (f->min_bytes - total + f->parts_n - 1) / f->parts_n;
     int64_t now = os_mono_ns(f->r->net->shard->os);
     f->wake_ns = !pending ? f->deadline_ns
                  : total  ? min_i64(f->deadline_ns, f->remote_deadline_ns)
@@ -271,60 +323,74 @@ static bool enough(struct fetch *f)
     return now >= f->wake_ns || (total >= f->min_bytes && (total || !pending));
 }
 
+static void sweep(struct fetch *f)
+{
+    const struct broker *b = req_broker(f->r);
+    fetch_set_sweep(f->set);
+    f->set->sweep_ns =
+        os_mono_ns(b->shard->os) +
+        (f->reader.replica < 0 ? SWEEP_NS : min_i64(FOLLOWER_SWEEP_NS, b->parts.lag_max_ns / 16));
+}
+
 static void all_read(struct fetch *f)
 {
-    f->state = DRAINING;
-    for (int s = 0; s < f->r->net->shard->n; s++)
-        if (f->shards[s].notify_out) return; /* the last of them comes back here */
-    if (enough(f)) {
+    int64_t total = 0;
+    for (int s = 0; s < f->shares_n; s++) total += f->shares[s]->found.bytes;
+    if (enough(f, total)) {
         answer(f);
         return;
     }
     /* Not enough: hold no files while waiting. */
+    for (int s = 0; s < f->shares_n; s++) share_clear(f, f->shares[s]);
     give_back(f);
-    free_copies(f);
-    wait_more(f);
+    if (f->state == OVERDUE) {
+        sweep(f);
+        read_all(f, NULL);
+    } else wait_more(f, f->min_bytes - total);
 }
 
 static void on_read_done(struct os_msg *m, void *owner)
 {
     (void)owner;
-    struct fetch *f = CONTAINER_OF(m, struct fetch_shard, read)->fetch;
-    ASSERT(f->magic == FETCH_MAGIC);
-    if (--f->waiting == 0) all_read(f);
-}
-
-static void read_all(struct fetch *f)
-{
-    struct shard *home = f->r->net->shard;
-    f->state = READING;
-    f->waiting = 1;
-    for (int s = 0; s < home->n; s++) {
-        if (!f->shards[s].parts_n) continue;
-        f->waiting++;
-        f->shards[s].read.run = fetch_on_read;
-        f->shards[s].read.apart = false;
-        shard_send(home, s, &f->shards[s].read);
-    }
-    if (--f->waiting == 0) all_read(f);
-}
-
-static void on_fired(struct os_msg *m, void *owner)
-{
-    (void)owner;
-    struct fetch_shard *fs = CONTAINER_OF(m, struct fetch_shard, notify);
+    struct fetch_share *fs = CONTAINER_OF(m, struct fetch_share, read);
     struct fetch *f = fs->fetch;
-    ASSERT(f->magic == FETCH_MAGIC && fs->notify_out);
-    fs->notify_out = false;
-    if (f->state == WATCHING) read_all(f);
-    else if (f->state == DRAINING) all_read(f);
+    ASSERT(f->magic == FETCH_MAGIC && fs->away);
+    fs->away = false;
+    f->away_n--;
+    if (f->state == WAITING) read_all(f, fs);
+    else if (f->away_n == 0) all_read(f);
+}
+
+/* The shares that stay away have begun to read by themselves. */
+static void disarm_all(struct fetch *f)
+{
+    for (int s = 0; s < f->shares_n; s++)
+        if (f->shares[s]->away) f->away_n -= fetch_share_disarm(f->shares[s]);
+}
+
+/* fresh: a share that has just read, or NULL. */
+static void read_all(struct fetch *f, const struct fetch_share *fresh)
+{
+    f->state = READING;
+    disarm_all(f);
+    f->away_n++; /* until all are on their way */
+    for (int s = 0; s < f->shares_n && !f->r->conn->closing; s++) {
+        struct fetch_share *fs = f->shares[s];
+        if (fs == fresh || fs->away || !fetch_share_outdated(fs)) continue;
+        f->away_n++;
+        fetch_share_send(fs, f->r->net->shard);
+    }
+    if (--f->away_n == 0) all_read(f);
 }
 
 static void time_up(struct timer *t, struct shard *s)
 {
     (void)s;
     struct fetch *f = CONTAINER_OF(t, struct fetch, timer);
-    if (f->state == WATCHING) read_all(f);
+    if (f->state != WAITING) return;
+    f->state = OVERDUE;
+    disarm_all(f);
+    if (f->away_n == 0) all_read(f);
 }
 
 static void fail(struct req *r, int err)
@@ -361,80 +427,34 @@ static void fail_parts(struct req *r, const struct kp_fetch_request *in, int err
     API_REPLY(r, fetch, &out);
 }
 
-/* Memory for hundreds of partitions would be mapped and faulted in anew for each request. */
-static void fetch_alloc_parts(struct fetch *f, size_t n)
+static bool reader_eq(const struct fetch_reader *a, const struct fetch_reader *b)
 {
-    size_t bytes = n * sizeof *f->parts;
-    if (bytes < BUF_POOL_MIN / 2) {
-        f->parts = arena_alloc(&f->r->arena, bytes);
-        return;
-    }
-    f->parts_memory = buf_pool_new(&f->r->net->bufs, bytes);
-    f->parts = (void *)f->parts_memory->data;
+    return a->replica == b->replica && a->replica_epoch == b->replica_epoch && a->version == b->version &&
+           a->committed == b->committed && a->may_skip == b->may_skip;
 }
 
-/* Gives each shard its stretch of the parts, whose length has been counted. */
-static void deal_parts(struct fetch *f)
-{
-    const struct fetch_want **wants =
-        arena_alloc(&f->r->arena, (size_t)f->parts_n * sizeof(struct fetch_want *));
-    fetch_alloc_parts(f, (size_t)f->parts_n);
-    for (int s = 0, at = 0; at < f->parts_n; s++) {
-        struct fetch_shard *fs = &f->shards[s];
-        fs->fetch = f;
-        fs->parts = f->parts + at;
-        fs->wants = wants + at;
-        at += fs->parts_n;
-        f->shards_used += fs->parts_n > 0;
-    }
-    for (int i = 0; i < f->wants_n; i++) {
-        struct fetch_want *w = &f->wants[i];
-        if (w->err) continue;
-        struct fetch_shard *fs = &f->shards[w->shard];
-        w->part = &fs->parts[fs->at];
-        fs->wants[fs->at++] = w;
-    }
-}
-
-/* Which of the wants exist, and where. Their order is that of the answer. */
+/* Finds the partitions, and those of them that have to be read. */
 static void find_parts(struct fetch *f)
 {
-    struct req *r = f->r;
-    struct broker *b = req_broker(r);
-    f->shards = arena_zalloc(&r->arena, (size_t)b->shard->n, sizeof *f->shards);
-    const struct image_topic *asked = NULL; /* the last one, and what it said */
-    bool may = false;
-    for (int i = 0; i < f->wants_n; i++) {
-        struct fetch_want *w = &f->wants[i];
-        bool same =
-            asked && (r->version >= 13 ? uuid_eq(w->topic_id, asked->id) : slice_eq(w->topic, w[-1].topic));
-        const struct image_topic *t = same               ? asked
-                                      : r->version >= 13 ? image_topic_by_id(&b->image, w->topic_id)
-                                                         : image_topic(&b->image, w->topic);
-        w->part = NULL;
-        w->err = 0;
-        if (!t || t != asked)
-            may =
-                (!t && r->version >= 13) ||
-                (f->replica >= 0 ? api_authorize_cluster(r, ACL_CLUSTER_ACTION)
-                                 : api_authorize(r, ACL_READ, ACL_TOPIC, t ? slice_cstr(t->name) : w->topic));
-        asked = t;
-        if (may && f->replica >= 0) r->conn->awaited = true;
-        int injected =
-            r->intercept ? inject_partition_error(r, t ? slice_cstr(t->name) : w->topic, w->index) : 0;
-        if (injected) w->err = -1000 - injected;
-        else if (!may) w->err = ERR_TOPIC_AUTHORIZATION_FAILED;
-        else if (!t) w->err = r->version >= 13 ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
-        else if (w->index < 0 || w->index >= t->parts_n) w->err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
-        else {
-            w->topic_id = t->id;
-            w->shard = broker_part_shard(b, t->id, w->index);
-            f->shards[w->shard].parts_n++;
-            f->parts_n++;
-        }
-        f->room -= REPLY_PART_BYTES + (int64_t)w->topic.n;
+    struct fetch_set *set = f->set;
+    int64_t now = os_mono_ns(f->r->net->shard->os);
+    fetch_set_resolve(set, f->r, f->reader.replica >= 0);
+    LIST_FOREACH(l, &set->topics)
+    {
+        const struct fetch_topic *t = LIST_ENTRY(l, struct fetch_topic, link);
+        f->room -= t->wants_n * (REPLY_PART_BYTES + (int64_t)t->name.n);
     }
-    deal_parts(f);
+    f->shares = arena_alloc(&f->r->arena, (size_t)set->shares_n * sizeof *f->shares);
+    for (int s = 0; s < set->shares_n; s++) {
+        struct fetch_share *fs = set->shares[s];
+        if (!fs || (!fs->members_n && !fs->dropped)) continue;
+        fetch_share_begin(fs, f);
+        f->shares[f->shares_n++] = fs;
+    }
+    /* The nearest replica depends on the followers' progress, which no subscription reports. */
+    if (now >= min_i64(set->sweep_ns, f->deadline_ns) || f->rack.p || !reader_eq(&set->reader, &f->reader))
+        sweep(f);
+    set->reader = f->reader;
 }
 
 /* Consumers are sent to replicas in their own rack (KIP-392). */
@@ -457,16 +477,16 @@ static void begin(struct req *r, const struct kp_fetch_request *in, struct fetch
     f->magic = FETCH_MAGIC;
     f->r = r;
     f->timer.fire = time_up;
-    f->fired = on_fired;
     f->read_done = on_read_done;
-    f->replica = fetch_replica_id(r, in);
-    f->replica_epoch = r->version >= 15 ? in->replica_state.replica_epoch : -1;
-    f->may_skip = f->replica >= 0 && slice_eq_cstr(r->client_id, NODES_FOLLOWER_ID);
-    if (f->replica < 0) f->client = activity_request(b->activity, req_principal(r), r->client_id);
+    f->reader.replica = fetch_replica_id(r, in);
+    f->reader.replica_epoch = r->version >= 15 ? in->replica_state.replica_epoch : -1;
+    f->reader.version = r->version;
+    f->reader.may_skip = f->reader.replica >= 0 && slice_eq_cstr(r->client_id, NODES_FOLLOWER_ID);
+    if (f->reader.replica < 0) f->client = activity_request(b->activity, req_principal(r), r->client_id);
     f->made_after_ns = r->conn->fetched_ns;
-    if (f->replica < 0 && in->rack_id.n && near_ones_serve(&req_broker(r)->conf))
+    if (f->reader.replica < 0 && in->rack_id.n && near_ones_serve(&req_broker(r)->conf))
         f->rack = arena_slice_dup(&r->arena, in->rack_id);
-    f->committed = in->isolation_level == 1 && f->replica < 0;
+    f->reader.committed = in->isolation_level == 1 && f->reader.replica < 0;
     f->max_wait_ms = in->max_wait_ms;
     f->max_bytes = min_i64(in->max_bytes, conf_i64(&b->conf, CONF_FETCH_MAX_BYTES));
     if (req_metered(r)) f->max_bytes = min_i64(f->max_bytes, quotas_fetch_max(r));
@@ -475,16 +495,18 @@ static void begin(struct req *r, const struct kp_fetch_request *in, struct fetch
     f->deadline_ns = os_mono_ns(b->shard->os) + min_i64(max_i64(in->max_wait_ms, 0), WAIT_MS_MAX) * 1000000;
     f->remote_deadline_ns =
         os_mono_ns(b->shard->os) + conf_i64(&b->conf, CONF_REMOTE_FETCH_MAX_WAIT_MS) * 1000000;
-    int rc = fetch_session_open(b, r, in, session, &f->session, &f->incremental, &f->wants, &f->wants_n);
+    f->incremental = session != NULL;
+    int rc = fetch_session_open(b, r, in, session, &f->session);
     if (rc) {
         fail(r, rc);
         return;
     }
-    f->session_id = f->session ? fetch_session_id(f->session) : 0;
+    f->session_id = fetch_session_id(f->session);
+    f->set = fetch_session_set(f->session);
     find_parts(f);
     f->max_bytes = min_i64(f->max_bytes, max_i64(f->room, 0));
     req_drop_frame(r);
-    read_all(f);
+    read_all(f, NULL);
 }
 
 /* A request is decoded into memory of its own, most of which is on the stack: what has to wait keeps less. */

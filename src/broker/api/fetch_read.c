@@ -1,4 +1,4 @@
-/* Fetch on the shard of the partitions: reading, warming and watching them.
+/* Fetch on the shard of the partitions: reading and warming them.
  *
  *   READ -> read_on --cold index pages--> log_warm (pool) -> read_on
  *                  \--cold records--> warm_run (pool) -> home
@@ -80,7 +80,8 @@ static bool must_skip(const struct broker *b, struct part *p, const struct fetch
     if (part_is_remote(p, want->offset)) return true;
     bool skips = conf_bool(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) ||
                  conf_source(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) == CONF_SOURCE_DEFAULT;
-    return skips && f->may_skip && want->last_epoch < 0 && p->home->remote->copied_end(p) > want->offset;
+    return skips && f->reader.may_skip && want->last_epoch < 0 &&
+           p->home->remote->copied_end(p) > want->offset;
 }
 
 static void drop_range(struct fetch_part *x)
@@ -90,9 +91,34 @@ static void drop_range(struct fetch_part *x)
     x->aborted.n = 0;
 }
 
+static enum part_isolation isolation_of(const struct fetch *f)
+{
+    return f->reader.replica >= 0 ? PART_READ_REPLICA
+           : f->reader.committed  ? PART_READ_COMMITTED
+                                  : PART_READ_UNCOMMITTED;
+}
+
+/* As in Kafka, a consumer is told a changed log start or high watermark only along with records. No append
+ * would add to remote records. */
+static bool is_urgent(const struct fetch_part *x)
+{
+    return x->err || x->trimmed || x->diverging.epoch != -1 || x->nearer >= 0 ||
+           (x->remote && x->range.bytes);
+}
+
+/* A consumer that goes on at the end of what it may read needs no read there. A follower does, to report its
+ * progress, and so does whoever has its offset compared with an epoch. */
+static int64_t settled_offset(const struct fetch *f, const struct fetch_part *x, const struct part *p)
+{
+    int64_t limit = part_read_limit(p, isolation_of(f));
+    bool each_offset = f->reader.replica >= 0 || x->want->last_epoch >= 0;
+    if (is_urgent(x) || x->remote || x->pending || limit < x->log_start || limit < x->want->offset) return -1;
+    return each_offset && x->want->offset != limit ? -1 : limit;
+}
+
 /* The first partition with records gives at least one batch, however large; the others what room there is
  * (KIP-74). */
-static void read_part(struct broker *b, const struct fetch *f, struct fetch_part *x, struct fetch_shard *fs,
+static void read_part(struct broker *b, const struct fetch *f, struct fetch_part *x, struct fetch_share *fs,
                       bool nowait)
 {
     struct part *p;
@@ -103,27 +129,27 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
     x->diverging.end_offset = -1;
     x->high_watermark = x->last_stable = x->log_start = -1;
     x->nearer = -1;
-    x->remote = x->pending = false;
-    x->err = hosted_part(b, x->want->topic_id, x->want->index,
+    x->remote = x->pending = x->trimmed = false;
+    x->settled_offset = -1;
+    part_unsubscribe(&x->subscription);
+    x->err = hosted_part(b, x->want->topic->id, x->want->index,
                          x->want->leader_epoch < 0 ? -1 : x->want->leader_epoch,
-                         f->replica >= 0 || f->r->version < FETCH_FROM_FOLLOWERS, &p);
+                         f->reader.replica >= 0 || f->r->version < FETCH_FROM_FOLLOWERS, &p);
     if (x->err) return;
-    x->err = f->replica < 0 && p->cfg.hidden ? ERR_REPLICA_NOT_AVAILABLE : check_last_epoch(x, p);
-    if (x->err == 0 && f->replica >= 0 && x->diverging.epoch == -1 && must_skip(b, p, f, x->want)) {
+    x->err = f->reader.replica < 0 && p->cfg.hidden ? ERR_REPLICA_NOT_AVAILABLE : check_last_epoch(x, p);
+    if (x->err == 0 && f->reader.replica >= 0 && x->diverging.epoch == -1 && must_skip(b, p, f, x->want)) {
         x->err = ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
         p->home->remote->await_follower(p);
     }
     if (x->err) return;
     bool caught_up = x->want->offset == log_end_offset(p->log); /* as most partitions of a fetch are */
-    if (!caught_up && x->diverging.epoch == -1 && !held_back(b, p, f->replica)) {
+    if (!caught_up && x->diverging.epoch == -1 && !held_back(b, p, f->reader.replica)) {
         int64_t max = min_i64(x->want->max_bytes, fs->budget);
         const struct part_read read = {.offset = x->want->offset,
-                                       .isolation = f->replica >= 0 ? PART_READ_REPLICA
-                                                    : f->committed  ? PART_READ_COMMITTED
-                                                                    : PART_READ_UNCOMMITTED,
+                                       .isolation = isolation_of(f),
                                        .max_bytes = max_i64(max, 0),
                                        .at_least_one = fs->first,
-                                       .aborted = f->committed ? &x->aborted : NULL};
+                                       .aborted = f->reader.committed ? &x->aborted : NULL};
         part_read_begin(p, !nowait);
         x->err = part_read(p, &read, &x->range);
         part_read_end(p, x->err);
@@ -133,7 +159,6 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
         }
         x->remote = part_is_remote(p, read.offset);
         x->pending = x->err == PART_PENDING;
-        x->watch.arrivals = p->arrivals;
         if (x->pending) x->err = 0;
         if (x->err && x->err != ERR_OFFSET_OUT_OF_RANGE) x->err = ERR_KAFKA_STORAGE_ERROR;
         if (x->err == 0 && x->range.seg && max < 0)
@@ -145,32 +170,30 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
         return;
     }
     /* It has everything below, or it would not ask for this. */
-    if (f->replica >= 0 && x->diverging.epoch == -1 &&
-        (x->err = part_followed(p, f->replica, f->replica_epoch, x->want->offset, f->made_after_ns)) != 0) {
+    if (f->reader.replica >= 0 && x->diverging.epoch == -1 &&
+        (x->err = part_followed(p, f->reader.replica, f->reader.replica_epoch, x->want->offset,
+                                f->made_after_ns)) != 0) {
         drop_range(x);
         return;
     }
     x->high_watermark = p->high_watermark;
-    x->watch.place =
-        f->min_bytes > 1 ? log_place_after(p->log, x->want->offset, &x->range) : (struct log_place){-1, 0};
-    x->watch.offset = x->pending        ? INT64_MAX
-                      : f->replica >= 0 ? log_flushed_offset(p->log)
-                                        : p->high_watermark;
-    x->watch.leader_epoch = p->leader_epoch;
     x->last_stable = part_last_stable_offset(p);
     x->log_start = log_start_offset(p->log);
-    x->trimmed = f->replica >= 0 && isr_starts_at(p->isr, f->replica, x->want->follower_start, x->log_start);
+    x->trimmed = f->reader.replica >= 0 &&
+                 isr_starts_at(p->isr, f->reader.replica, x->want->follower_start, x->log_start);
     /* A consumer at its end would wait here for ever, while others write to another leader. */
-    if (f->replica < 0 && !x->range.seg && os_mono_ns(b->shard->os) >= f->deadline_ns &&
-        is_left_behind(b, p, f->replica))
+    if (f->reader.replica < 0 && !x->range.seg && os_mono_ns(b->shard->os) >= f->deadline_ns &&
+        is_left_behind(b, p, f->reader.replica))
         x->err = ERR_NOT_LEADER_OR_FOLLOWER;
     x->nearer = nearer(b, p, f->rack, x->want->offset);
-    if (x->nearer >= 0) drop_range(x);
+    if (log_faulted(p->log)) x->err = ERR_KAFKA_STORAGE_ERROR; /* by an append that part_followed set off */
+    if (x->nearer >= 0 || x->err) drop_range(x);
+    if (!x->err) fetch_part_subscribe(x, p);
+    x->settled_offset = settled_offset(f, x, p);
     if (!x->range.seg) return;
-    if (f->replica >= 0) throttle_count(b, p, THROTTLE_LEADER, x->range.bytes);
+    if (f->reader.replica >= 0) throttle_count(b, p, THROTTLE_LEADER, x->range.bytes);
     fs->first = false;
     fs->budget = max_i64(fs->budget - x->range.bytes, 0);
-    x->file = (struct req_file){.fd = x->range.seg->fd, .pos = x->range.pos};
 }
 
 /* A range that leaves by sendfile costs four system calls and a packet of its own, and keeps its file open.
@@ -184,15 +207,15 @@ static bool range_is_small(const struct fetch_part *x, int64_t room)
     return x->range.seg && x->range.bytes <= min_i64(room, COPY_RANGE_BYTES_MAX);
 }
 
-static void copy_small_ranges(struct fetch_shard *fs, struct shard *s)
+static void copy_small_ranges(struct fetch_share *fs, struct shard *s)
 {
-    int64_t room = COPY_FETCH_BYTES_MAX / fs->fetch->shards_used, total = 0;
+    int64_t room = COPY_FETCH_BYTES_MAX / fs->fetch->shares_n, total = 0;
     for (int i = 0; i < fs->parts_n; i++)
-        if (range_is_small(&fs->parts[i], room - total)) total += fs->parts[i].range.bytes;
+        if (range_is_small(fs->parts[i], room - total)) total += fs->parts[i]->range.bytes;
     if (!total) return;
     uint8_t *to = fs->copies = xmalloc((size_t)total);
     for (int i = 0; i < fs->parts_n && total; i++) {
-        struct fetch_part *x = &fs->parts[i];
+        struct fetch_part *x = fs->parts[i];
         if (!range_is_small(x, total)) continue;
         if (!log_read_recent(x->range.seg, to, x->range.pos, x->range.bytes) &&
             os_pread_cached(s->os, x->range.seg->fd, to, (size_t)x->range.bytes, x->range.pos) !=
@@ -221,9 +244,9 @@ static bool is_cold(struct os *os, const struct log_range *r)
 
 static void warm_run(struct os_job *j)
 {
-    struct fetch_shard *fs = CONTAINER_OF(j, struct fetch_shard, warm);
+    struct fetch_share *fs = CONTAINER_OF(j, struct fetch_share, warm);
     for (int i = 0; i < fs->parts_n; i++) {
-        struct fetch_part *x = &fs->parts[i];
+        struct fetch_part *x = fs->parts[i];
         if (!x->range.seg ||
             os_cache_range(fs->shard->os, x->range.seg->fd, x->range.pos, x->range.bytes) == 0)
             continue;
@@ -232,23 +255,20 @@ static void warm_run(struct os_job *j)
     }
 }
 
-static struct fetch_found sum_up(const struct fetch_shard *fs)
+static struct fetch_found sum_up(const struct fetch_share *fs)
 {
     struct fetch_found found = {0};
     for (int i = 0; i < fs->parts_n; i++) {
-        const struct fetch_part *x = &fs->parts[i];
+        const struct fetch_part *x = fs->parts[i];
         found.bytes += x->range.bytes;
         found.files_n += x->range.seg != NULL;
-        /* As in Kafka, a consumer is told a changed log start or high watermark only along with records. No
-         * append would add to remote records. */
-        found.urgent |= x->err || x->trimmed || x->diverging.epoch != -1 || x->nearer >= 0 ||
-                        (x->remote && x->range.bytes);
+        found.urgent |= is_urgent(x);
         found.pending |= x->pending;
     }
     return found;
 }
 
-static void send_home(struct fetch_shard *fs, struct shard *s)
+static void send_home(struct fetch_share *fs, struct shard *s)
 {
     fs->found = sum_up(fs);
     fs->read.run = fs->fetch->read_done;
@@ -259,67 +279,37 @@ static void send_home(struct fetch_shard *fs, struct shard *s)
 
 static struct part *part_of(const struct fetch_part *x)
 {
-    return parts_find(&x->owner->shard->broker->parts, x->want->topic_id, x->want->index);
+    return parts_find(&x->share->shard->broker->parts, x->want->topic->id, x->want->index);
 }
 
 static void warm_done(struct os_job *j, void *owner)
 {
-    struct fetch_shard *fs = CONTAINER_OF(j, struct fetch_shard, warm);
+    struct fetch_share *fs = CONTAINER_OF(j, struct fetch_share, warm);
     for (int i = 0; i < fs->parts_n; i++) {
-        struct fetch_part *x = &fs->parts[i];
+        struct fetch_part *x = fs->parts[i];
         if (!x->range.seg) continue;
         struct part *p = part_of(x);
         if (p) part_note_read(p, x->err ? ERR_IO : 0, fs->why);
-        if (x->err) drop_range(x);
+        if (!x->err) continue;
+        drop_range(x);
+        fetch_part_invalidate(x);
     }
     send_home(fs, owner);
 }
 
-/* Most of a wide fetch's time goes into waiting for memory, so the loads of many partitions are made to
- * overlap. */
-#define PREFETCH_DISTANCE 8
-
-static void init_parts(struct fetch_shard *fs, struct shard *s)
-{
-    const struct part *recent[PREFETCH_DISTANCE] = {0};
-    fs->shard = s;
-    for (int i = 0; i < fs->parts_n; i++) {
-        const struct fetch_want *w = fs->wants[i];
-        const struct part **p = &recent[i % PREFETCH_DISTANCE];
-        if (*p) log_prefetch((*p)->log);
-        *p = parts_prefetch(&s->broker->parts, w->topic_id, w->index);
-        fs->parts[i] = (struct fetch_part){.want = w, .owner = fs};
-    }
-}
-
-static void take_back_watches(struct fetch_shard *fs, const struct shard *s)
-{
-    const struct fetch *f = fs->fetch;
-    /* A follower's read also reports its progress, and one at the deadline notices a leader that is cut off. */
-    bool may_skip = f->replica < 0 && f->min_bytes <= 1 && os_mono_ns(s->os) < f->deadline_ns;
-    for (int i = 0; i < fs->parts_n; i++) {
-        struct fetch_part *x = &fs->parts[i];
-        if (i + PREFETCH_DISTANCE < fs->parts_n) __builtin_prefetch(x[PREFETCH_DISTANCE].watch.link.next);
-        x->unchanged = may_skip && x->watching && x->want->offset >= x->watch.offset;
-        if (!x->watching) continue;
-        part_unwatch(&x->watch);
-        x->watching = false;
-    }
-}
-
-static void read_on(struct fetch_shard *fs, struct shard *s);
+static void read_on(struct fetch_share *fs, struct shard *s);
 static void looked_up(struct log_warm *w, void *owner)
 {
-    read_on(CONTAINER_OF(w, struct fetch_shard, lookup), owner);
+    read_on(CONTAINER_OF(w, struct fetch_share, lookup), owner);
 }
 
-static void read_on(struct fetch_shard *fs, struct shard *s)
+static void read_on(struct fetch_share *fs, struct shard *s)
 {
     struct fetch *f = fs->fetch;
     for (; fs->at < fs->parts_n; fs->at++) {
-        struct fetch_part *x = &fs->parts[fs->at];
-        if (x->unchanged) continue;
-        read_part(s->broker, f, x, fs, fs->lookup.tries < LOG_WARM_TRIES + f->parts_n);
+        struct fetch_part *x = fs->parts[fs->at];
+        if (fetch_part_settled(x)) continue;
+        read_part(s->broker, f, x, fs, fs->lookup.tries < LOG_WARM_TRIES + f->set->parts_n);
         if (x->err != ERR_BUSY) continue;
         fs->lookup.again = looked_up;
         log_warm(part_of(x)->log, &fs->lookup);
@@ -328,7 +318,7 @@ static void read_on(struct fetch_shard *fs, struct shard *s)
     bool records = !fs->first, cold = false;
     if (records) copy_small_ranges(fs, s);
     for (int i = 0; records && i < fs->parts_n && !cold; i++)
-        if (fs->parts[i].range.seg) cold = is_cold(s->os, &fs->parts[i].range);
+        if (fs->parts[i]->range.seg) cold = is_cold(s->os, &fs->parts[i]->range);
     if (!cold) {
         send_home(fs, s);
         return;
@@ -341,46 +331,12 @@ static void read_on(struct fetch_shard *fs, struct shard *s)
 void fetch_on_read(struct os_msg *m, void *owner)
 {
     struct shard *s = owner;
-    struct fetch_shard *fs = CONTAINER_OF(m, struct fetch_shard, read);
+    struct fetch_share *fs = CONTAINER_OF(m, struct fetch_share, read);
     struct fetch *f = fs->fetch;
     ASSERT(f->magic == FETCH_MAGIC);
-    if (fs->shard) take_back_watches(fs, s);
-    else init_parts(fs, s);
+    fetch_share_collect(fs, s);
     fs->at = 0;
     fs->budget = f->max_bytes;
     fs->first = true;
-    if (f->cancelled) send_home(fs, s);
-    else read_on(fs, s);
-}
-
-static void watch_fired(struct part_watch *w, struct shard *s)
-{
-    struct fetch_part *x = CONTAINER_OF(w, struct fetch_part, watch);
-    struct fetch_shard *fs = x->owner;
-    int home = fs->fetch->r->net->shard->id;
-    x->watching = false;
-    if (fs->notified) return;
-    fs->notified = fs->notify_out = true;
-    fs->notify.run = fs->fetch->fired;
-    /* At home the message would run inside part_flush, whose lists must not change under it: queue it. */
-    if (s->id == home) os_post(s->os, s->os, &fs->notify);
-    else shard_send(s, home, &fs->notify);
-}
-
-void fetch_on_watch(struct os_msg *m, void *owner)
-{
-    struct fetch_shard *fs = CONTAINER_OF(m, struct fetch_shard, watch);
-    struct fetch *f = fs->fetch;
-    ASSERT(f->magic == FETCH_MAGIC);
-    fs->notified = false;
-    for (int i = 0; i < fs->parts_n; i++) {
-        struct fetch_part *x = &fs->parts[i];
-        struct part *p = part_of(x);
-        x->watch.fire = watch_fired;
-        x->watch.remote = x->pending;
-        x->watch.follower = f->replica >= 0;
-        x->watch.least_bytes = f->share;
-        x->watching = p && part_watch(p, &x->watch);
-        if (!x->watching) watch_fired(&x->watch, owner);
-    }
+    read_on(fs, s);
 }

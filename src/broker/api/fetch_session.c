@@ -3,14 +3,13 @@
  * Invariants
  * 1. A session that is busy belongs to the fetch that has it, on whatever shard that runs: its home neither
  *    reads nor frees it before it is back, but for `waiting` and `ending`, which are the home's alone.
- * 2. A session's partitions are in its map, and in `order` as answers serve them.
+ * 2. Only sessions in the list `recent`, and busy ones, are subscribed to partitions.
  * 3. Who asks for a session that is lent gets it when it is back: an answer may be with its client before the
  *    session is at home.
  *
  *   session_new --> busy --fetch_session_done--> idle --fetch_session_borrow--> busy
  *                                                 \--session_free (a full fetch, eviction)--> gone */
 #include "api/fetch_session.h"
-#include "api/seen.h"
 #include "base/hash.h"
 
 #include <stdlib.h>
@@ -20,24 +19,21 @@
 /* Of all sessions of a shard, and of one: what a client asks for is remembered for it, so it has an end. */
 #define PARTS_MAX 500000
 #define PARTS_OF_ONE_MAX 100000
+/* The same for the implicit sessions of a shard. Those beyond end with their request. */
+#define IMPLICIT_MAX 2000
+#define IMPLICIT_PARTS_MAX 50000
+/* A session that is unused for this long, or twice as long at most, is suspended. An implicit one ends. */
+#define IDLE_MS 3000
 
-struct fetch_session_part {
-    struct list in_order;
-    struct uuid topic_id;
-    struct slice topic; /* heap; null when the session speaks ids */
-    int32_t index, leader_epoch, last_epoch, max_bytes;
-    int64_t offset, follower_start, high_watermark, log_start;
-};
 struct fetch_session {
     struct os_msg back; /* on its way home */
-    struct list lru;
+    struct list lru, in_recent;
     int32_t id, epoch;
-    uint64_t seed; /* of the map */
-    bool by_id, busy;
+    uint64_t conn_id; /* of an implicit one */
+    bool busy;
     bool ending;         /* it goes when it is back */
     struct list waiting; /* struct fetch_loan */
-    struct map parts;
-    struct list order;
+    struct fetch_set set;
     int counted; /* of home's parts_n */
     int64_t used_ns;
 };
@@ -46,6 +42,11 @@ struct fetch_sessions {
     struct map map;
     int max;
     int parts_n;
+    struct map implicit; /* by connection; a busy one is not in it */
+    int implicit_parts_n;
+    struct list recent; /* of both kinds, least recently used first */
+    struct timer idle;  /* armed while there are any */
+    struct shard *shard;
 };
 
 static bool eq_session(const void *v, const void *k)
@@ -53,38 +54,101 @@ static bool eq_session(const void *v, const void *k)
     return ((const struct fetch_session *)v)->id == *(const int32_t *)k;
 }
 
+static bool eq_implicit(const void *v, const void *k)
+{
+    return ((const struct fetch_session *)v)->conn_id == *(const uint64_t *)k;
+}
+
+static void idle_fire(struct timer *t, struct shard *shard);
+
 static struct fetch_sessions *sessions(struct broker *b)
 {
     if (b->sessions) return b->sessions;
     struct fetch_sessions *s = b->sessions = xcalloc(1, sizeof *s);
     list_init(&s->lru);
+    list_init(&s->recent);
+    s->idle.fire = idle_fire;
+    s->shard = b->shard;
     map_init(&s->map);
     s->max =
         (int)max_i64(conf_i64(&b->conf, CONF_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS) / b->shard->n, 1);
     return s;
 }
 
-static void part_free(struct fetch_session_part *p)
+static struct fetch_session *session_alloc(struct broker *b, bool by_id)
 {
-    slice_drop(&p->topic);
-    free(p);
+    struct fetch_session *s = xcalloc(1, sizeof *s);
+    list_init(&s->lru);
+    list_init(&s->in_recent);
+    list_init(&s->waiting);
+    fetch_set_init(&s->set, b, by_id);
+    return s;
 }
 
+/* An implicit one must have been taken. */
 static void session_free(struct fetch_sessions *fs, struct fetch_session *s)
 {
     map_del(&fs->map, hash_u64((uint64_t)s->id), &s->id, eq_session);
     fs->parts_n -= s->counted;
     list_remove(&s->lru);
-    LIST_FOREACH(l, &s->order) part_free(LIST_ENTRY(l, struct fetch_session_part, in_order));
-    map_fini(&s->parts);
+    list_remove(&s->in_recent);
+    fetch_set_fini(&s->set, fs->shard);
     free(s);
+}
+
+static void session_used(struct fetch_sessions *fs, struct fetch_session *s)
+{
+    s->used_ns = os_mono_ns(fs->shard->os);
+    list_remove(&s->in_recent);
+    list_push_back(&fs->recent, &s->in_recent);
+    if (!timer_armed(&fs->idle)) timer_set_ms(fs->shard, &fs->idle, IDLE_MS);
+}
+
+static struct fetch_session *implicit_take(struct fetch_sessions *fs, uint64_t conn_id)
+{
+    struct fetch_session *s = map_del(&fs->implicit, hash_u64(conn_id), &conn_id, eq_implicit);
+    if (!s) return NULL;
+    fs->implicit_parts_n -= fetch_set_size(&s->set);
+    list_remove(&s->in_recent);
+    return s;
+}
+
+/* A set that has unknown partitions, or was once far larger, may hold more memory than its size tells. */
+static void implicit_keep(struct fetch_sessions *fs, struct fetch_session *s)
+{
+    int size = fetch_set_size(&s->set);
+    bool plain = s->set.parts_n == size && s->set.want_map.cap <= 8 * (size_t)size + 512;
+    if (!plain || fs->implicit.n >= IMPLICIT_MAX || size > IMPLICIT_PARTS_MAX - fs->implicit_parts_n) {
+        session_free(fs, s);
+        return;
+    }
+    map_put(&fs->implicit, hash_u64(s->conn_id), s);
+    fs->implicit_parts_n += size;
+    session_used(fs, s);
+}
+
+static void idle_fire(struct timer *t, struct shard *shard)
+{
+    struct fetch_sessions *fs = CONTAINER_OF(t, struct fetch_sessions, idle);
+    LIST_FOREACH(l, &fs->recent)
+    {
+        struct fetch_session *s = LIST_ENTRY(l, struct fetch_session, in_recent);
+        if ((os_mono_ns(shard->os) - s->used_ns) / 1000000 < IDLE_MS) break;
+        list_remove(l);
+        if (!s->id) session_free(fs, implicit_take(fs, s->conn_id));
+        else if (!s->busy) fetch_set_suspend(&s->set, shard);
+    }
+    if (!list_empty(&fs->recent)) timer_set_ms(shard, t, IDLE_MS);
 }
 
 void fetch_sessions_free(struct fetch_sessions *s)
 {
     if (!s) return;
     LIST_FOREACH(l, &s->lru) session_free(s, LIST_ENTRY(l, struct fetch_session, lru));
+    LIST_FOREACH(l, &s->recent) session_free(s, LIST_ENTRY(l, struct fetch_session, in_recent));
+    timer_cancel(s->shard, &s->idle);
     map_fini(&s->map);
+    map_fini(&s->implicit);
     free(s);
 }
 
@@ -100,52 +164,6 @@ struct part_key {
     struct uuid id;
     int32_t index;
 };
-
-static bool eq_part(const void *v, const void *k)
-{
-    const struct fetch_session_part *p = v;
-    const struct part_key *key = k;
-    return p->index == key->index &&
-           (key->by_id ? uuid_eq(p->topic_id, key->id) : slice_eq(key->topic, p->topic));
-}
-
-static uint64_t hash_key(const struct fetch_session *s, const struct part_key *k)
-{
-    uint64_t seed = s->seed ^ hash_u64((uint64_t)k->index);
-    return k->by_id ? hash_bytes(seed, k->id.b, sizeof k->id.b) : hash_bytes(seed, k->topic.p, k->topic.n);
-}
-
-/* False: it remembers as much as one may. */
-static bool add_part(struct fetch_session *s, const struct kp_fetch_request_topic *t,
-                     const struct kp_fetch_request_partition *q)
-{
-    struct part_key key = {s->by_id, t->topic, t->topic_id, q->partition};
-    uint64_t hash = hash_key(s, &key);
-    struct fetch_session_part *p = map_get(&s->parts, hash, &key, eq_part);
-    if (!p) {
-        if (s->parts.n >= PARTS_OF_ONE_MAX) return false;
-        p = xcalloc(1, sizeof *p);
-        *p = (struct fetch_session_part){
-            .topic_id = t->topic_id, .index = q->partition, .high_watermark = -1, .log_start = -1};
-        if (!s->by_id) p->topic = slice_own(t->topic);
-        list_push_back(&s->order, &p->in_order);
-        map_put(&s->parts, hash, p);
-    }
-    p->offset = q->fetch_offset;
-    p->max_bytes = q->partition_max_bytes;
-    p->leader_epoch = q->current_leader_epoch;
-    p->last_epoch = q->last_fetched_epoch;
-    p->follower_start = q->log_start_offset;
-    return true;
-}
-
-static bool add_parts(struct fetch_session *s, const struct kp_fetch_request *in)
-{
-    for (int32_t i = 0; i < in->topics_n; i++)
-        for (int32_t k = 0; k < in->topics[i].partitions_n; k++)
-            if (!add_part(s, &in->topics[i], &in->topics[i].partitions[k])) return false;
-    return true;
-}
 
 static bool is_forgotten(const struct kp_fetch_request *in, const struct part_key *key)
 {
@@ -164,25 +182,11 @@ bool fetch_session_keeps(struct broker *b, const struct kp_fetch_request *in, co
     ASSERT(b->shard->n == 1); /* invariant 1 */
     struct fetch_session *s = in->session_epoch > 0 ? find(sessions(b), in->session_id) : NULL;
     for (int32_t i = 0; s && i < t->parts_n; i++) {
-        const struct part_key key = {s->by_id, slice_cstr(t->name), t->id, i};
-        if ((partition < 0 || partition == i) && map_get(&s->parts, hash_key(s, &key), &key, eq_part) &&
-            !is_forgotten(in, &key))
+        const struct part_key key = {s->set.by_id, slice_cstr(t->name), t->id, i};
+        if ((partition < 0 || partition == i) && fetch_set_has(&s->set, t, i) && !is_forgotten(in, &key))
             return true;
     }
     return false;
-}
-
-static void forget_parts(struct fetch_session *s, const struct kp_fetch_request *in)
-{
-    for (int32_t i = 0; i < in->forgotten_topics_data_n; i++)
-        for (int32_t k = 0; k < in->forgotten_topics_data[i].partitions_n; k++) {
-            const struct kp_fetch_request_forgotten_topic *t = &in->forgotten_topics_data[i];
-            struct part_key key = {s->by_id, t->topic, t->topic_id, t->partitions[k]};
-            struct fetch_session_part *p = map_del(&s->parts, hash_key(s, &key), &key, eq_part);
-            if (!p) continue;
-            list_remove(&p->in_order);
-            part_free(p);
-        }
 }
 
 /* ---- life ---- */
@@ -205,18 +209,13 @@ static struct fetch_session *session_new(struct broker *b, const struct kp_fetch
     }
     int64_t parts = parts_of(in);
     if (parts > PARTS_OF_ONE_MAX || parts > PARTS_MAX - fs->parts_n) return NULL;
-    struct fetch_session *s = xcalloc(1, sizeof *s);
-    s->by_id = by_id;
-    s->seed = prng_next(&b->prng);
-    list_init(&s->order);
-    list_init(&s->waiting);
-    map_init(&s->parts);
+    struct fetch_session *s = session_alloc(b, by_id);
     do s->id = (int32_t)(1 + prng_below(&b->prng, (uint64_t)(INT32_MAX / n - 1))) * n + b->shard->id;
     while (find(fs, s->id));
     list_push_back(&fs->lru, &s->lru);
     map_put(&fs->map, hash_u64((uint64_t)s->id), s);
-    if (!add_parts(s, in)) ASSERT(false); /* counted above */
-    s->counted = (int)s->parts.n;
+    fetch_set_replace(&s->set, in);
+    s->counted = fetch_set_size(&s->set);
     fs->parts_n += s->counted;
     s->epoch = 1;
     s->busy = true;
@@ -272,9 +271,9 @@ static void came_back(struct os_msg *m, void *owner)
     struct fetch_session *s = CONTAINER_OF(m, struct fetch_session, back);
     struct fetch_sessions *fs = sessions(shard->broker);
     s->busy = false;
-    s->used_ns = os_mono_ns(shard->os);
-    fs->parts_n += (int)s->parts.n - s->counted;
-    s->counted = (int)s->parts.n;
+    session_used(fs, s);
+    fs->parts_n += fetch_set_size(&s->set) - s->counted;
+    s->counted = fetch_set_size(&s->set);
     list_remove(&s->lru);
     list_push_back(&fs->lru, &s->lru);
     struct list *l;
@@ -319,77 +318,34 @@ static void end_session(struct broker *b, int32_t id)
 }
 
 /* ---- requests ---- */
-static void wants_of_request(struct req *r, const struct kp_fetch_request *in, struct fetch_want **wants,
-                             int *n)
+static struct fetch_session *implicit_open(struct req *r, const struct kp_fetch_request *in, bool by_id)
 {
-    struct asked asked;
-    struct arena tmp;
-    size_t total = (size_t)parts_of(in);
-    uint8_t memory[4096];
-    arena_init_with(&tmp, memory, sizeof memory);
-    asked_init(&asked, &tmp, (size_t)in->topics_n, total, prng_next(&req_broker(r)->prng));
-    for (int32_t i = 0; i < in->topics_n; i++) {
-        const struct kp_fetch_request_topic *t = &in->topics[i];
-        struct slice key = r->version >= 13 ? slice_of(t->topic_id.b, sizeof t->topic_id.b) : t->topic;
-        for (int32_t k = 0; k < t->partitions_n; k++)
-            asked_add(&asked, key, i, t->partitions[k].partition, &t->partitions[k]);
+    struct fetch_sessions *fs = sessions(req_broker(r));
+    struct fetch_session *s = implicit_take(fs, r->conn->id);
+    if (!s || s->set.by_id != by_id) {
+        if (s) session_free(fs, s);
+        s = session_alloc(req_broker(r), by_id);
+        s->conn_id = r->conn->id;
     }
-    struct slice *names = arena_zalloc(&tmp, (size_t)asked.topics_n, sizeof *names);
-    for (int32_t i = 0; i < asked.topics_n; i++)
-        names[i] = arena_slice_dup(&r->arena, in->topics[asked.topics[i].first].topic);
-    *wants = arena_alloc(&r->arena, (size_t)asked.parts_n * sizeof **wants);
-    *n = asked.parts_n;
-    for (int32_t i = 0; i < asked.parts_n; i++) {
-        const struct kp_fetch_request_partition *q = asked.parts[i].in;
-        int32_t topic = asked.parts[i].topic;
-        (*wants)[i] = (struct fetch_want){.topic = names[topic],
-                                          .topic_id = in->topics[asked.topics[topic].first].topic_id,
-                                          .index = q->partition,
-                                          .leader_epoch = q->current_leader_epoch,
-                                          .last_epoch = q->last_fetched_epoch,
-                                          .offset = q->fetch_offset,
-                                          .follower_start = q->log_start_offset,
-                                          .max_bytes = q->partition_max_bytes};
-    }
-    arena_fini(&tmp);
-}
-
-static void wants_of_session(struct req *r, struct fetch_session *s, struct fetch_want **wants, int *n)
-{
-    struct fetch_want *w = *wants = arena_alloc(&r->arena, s->parts.n * sizeof *w);
-    *n = (int)s->parts.n;
-    LIST_FOREACH(l, &s->order)
-    {
-        struct fetch_session_part *p = LIST_ENTRY(l, struct fetch_session_part, in_order);
-        *w++ = (struct fetch_want){.topic = p->topic,
-                                   .topic_id = p->topic_id,
-                                   .index = p->index,
-                                   .leader_epoch = p->leader_epoch,
-                                   .last_epoch = p->last_epoch,
-                                   .offset = p->offset,
-                                   .follower_start = p->follower_start,
-                                   .max_bytes = p->max_bytes,
-                                   .in_session = p};
-    }
+    fetch_set_replace(&s->set, in);
+    return s;
 }
 
 static int go_on(struct fetch_session *s, const struct kp_fetch_request *in, bool by_id)
 {
     if (s->epoch != in->session_epoch) return ERR_INVALID_FETCH_SESSION_EPOCH;
-    if (s->by_id != by_id) return ERR_FETCH_SESSION_TOPIC_ID_ERROR;
-    if (!add_parts(s, in)) return ERR_FETCH_SESSION_ID_NOT_FOUND; /* it begins anew, without a session */
-    forget_parts(s, in);
+    if (s->set.by_id != by_id) return ERR_FETCH_SESSION_TOPIC_ID_ERROR;
+    if (!fetch_set_amend(&s->set, in, PARTS_OF_ONE_MAX))
+        return ERR_FETCH_SESSION_ID_NOT_FOUND; /* it begins anew, without a session */
     s->epoch = s->epoch == INT32_MAX ? 1 : s->epoch + 1;
     return 0;
 }
 
 int fetch_session_open(struct broker *b, struct req *r, const struct kp_fetch_request *in,
-                       struct fetch_session *lent, struct fetch_session **session, bool *incremental,
-                       struct fetch_want **wants, int *n)
+                       struct fetch_session *lent, struct fetch_session **session)
 {
     bool by_id = r->version >= 13;
     *session = NULL;
-    *incremental = lent != NULL;
     if (lent) {
         int rc = go_on(lent, in, by_id);
         if (rc) {
@@ -401,8 +357,7 @@ int fetch_session_open(struct broker *b, struct req *r, const struct kp_fetch_re
         if (r->version >= 7 && in->session_id) end_session(b, in->session_id);
         if (r->version >= 7 && in->session_epoch == 0) *session = session_new(b, in, by_id);
     }
-    if (*session) wants_of_session(r, *session, wants, n);
-    else wants_of_request(r, in, wants, n);
+    if (!*session) *session = implicit_open(r, in, by_id);
     return 0;
 }
 
@@ -411,25 +366,15 @@ int32_t fetch_session_id(const struct fetch_session *s)
     return s->id;
 }
 
-bool fetch_session_changed(struct fetch_session *s, struct fetch_want *w, int err, int64_t high_watermark,
-                           int64_t log_start, bool records, bool diverges, bool incremental)
+struct fetch_set *fetch_session_set(struct fetch_session *s)
 {
-    struct fetch_session_part *p = w->in_session;
-    bool changed =
-        err || records || diverges || p->high_watermark != high_watermark || p->log_start != log_start;
-    p->high_watermark = err ? -1 : high_watermark;
-    p->log_start = err ? -1 : log_start;
-    /* When an answer has room for a few partitions only, the next one begins with those that waited. */
-    if (records && incremental) {
-        list_remove(&p->in_order);
-        list_push_back(&s->order, &p->in_order);
-    }
-    return changed || !incremental;
+    return &s->set;
 }
 
 void fetch_session_done(struct broker *b, struct fetch_session *s)
 {
-    give_back(b, s);
+    if (s->id) give_back(b, s);
+    else implicit_keep(sessions(b), s);
 }
 void fetch_session_unmake(struct broker *b, struct fetch_session *s)
 {

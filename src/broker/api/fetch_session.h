@@ -2,26 +2,15 @@
  * names nothing.
  *
  * A session is the broker's, whichever connection its client comes over. It lives on the shard where it was
- * made, which its id names, and is lent to the shard of a connection that fetches with it. */
+ * made, which its id names, and is lent to the shard of a connection that fetches with it.
+ *
+ * A client that asks for no session gets an implicit one, which is found by its connection. It saves the
+ * broker's work, and the client cannot tell. */
 #ifndef MOLDAU_FETCH_SESSION_H
 #define MOLDAU_FETCH_SESSION_H
 
-#include "broker/broker.h"
-#include "kp/fetch.h"
+#include "api/fetch_set.h"
 
-struct fetch_part;
-struct fetch_want {
-    struct slice topic; /* names: valid while the session or request lives */
-    struct uuid topic_id;
-    int32_t index, leader_epoch, last_epoch;
-    int64_t offset, follower_start;
-    int32_t max_bytes;
-    struct fetch_session_part *in_session; /* NULL without a session */
-    /* for fetch.c: */
-    int err; /* there is no such partition */
-    int shard;
-    struct fetch_part *part;
-};
 struct fetch_session;
 struct fetch_sessions;
 
@@ -35,22 +24,17 @@ struct fetch_loan {
     void (*done)(struct fetch_loan *l);
 };
 void fetch_session_borrow(struct broker *b, struct fetch_loan *l);
-/* What this request wants. lent: the session that it continues, NULL if it is none; on an error it is given
- * back. *session is NULL for sessionless fetches. What the wants lead to lives in r's arena or the session,
- * not in the request. */
+/* Gives the session whose set is what this request wants. lent: the session that it continues, NULL if it is
+ * none; on an error it is given back. */
 int fetch_session_open(struct broker *b, struct req *r, const struct kp_fetch_request *in,
-                       struct fetch_session *lent, struct fetch_session **session, bool *incremental,
-                       struct fetch_want **wants, int *n) MUST_USE;
+                       struct fetch_session *lent, struct fetch_session **session) MUST_USE;
 /* Whether `in` continues a session that has this partition of t (-1: any), and does not remove it. Only for a
  * broker with one shard. */
 bool fetch_session_keeps(struct broker *b, const struct kp_fetch_request *in, const struct image_topic *t,
                          int32_t partition);
+/* Returns 0 for an implicit one. */
 int32_t fetch_session_id(const struct fetch_session *s);
-/* Whether a partition belongs into the answer; remembers what it said. records: it gets some; diverges: the
- * answer names where its log parts from the fetcher's. One that gets records goes to the end of the session's
- * order. */
-bool fetch_session_changed(struct fetch_session *s, struct fetch_want *w, int err, int64_t high_watermark,
-                           int64_t log_start, bool records, bool diverges, bool incremental);
+struct fetch_set *fetch_session_set(struct fetch_session *s);
 /* The answer is built. The session goes back to its shard, and may be evicted from now on. */
 void fetch_session_done(struct broker *b, struct fetch_session *s);
 /* Instead, for the fetch that made it: its answer does not tell of the session. */

@@ -94,8 +94,6 @@ struct log_open_opts {
 /* Opens or creates dir; the names of what it made are for the caller to sync. Blocking. */
 int log_open(struct os *os, struct log_files *files, const char *dir, const struct log_cfg *cfg,
              struct log_open_opts *o, struct log **out) MUST_USE;
-/* A hint: begins to load its offsets into the processor's cache. */
-void log_prefetch(const struct log *l);
 /* Where a reading ended early, and how many sound batches stand behind that: a torn end has none or few. */
 struct log_peek_bad {
     const char *why; /* NULL: it came to the end */

@@ -1,11 +1,6 @@
 /* The state of a log, as far as other rooms may see and change it. The contracts are in log.h. */
 #include "log/log_int.h"
 
-void log_prefetch(const struct log *l)
-{
-    __builtin_prefetch(&l->start_offset);
-    __builtin_prefetch(&l->faulted);
-}
 int64_t log_start_offset(const struct log *l)
 {
     return l->start_offset;

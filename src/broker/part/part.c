@@ -75,26 +75,6 @@ struct part *parts_find(const struct parts *ps, struct uuid topic_id, int32_t in
     return map_get(&ps->map, hash_part(topic_id, index), &k, eq_part);
 }
 
-static bool any_part(const void *v, const void *k)
-{
-    (void)v, (void)k;
-    return true;
-}
-
-const struct part *parts_prefetch(const struct parts *ps, struct uuid topic_id, int32_t index)
-{
-    const struct part *p = map_get(&ps->map, hash_part(topic_id, index), NULL, any_part);
-    if (!p) return NULL;
-    __builtin_prefetch(&p->topic_id);
-    __builtin_prefetch(&p->index);
-    __builtin_prefetch(&p->cfg.hidden);
-    __builtin_prefetch(&p->log);
-    __builtin_prefetch(&p->producers.ended_n);
-    __builtin_prefetch(&p->leader_epoch);
-    __builtin_prefetch(&p->watches);
-    return p;
-}
-
 bool parts_idle(const struct parts *ps)
 {
     return list_empty(&ps->dirty);
@@ -154,6 +134,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     list_init(&p->wait_sync);
     list_init(&p->wait_replicas);
     list_init(&p->watches);
+    list_init(&p->subscriptions);
     list_init(&p->held);
     snprintf(path, sizeof path, "%s/%s-%d", root, topic, index);
     log_cfg_of(p, &lc);
@@ -195,6 +176,7 @@ void part_configure(struct part *p, const struct conf_topic *cfg)
         part_remote_arrived(p);
     }
     part_flush_schedule(p);
+    part_publish(p);
 }
 
 static void part_free(struct part *p)
@@ -243,25 +225,21 @@ void part_fail_all(struct part *p, int err)
 
 static bool is_due(const struct part *p, const struct part_watch *w)
 {
-    int64_t now = w->follower ? log_flushed_offset(p->log) : p->high_watermark;
     if (w->leader_epoch != p->leader_epoch || p->doomed || log_faulted(p->log)) return true;
     if (w->remote && w->arrivals != p->arrivals) return true;
-    return w->offset < now && log_bytes_after(p->log, w->place) >= w->least_bytes;
-}
-static void fire_watches(struct part *p, bool all_followers)
-{
-    LIST_FOREACH(l, &p->watches)
-    {
-        struct part_watch *w = LIST_ENTRY(l, struct part_watch, link);
-        if (!is_due(p, w) && !(all_followers && w->follower)) continue;
-        list_remove(l);
-        w->fire(w, p->home->shard);
-    }
+    return w->offset < p->high_watermark;
 }
 
 void part_fire_watches(struct part *p)
 {
-    fire_watches(p, false);
+    part_publish(p);
+    LIST_FOREACH(l, &p->watches)
+    {
+        struct part_watch *w = LIST_ENTRY(l, struct part_watch, link);
+        if (!is_due(p, w)) continue;
+        list_remove(l);
+        w->fire(w, p->home->shard);
+    }
 }
 
 void part_remote_arrived(struct part *p)
@@ -493,6 +471,7 @@ static void part_check(const struct part *p)
     int64_t last = INT64_MIN;
     ASSERT(p->magic == PART_MAGIC);
     log_check(l);
+    part_check_subscriptions(p);
     ASSERT(!p->doomed && p->pins >= 0);
     ASSERT(list_empty(&p->wait_flush) && !list_linked(&p->in_dirty));
     ASSERT(p->holding || list_empty(&p->held));
@@ -552,6 +531,7 @@ void part_tick(struct part *p, int64_t now_ms, bool retain)
     producers_expire(&p->producers, now_ms, p->home->producer_expire_ms);
     retain &= !part_tiered(p); /* tier/step.c sees to it */
     int n = retain && !p->cleaning && !p->move ? log_retain(p->log, now_ms, p->high_watermark) : 0;
+    if (n) part_publish(p);
     if (n > 0)
         logline(LOG_INFO, log_directory(p->log),
                 "retention removed %d segment%s, the log starts at offset %lld", n, n == 1 ? "" : "s",
@@ -591,7 +571,7 @@ int part_delete_records(struct part *p, int64_t before_offset)
     if (rc) return rc;
     rc = part_failed(p, log_advance_start(p->log, before_offset, os_wall_ms(p->home->shard->os)),
                      "deleting records");
-    if (rc == 0) fire_watches(p, true);
+    part_publish(p);
     return rc;
 }
 
@@ -634,6 +614,7 @@ void part_take_log(struct part *p, struct log *l, int dir, const char *root)
     part_leave_journal(p); /* the new log is synced to its end */
     part_pay(p, true);
     discard_dir(p->home, log_directory(old), p->cfg.file_delete_delay_ms);
+    part_reset_subscriptions(p);
     p->log = l;
     p->dir = dir;
     p->root = root;

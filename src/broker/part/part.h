@@ -61,6 +61,7 @@ struct part {
     /* ---- who waits (part.c): struct part_append, in offset order but for held ---- */
     struct list wait_flush, wait_sync, wait_replicas;
     struct list watches;
+    struct list subscriptions; /* subscription.h */
     struct list held; /* while `holding`: a move to another directory is about to end */
     bool holding;
     struct list in_dirty; /* linked while appends wait for part_flush */
@@ -212,15 +213,12 @@ struct part_append {
     void (*done)(struct part_append *a, struct shard *s);
 };
 
-/* Fires once when the high watermark (for a follower: the log) passes offset and there are least_bytes after
- * place, or the partition goes away or changes its leader; unlink with part_unwatch. */
+/* Fires once when the high watermark passes offset, or the partition goes away or changes its leader; unlink
+ * with part_unwatch. */
 struct part_watch {
     struct list link;
     int64_t offset;
-    struct log_place place;
-    int64_t least_bytes;
     int32_t leader_epoch;
-    bool follower; /* it waits for everything that is written */
     bool remote;   /* it also fires when part.arrivals is no longer this: */
     uint32_t arrivals;
     void (*fire)(struct part_watch *w, struct shard *s);
@@ -231,9 +229,6 @@ void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t 
 /* Frees all partitions; their files stay. No request or job may be under way. */
 void parts_fini(struct parts *ps);
 struct part *parts_find(const struct parts *ps, struct uuid topic_id, int32_t index);
-/* A hint: begins to load what a fetch reads of this partition into the processor's cache. The result, which
- * may be NULL or another partition, is good for further hints only. */
-const struct part *parts_prefetch(const struct parts *ps, struct uuid topic_id, int32_t index);
 /* Writes this turn's appends, moves high watermarks, releases those who wait. */
 void parts_end_of_turn(struct parts *ps);
 bool parts_idle(const struct parts *ps);

@@ -3,13 +3,15 @@
 #define MOLDAU_PART_INT_H
 
 #include "part/part.h"
+#include "part/subscription.h"
 
 /* ---- part.c: those who wait ---- */
 /* Takes an append out of the list it waits in and calls done. */
 void part_complete(struct part *p, struct part_append *a, int err);
 /* The same for every append that waits for anything. */
 void part_fail_all(struct part *p, int err);
-/* Fires the watches that the high watermark has passed; all of them once the partition is on its way out. */
+/* Fires the watches that the high watermark has passed; all of them once the partition is on its way out.
+ * Includes part_publish. */
 void part_fire_watches(struct part *p);
 
 /* Into a list that is in the order of offsets. */

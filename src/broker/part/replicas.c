@@ -171,6 +171,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     }
     part_advance(p);
     if (new_epoch) part_fire_watches(p);
+    else part_publish(p);
     (void)!part_abort_imported(p); /* the next append or tick tries again */
 }
 
@@ -243,6 +244,7 @@ int part_copy(struct part *p, struct slice records, int64_t leader_high_watermar
     part_flush_schedule(p);
     if (err_passes(rc)) part_no_room(p, rc, os_why());
     else if (rc == 0 && p->full && log_end_offset(p->log) > before) part_room_again(p);
+    if (rc) part_publish(p); /* some batches may have been written */
     if (rc && rc != ERR_FORMAT) return rc;
     int64_t to = min_i64(leader_high_watermark, log_flushed_offset(p->log));
     bool more = to > p->high_watermark;
@@ -338,6 +340,7 @@ int part_truncate(struct part *p, int64_t offset)
     if (offset < log_local_start_offset(l)) return part_restart_at(p, min_i64(offset, log_start_offset(l)));
     /* Only an import cuts committed records. Compaction may have dropped older values in their favor. */
     if (p->cfg.importing && offset < p->clean_offset) return part_restart_at(p, log_local_start_offset(l));
+    part_reset_subscriptions(p);
     int rc = log_close(l, false);
     if (rc == 0 && (rc = log_cut(l, offset)) != 0) return interrupted(p, offset, false, rc);
     if (rc == 0) rc = reopen(p, offset);
@@ -352,6 +355,7 @@ static int wipe(struct part *p, int64_t offset)
 {
     ASSERT(!part_leads(p) || part_own_epoch(p));
     if (is_claimed(p, offset) || files_busy(p)) return ERR_BUSY;
+    part_reset_subscriptions(p);
     int rc = log_close(p->log, false);
     if (rc) return rc;
     log_reset_offsets(p->log, offset);

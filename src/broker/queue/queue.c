@@ -412,7 +412,6 @@ static struct queue *queue_new(struct broker *b, const struct share_key *key)
     list_init(&q->acks);
     list_init(&q->watch.link);
     arena_init(&q->ask_arena);
-    q->watch.place.segment = -1;
     q->watch.fire = queue_watch_fired;
     q->timer.fire = queue_settle;
     q->ask.done = progress_answered;

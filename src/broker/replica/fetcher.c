@@ -9,6 +9,7 @@
 #include "host/checkpoint_write.h"
 #include "kp/list_offsets.h"
 #include "part/remote.h"
+#include "part/subscription.h"
 #include "replica/align.h"
 
 #include <stdlib.h>
@@ -234,6 +235,7 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     int64_t start = min_i64(d->log_start_offset, p->high_watermark);
     if (start <= log_start_offset(p->log)) return 0;
     rc = log_advance_start(p->log, start, os_wall_ms(p->home->shard->os));
+    part_publish(p);
     /* Within a segment, only the checkpoint keeps it. */
     if (rc == 0 && log_segment(p->log, 0)->base_offset < start) broker_ask_checkpoints(x->fetcher->b);
     return rc;

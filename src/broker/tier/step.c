@@ -9,6 +9,7 @@
  * start offset may be forgotten in a crash, and must not come back with a gap behind it. */
 #include "base/i64s.h"
 #include "part/snapshot.h"
+#include "part/subscription.h"
 #include "tier/tier_int.h"
 
 #include <stdio.h>
@@ -24,8 +25,9 @@ static void raise_start(struct part *p, int64_t offset, const char *why)
 {
     offset = min_i64(offset, p->high_watermark);
     if (offset <= log_start_offset(p->log)) return;
-    if (part_failed(p, log_advance_start(p->log, offset, os_wall_ms(p->home->shard->os)), "retention"))
-        return;
+    int rc = log_advance_start(p->log, offset, os_wall_ms(p->home->shard->os));
+    part_publish(p);
+    if (part_failed(p, rc, "retention")) return;
     logline(LOG_INFO, log_directory(p->log), "%s, the log starts at offset %lld", why, (long long)offset);
 }
 
@@ -39,6 +41,7 @@ static void lead_start(struct tier_part *tp, struct part *p, bool current)
     if (part_is_remote(p, start)) return;
     /* Also while uploads fail (KAFKA-19952). */
     int n = log_retain(p->log, v.now_ms, p->high_watermark);
+    part_publish(p);
     if (n < 0) (void)part_failed(p, n, "retention");
     else if (log_start_offset(p->log) > start)
         logline(LOG_INFO, log_directory(p->log),
@@ -54,6 +57,7 @@ static void follow_start(struct tier_part *tp, struct part *p)
     int64_t start = p->leader_start_offset, first = log_segment(p->log, 0)->base_offset;
     if (start >= 0 && start < v.start_offset && tier_covered_to(&v, start) >= first)
         log_lower_start(p->log, start);
+    part_publish(p);
 }
 
 /* ---- local segments ---- */

@@ -1,0 +1,203 @@
+/* Invariants
+ * 1. A settled part is subscribed, or in its share's list `changed`.
+ * 2. has_changes is set in the turn of a change, so before any client can learn of that change. Only the
+ *    share's shard writes it and gained_bytes.
+ * 3. awaited_bytes is positive exactly while the share is ARMED. Whoever exchanges it for 0 has the share.
+ * 4. The shard writes gained_bytes before it reads awaited_bytes, and home does the reverse. All of these are
+ *    sequentially consistent, so at least one of the two sees that the wait is over. */
+#include "api/fetch_share.h"
+#include "api/fetch_int.h"
+#include "base/grow.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#define PLENTY_BYTES INT32_MAX /* ends any wait */
+
+void fetch_part_list(struct fetch_part *x)
+{
+    struct fetch_share *fs = x->share;
+    if (x->listed) return;
+    x->listed = true;
+    fs->parts = grown(fs->parts, fs->parts_n, &fs->parts_cap, sizeof(struct fetch_part *));
+    fs->parts[fs->parts_n++] = x;
+}
+
+void fetch_part_invalidate(struct fetch_part *x)
+{
+    x->settled_offset = -1;
+    fetch_part_list(x);
+}
+
+/* ---- on its shard ---- */
+static void share_gain(struct fetch_share *fs, int64_t bytes)
+{
+    int64_t gained = atomic_fetch_add(&fs->gained_bytes, bytes) + bytes;
+    int64_t awaited = atomic_load(&fs->awaited_bytes);
+    if (!awaited || gained < awaited || !atomic_exchange(&fs->awaited_bytes, 0)) return;
+    /* Posted, so that it sees all appends of this turn and does not run inside one. */
+    os_post(fs->shard->os, fs->shard->os, &fs->read);
+}
+
+static void part_changed_cb(struct part_subscription *s, const struct part *p, enum part_change change)
+{
+    struct fetch_part *x = CONTAINER_OF(s, struct fetch_part, subscription);
+    struct fetch_share *fs = x->share;
+    if (list_empty(&fs->changed)) atomic_store(&fs->has_changes, true);
+    if (!list_linked(&x->in_changed)) list_push_back(&fs->changed, &x->in_changed);
+    if (change == PART_COMMITTED || (change == PART_GREW && s->remote)) return;
+    int64_t bytes = change == PART_GREW ? max_i64(log_bytes_after(p->log, x->place), 1) : PLENTY_BYTES;
+    if (bytes >= fs->min_bytes) { /* further appends need not pay for this reader */
+        bytes = PLENTY_BYTES;
+        part_unsubscribe(s);
+    }
+    if (bytes <= x->gained_bytes) return;
+    share_gain(fs, bytes - x->gained_bytes);
+    x->gained_bytes = bytes;
+}
+
+void fetch_part_subscribe(struct fetch_part *x, struct part *p)
+{
+    const struct fetch *f = x->share->fetch;
+    x->place =
+        f->min_bytes > 1 ? log_place_after(p->log, x->want->offset, &x->range) : (struct log_place){-1, 0};
+    x->gained_bytes = 0;
+    x->subscription.follower = f->reader.replica >= 0;
+    x->subscription.remote = x->pending;
+    part_subscribe(p, &x->subscription);
+}
+
+static void share_free_dropped(struct fetch_share *fs)
+{
+    while (fs->dropped) {
+        struct fetch_part *x = fs->dropped;
+        fs->dropped = x->next_dropped;
+        part_unsubscribe(&x->subscription);
+        list_remove(&x->in_changed);
+        aborted_txns_fini(&x->aborted);
+        free(x);
+    }
+}
+
+static int part_compare(const void *a, const void *b)
+{
+    const struct fetch_part *const *x = a, *const *y = b;
+    return ((*x)->want->rank > (*y)->want->rank) - ((*x)->want->rank < (*y)->want->rank);
+}
+
+void fetch_share_collect(struct fetch_share *fs, struct shard *s)
+{
+    ASSERT(s->id == fs->shard_id);
+    fs->shard = s;
+    fs->min_bytes = fs->fetch->min_bytes;
+    share_free_dropped(fs);
+    for (struct list *l; (l = list_pop_front(&fs->changed)) != NULL;)
+        fetch_part_invalidate(LIST_ENTRY(l, struct fetch_part, in_changed));
+    atomic_store(&fs->has_changes, false);
+    atomic_store(&fs->gained_bytes, 0);
+    int sorted = 1;
+    while (sorted < fs->parts_n && part_compare(&fs->parts[sorted - 1], &fs->parts[sorted]) < 0) sorted++;
+    if (sorted < fs->parts_n)
+        qsort(fs->parts, (size_t)fs->parts_n, sizeof(struct fetch_part *), part_compare);
+}
+
+static void share_free_cb(struct os_msg *m, void *owner)
+{
+    (void)owner;
+    struct fetch_share *fs = CONTAINER_OF(m, struct fetch_share, read);
+    share_free_dropped(fs);
+    free(fs->parts);
+    free(fs);
+}
+
+/* ---- at home ---- */
+struct fetch_share *fetch_share_new(int shard_id)
+{
+    struct fetch_share *fs = xcalloc(1, sizeof *fs);
+    fs->shard_id = shard_id;
+    list_init(&fs->changed);
+    return fs;
+}
+
+void fetch_share_free(struct fetch_share *fs, struct shard *home)
+{
+    ASSERT(!fs->away && !fs->members_n);
+    fs->read = (struct os_msg){.run = share_free_cb};
+    shard_send(home, fs->shard_id, &fs->read);
+}
+
+struct fetch_part *fetch_part_new(struct fetch_share *fs, struct fetch_want *w)
+{
+    struct fetch_part *x = xmalloc(sizeof *x);
+    *x = (struct fetch_part){.want = w, .share = fs, .subscription.changed = part_changed_cb};
+    list_init(&x->subscription.link);
+    list_init(&x->in_changed);
+    fs->members_n++;
+    fetch_part_invalidate(x);
+    return x;
+}
+
+void fetch_part_drop(struct fetch_part *x)
+{
+    struct fetch_share *fs = x->share;
+    ASSERT(!fs->away && !x->range.seg);
+    x->want = NULL;
+    x->next_dropped = fs->dropped;
+    fs->dropped = x;
+    fs->members_n--;
+}
+
+void fetch_share_unlist(struct fetch_share *fs)
+{
+    while (fs->parts_n) fs->parts[--fs->parts_n]->listed = false;
+}
+
+void fetch_share_begin(struct fetch_share *fs, struct fetch *f)
+{
+    int n = 0;
+    ASSERT(!fs->away);
+    for (int i = 0; i < fs->parts_n; i++) {
+        struct fetch_part *x = fs->parts[i];
+        x->listed = x->want && !fetch_part_settled(x);
+        if (x->listed) fs->parts[n++] = x;
+    }
+    fs->parts_n = n;
+    fs->fetch = f;
+    fs->lookup.tries = 0;
+}
+
+bool fetch_share_outdated(struct fetch_share *fs)
+{
+    if (fs->dropped || atomic_load(&fs->has_changes)) return true;
+    for (int i = 0; i < fs->parts_n; i++)
+        if (!fetch_part_settled(fs->parts[i])) return true;
+    return false;
+}
+
+static void share_leave(struct fetch_share *fs)
+{
+    ASSERT(!fs->away && !fs->found.bytes);
+    fs->away = true;
+    fs->read = (struct os_msg){.run = fetch_on_read};
+}
+
+void fetch_share_send(struct fetch_share *fs, struct shard *home)
+{
+    share_leave(fs);
+    shard_send(home, fs->shard_id, &fs->read);
+}
+
+bool fetch_share_arm(struct fetch_share *fs, int64_t bytes)
+{
+    ASSERT(bytes > 0 && bytes <= PLENTY_BYTES);
+    share_leave(fs);
+    atomic_store(&fs->awaited_bytes, bytes);
+    return atomic_load(&fs->gained_bytes) < bytes;
+}
+
+bool fetch_share_disarm(struct fetch_share *fs)
+{
+    if (!atomic_exchange(&fs->awaited_bytes, 0)) return false;
+    fs->away = false;
+    return true;
+}

@@ -1,0 +1,115 @@
+/* A shard's share of a fetch set. It stays subscribed to its partitions, so that a fetch reads only those
+ * that have changed, and sends no message to a shard on which none has.
+ *
+ *   AT HOME --fetch_share_send--> READING (on its shard) --fetch.read_done--> AT HOME
+ *           --fetch_share_arm---> ARMED --its partitions gain enough--> READING
+ *                                       --fetch_share_disarm--> AT HOME
+ *
+ * Home is the shard that has the set. The fields of a share and its parts belong to home, or while READING to
+ * the share's shard, unless they are noted as that shard's alone. */
+#ifndef MOLDAU_FETCH_SHARE_H
+#define MOLDAU_FETCH_SHARE_H
+
+#include "api/fetch_set.h"
+#include "log/txn_index.h"
+#include "part/subscription.h"
+
+/* A partition that exists, with the results of its last read. */
+struct fetch_part {
+    /* The response's fields come first and together, since another core reads them. */
+    int err;
+    int32_t nearer; /* a replica in the consumer's rack, from which it shall read; -1: it reads here */
+    int64_t high_watermark, last_stable, log_start;
+    struct kp_fetch_response_epoch_end_offset diverging; /* epoch -1: it does not */
+    struct log_range range;      /* bytes > 0: it has records. They are in `copy`, or else in seg */
+    struct aborted_txns aborted; /* of the range, for readers of committed records */
+    const uint8_t *copy;
+    /* Until the partition changes, a read at this offset finds the same results and no records; -1: there is
+     * no such offset. */
+    int64_t settled_offset;
+    struct fetch_want *want; /* NULL: the part is dropped */
+    struct fetch_share *share;
+    struct fetch_part *next_dropped;
+    bool listed;
+    bool remote;  /* its offset is in tiered storage */
+    bool pending; /* and is being downloaded */
+    bool trimmed; /* the follower has records that were deleted here */
+
+    /* ---- its shard's alone ---- */
+    struct part_subscription subscription;
+    struct list in_changed;
+    struct log_place place; /* where the last read ended */
+    int64_t gained_bytes;   /* since then */
+};
+
+struct fetch_share {
+    int shard_id;
+    int members_n;
+    /* The listed parts: all that are not settled, and all that this request has read. */
+    struct fetch_part **parts;
+    int parts_n, parts_cap;
+    struct fetch_part *dropped; /* their shard has to free them */
+    struct fetch *fetch;
+    bool away; /* home's alone: it is ARMED or READING */
+    struct os_msg read;
+    struct log_warm lookup;
+    struct os_job warm; /* brings cold ranges into the page cache, so that sendfile does not wait in a loop */
+    char why[96];       /* the last read of warm that failed */
+    uint8_t *copies;    /* of small ranges; made on that shard, freed at home */
+    /* READ under way: the next partition, what may still be taken, and whether nobody has taken yet. */
+    int at;
+    int64_t budget;
+    bool first;
+    struct fetch_found {
+        int64_t bytes;
+        int files_n;  /* ranges that hold a segment */
+        bool urgent;  /* something is to be told at once */
+        bool pending; /* something is being downloaded */
+    } found;          /* by the last READ */
+
+    /* ---- its shard's alone ---- */
+    struct shard *shard; /* NULL before the first READ */
+    struct list changed; /* struct fetch_part, since the last READ began */
+    int32_t min_bytes;   /* of that READ */
+
+    /* ---- for both at any time: see fetch_share.c ---- */
+    _Atomic bool has_changes;
+    _Atomic int64_t gained_bytes, awaited_bytes;
+};
+
+static inline bool fetch_part_settled(const struct fetch_part *x)
+{
+    return x->settled_offset >= 0 && x->settled_offset == x->want->offset;
+}
+/* Adds it to share.parts, unless it is there. */
+void fetch_part_list(struct fetch_part *x);
+/* Makes the next READ read it. */
+void fetch_part_invalidate(struct fetch_part *x);
+
+/* ---- at home ---- */
+struct fetch_share *fetch_share_new(int shard_id);
+/* All its parts must have been dropped. */
+void fetch_share_free(struct fetch_share *fs, struct shard *home);
+struct fetch_part *fetch_part_new(struct fetch_share *fs, struct fetch_want *w);
+void fetch_part_drop(struct fetch_part *x);
+/* Empties share.parts. The caller must list the unsettled ones again. */
+void fetch_share_unlist(struct fetch_share *fs);
+/* Begins a request, after the set has taken its changes. */
+void fetch_share_begin(struct fetch_share *fs, struct fetch *f);
+/* Returns whether a READ has anything to do. */
+bool fetch_share_outdated(struct fetch_share *fs);
+/* Sends a READ. fetch.read_done may run before this returns. */
+void fetch_share_send(struct fetch_share *fs, struct shard *home);
+/* Lets its shard begin a READ once its partitions have gained so many bytes, or changed in another way.
+ * Returns false if that has happened already. The share is armed all the same, but the READ may not come. */
+bool fetch_share_arm(struct fetch_share *fs, int64_t bytes) MUST_USE;
+/* Returns true if it was ARMED, and is now at home. */
+bool fetch_share_disarm(struct fetch_share *fs) MUST_USE;
+
+/* ---- on its shard ---- */
+/* Begins a READ: invalidates the parts that have changed, and sorts share.parts as the response has them. */
+void fetch_share_collect(struct fetch_share *fs, struct shard *s);
+/* Called at the end of a part's read. */
+void fetch_part_subscribe(struct fetch_part *x, struct part *p);
+
+#endif

@@ -15,8 +15,6 @@
  *   OPEN --peer closes, bad frame, net_fini--> CLOSING --last request home--> freed
  *   OPEN --an answer with a throttle time (conn_mute)--> MUTED --time is up (unmute)--> OPEN */
 #include "net/net_int.h"
-#include "auth/names.h"
-#include "auth/jwks.h"
 #include "auth/sasl.h"
 #include "kp/kp_api.h"
 #include "base/logline.h"
@@ -31,19 +29,14 @@
 #define PIPELINE_BYTES ((int64_t)64 << 20)
 #define FREE_REQS_MAX 64
 #define KEY_PRODUCE 0
-#define LOGIN_MS 30000
-#define LOGIN_CROWDED_MS 1000
 #define STRANGERS_MAX 256
-/* Before it is known who sends: so many requests, and so many frames that are larger than logins are. */
+/* Before it is known who sends: so many requests. */
 #define LOGIN_REQUESTS_MAX 100
-#define LOGIN_BYTES 16384
-#define LARGE_LOGINS_MAX 32
 #define ALONE_STARTS 2
 
 static void conn_ready(struct os_sock *sock, unsigned events, void *owner);
 static void run_more(struct os_msg *m, void *owner);
 static void trim_bufs(struct timer *t, struct shard *s);
-static void strangers_due(struct timer *t, struct shard *s);
 
 void net_init(struct net *n, struct shard *s, void (*dispatch)(struct req *), size_t frame_max,
               int64_t held_max)
@@ -65,7 +58,7 @@ void net_init(struct net *n, struct shard *s, void (*dispatch)(struct req *), si
     list_init(&n->full);
     n->more_msg.run = run_more;
     n->trim.fire = trim_bufs;
-    n->strangers_due.fire = strangers_due;
+    n->strangers_due.fire = net_strangers_due;
 }
 
 /* ---- requests ---- */
@@ -177,8 +170,7 @@ static void conn_free_if_done(struct conn *c)
 
 /* ---- why a connection ends ---- */
 /* Of strangers not every one is told: there may be thousands. */
-static void conn_tell(struct conn *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
-static void conn_tell(struct conn *c, const char *fmt, ...)
+void conn_tell(struct conn *c, const char *fmt, ...)
 {
     char more[LOG_PACE_BYTES] = "", why[400];
     va_list ap;
@@ -189,36 +181,7 @@ static void conn_tell(struct conn *c, const char *fmt, ...)
     logline(LOG_WARN, c->peer, "closing the connection: %s%s", why, more);
 }
 
-/* ---- who is not known yet ---- */
-void conn_leave_strangers(struct conn *c)
-{
-    if (!list_linked(&c->in_strangers)) return;
-    list_remove(&c->in_strangers);
-    c->net->strangers_n--;
-    c->net->large_logins -= c->large_login;
-    c->large_login = false;
-}
-void conn_known(struct conn *c)
-{
-    c->known = true;
-    if (!c->provisional) conn_leave_strangers(c);
-    if (c->tls) tls_guard(c->tls, false);
-}
-/* Strangers have little memory for all of them together. */
-static bool has_room(struct conn *c, uint32_t frame_bytes)
-{
-    struct net *n = c->net;
-    if (frame_bytes <= LOGIN_BYTES || c->large_login || !list_linked(&c->in_strangers)) return true;
-    if (n->large_logins >= LARGE_LOGINS_MAX) {
-        conn_tell(c, "too many large login requests are in progress");
-        return false;
-    }
-    c->large_login = true;
-    n->large_logins++;
-    return true;
-}
-
-static void conn_close(struct conn *c)
+void conn_close(struct conn *c)
 {
     if (c->closing) return;
     c->closing = true;
@@ -256,33 +219,6 @@ static void conn_close(struct conn *c)
     conn_free_if_done(c);
 }
 
-static void close_strangers(struct net *n)
-{
-    int64_t now = os_mono_ns(n->shard->os), wait_ms = 0;
-    while (!list_empty(&n->strangers)) {
-        struct conn *c = LIST_ENTRY(n->strangers.next, struct conn, in_strangers);
-        int64_t most_ms = n->strangers_n > n->strangers_max ? LOGIN_CROWDED_MS : LOGIN_MS;
-        wait_ms = most_ms - (now - c->since_ns) / 1000000;
-        if (wait_ms > 0) break;
-        conn_tell(c, "no login within %lld s", (long long)most_ms / 1000);
-        conn_close(c);
-    }
-    if (!list_empty(&n->strangers)) timer_set_ms(n->shard, &n->strangers_due, max_i64(wait_ms, 1));
-}
-static void strangers_due(struct timer *t, struct shard *s)
-{
-    (void)s;
-    close_strangers(CONTAINER_OF(t, struct net, strangers_due));
-}
-static void add_stranger(struct conn *c)
-{
-    struct net *n = c->net;
-    c->since_ns = os_mono_ns(n->shard->os);
-    list_push_back(&n->strangers, &c->in_strangers);
-    n->strangers_n++;
-    if (n->strangers_n > n->strangers_max || !timer_armed(&n->strangers_due)) close_strangers(n);
-}
-
 static void mark_dirty(struct conn *c)
 {
     if (c->in_dirty_list || c->closing) return;
@@ -306,29 +242,6 @@ void net_close_idle(struct net *n, int64_t max_idle_ms)
         if (c->active_ns > before) return;
         if (c->reqs_n == 0 || LIST_ENTRY(c->reqs.next, struct req, in_conn)->answered) conn_close(c);
     }
-}
-
-const char *conn_principal(const struct conn *c)
-{
-    return c->principal ? c->principal : CONN_NOBODY;
-}
-
-struct slice conn_host(const struct conn *c, char out[CONN_HOST_BYTES])
-{
-    const char *port = strrchr(c->peer, ':'), *gap = strstr(c->peer, "::");
-    size_t n = port ? (size_t)(port - c->peer) : strlen(c->peer), at = 0;
-    int groups = 1;
-    if (!gap || gap >= port) return slice_of(c->peer, n);
-    for (const char *s = c->peer; s < port; s++) groups += *s == ':';
-    if (gap == c->peer) groups--;
-    if (gap + 2 == port) groups--;
-    at = (size_t)snprintf(out, CONN_HOST_BYTES, "%.*s%s", (int)(gap - c->peer), c->peer,
-                          gap == c->peer ? "" : ":");
-    for (int i = groups; i <= 8; i++)
-        at += (size_t)snprintf(out + at, CONN_HOST_BYTES - at, i < 8 ? "0:" : "0");
-    if (gap + 2 < port)
-        at += (size_t)snprintf(out + at, CONN_HOST_BYTES - at, ":%.*s", (int)(port - gap - 2), gap + 2);
-    return slice_of(out, at);
 }
 
 void req_begin(struct req *r)
@@ -510,7 +423,7 @@ static size_t run_frames(struct conn *c, struct buf *b, size_t off, size_t n)
                       c->known ? "socket.request.max.bytes" : "sasl.server.max.receive.size");
             return SIZE_MAX;
         }
-        if (!c->known && !has_room(c, len)) return SIZE_MAX;
+        if (!c->known && !conn_login_fits(c, len)) return SIZE_MAX;
         if (n - off - 4 < len) break;
         if (!may_start(c, is_bare(c) ? KP_API_SASL_AUTHENTICATE : (int16_t)load_be16(b->data + off + 4)))
             break;
@@ -885,64 +798,12 @@ static void run_more(struct os_msg *m, void *owner)
     }
 }
 
-/* Entries and rules that were written for the old spelling hold on. False: no rule fits either. */
-static bool name_by_certificate(struct conn *c, struct strbuf *out)
-{
-    char *old = tls_peer_old(c->tls);
-    struct strbuf also;
-    strbuf_init(&also);
-    strbuf_add_cstr(&also, "User:");
-    strbuf_add_cstr(out, "User:");
-    bool fits = name_rules_apply(c->listener->names, tls_peer(c->tls), out),
-         fitted = strcmp(old, tls_peer(c->tls)) != 0 && name_rules_apply(c->listener->names, old, &also);
-    if (!fits && fitted) {
-        strbuf_reset(out);
-        strbuf_add_slice(out, strbuf_slice(&also));
-    } else if (fits && fitted && strcmp(also.s, out->s) != 0 && strcmp(also.s, CONN_NOBODY) != 0)
-        c->also = xstrdup(also.s);
-    strbuf_fini(&also);
-    free(old);
-    return fits || fitted;
-}
-
-static void shake_hands(struct conn *c)
-{
-    struct strbuf why;
-    struct os *os = c->net->shard->os;
-    strbuf_init(&why);
-    int rc = tls_handshake(c->tls, os, &c->sock, &why);
-    if (rc == 0 && !c->listener->logs_in && *tls_peer(c->tls)) {
-        bool fits = name_by_certificate(c, &why);
-        if (fits && strcmp(why.s, CONN_NOBODY) != 0) c->principal = xstrdup(why.s);
-        else rc = ERR_INVALID_CONFIG;
-        strbuf_reset(&why);
-        if (rc)
-            strbuf_printf(&why,
-                          fits ? "%s maps to " CONN_NOBODY
-                                 ", which is reserved for clients without a certificate"
-                               : "no rule of ssl.principal.mapping.rules matches %s",
-                          tls_peer(c->tls));
-    }
-    if (rc == 0) {
-        c->shaking = false;
-        if (!c->listener->logs_in) conn_known(c);
-        os_sock_interest(os, &c->sock, OS_READABLE | OS_WRITABLE); /* what TLS has of both is looked at */
-    } else if (rc == ERR_BUSY) {
-        bool full = tls_flush(c->tls, os, &c->sock) == ERR_BUSY;
-        os_sock_interest(os, &c->sock, full ? OS_READABLE | OS_WRITABLE : OS_READABLE);
-    } else {
-        conn_tell(c, "no TLS: %s", strbuf_cstr(&why));
-        if (tls_spoke(c->tls)) conn_refused(c); /* who only knocks costs nothing */
-        conn_close(c);
-    }
-    strbuf_fini(&why);
-}
 static void conn_ready(struct os_sock *sock, unsigned events, void *owner)
 {
     (void)owner;
     struct conn *c = CONTAINER_OF(sock, struct conn, sock);
     if (c->shaking) {
-        shake_hands(c);
+        conn_handshake(c);
         return;
     }
     if (events & OS_WRITABLE) mark_dirty(c);
@@ -982,24 +843,7 @@ void conn_adopt(struct os_msg *m, void *owner)
     if (os_sock_attach(s->os, &c->sock, p->fd, OS_READABLE) < 0) {
         c->sock.fd = p->fd;
         conn_close(c);
-    } else if (c->shaking || !c->known || c->provisional) add_stranger(c);
-}
-
-void net_set_sasl(struct net *n, int listener, struct sasl_rules *rules)
-{
-    ASSERT(listener >= 0 && listener < NET_LISTENERS_MAX);
-    sasl_rules_put(n->sasl[listener]);
-    n->sasl[listener] = rules;
-}
-void net_set_token_keys(struct net *n, int listener, struct jwks *keys)
-{
-    ASSERT(listener >= 0 && listener < NET_LISTENERS_MAX);
-    jwks_put(n->token_keys[listener]);
-    n->token_keys[listener] = keys;
-}
-struct sasl_rules *conn_sasl(const struct conn *c)
-{
-    return c->net->sasl[c->listener->index];
+    } else if (c->shaking || !c->known || c->provisional) conn_join_strangers(c);
 }
 
 void net_close_all(struct net *n)

@@ -1,4 +1,5 @@
-/* Private to src/broker/net: accept.c lets connections in on loop 0, net.c has them. */
+/* Private to src/broker/net: accept.c lets connections in on loop 0, identity.c finds out whose they are,
+ * and net.c has them. */
 #ifndef MOLDAU_NET_INT_H
 #define MOLDAU_NET_INT_H
 
@@ -16,10 +17,23 @@ struct pass {
     bool refused; /* its login or handshake was */
     char peer[64];
 };
-void conn_leave_strangers(struct conn *c);
 /* On the connection's shard. */
 void conn_adopt(struct os_msg *m, void *owner);
 /* On loop 0: it does not count any more. */
 void pass_back(struct os_msg *m, void *owner);
+/* Logs why the connection is about to be closed. */
+void conn_tell(struct conn *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* c may be gone afterwards. */
+void conn_close(struct conn *c);
+
+/* ---- identity.c ---- */
+void conn_join_strangers(struct conn *c);
+void conn_leave_strangers(struct conn *c);
+/* Closes the strangers whose time is up. */
+void net_strangers_due(struct timer *t, struct shard *s);
+/* Returns false, and logs why, if c is a stranger and there is no room for a frame of this size. */
+bool conn_login_fits(struct conn *c, uint32_t frame_bytes);
+/* Continues the TLS handshake, and closes c if it fails. */
+void conn_handshake(struct conn *c);
 
 #endif

@@ -1,0 +1,166 @@
+/* Who is at the other end of a connection: the TLS handshake, its principal and host, and the limits on
+ * strangers, which are the connections that have not finished their handshake or login. */
+#include "net/net_int.h"
+#include "auth/jwks.h"
+#include "auth/names.h"
+#include "auth/sasl.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define LOGIN_MS 30000
+#define LOGIN_CROWDED_MS 1000
+/* Strangers may have so many frames under way that are larger than logins are. */
+#define LOGIN_BYTES 16384
+#define LARGE_LOGINS_MAX 32
+
+/* ---- who is not known yet ---- */
+void conn_leave_strangers(struct conn *c)
+{
+    if (!list_linked(&c->in_strangers)) return;
+    list_remove(&c->in_strangers);
+    c->net->strangers_n--;
+    c->net->large_logins -= c->large_login;
+    c->large_login = false;
+}
+void conn_known(struct conn *c)
+{
+    c->known = true;
+    if (!c->provisional) conn_leave_strangers(c);
+    if (c->tls) tls_guard(c->tls, false);
+}
+/* Strangers have little memory for all of them together. */
+bool conn_login_fits(struct conn *c, uint32_t frame_bytes)
+{
+    struct net *n = c->net;
+    if (frame_bytes <= LOGIN_BYTES || c->large_login || !list_linked(&c->in_strangers)) return true;
+    if (n->large_logins >= LARGE_LOGINS_MAX) {
+        conn_tell(c, "too many large login requests are in progress");
+        return false;
+    }
+    c->large_login = true;
+    n->large_logins++;
+    return true;
+}
+
+static void close_strangers(struct net *n)
+{
+    int64_t now = os_mono_ns(n->shard->os), wait_ms = 0;
+    while (!list_empty(&n->strangers)) {
+        struct conn *c = LIST_ENTRY(n->strangers.next, struct conn, in_strangers);
+        int64_t most_ms = n->strangers_n > n->strangers_max ? LOGIN_CROWDED_MS : LOGIN_MS;
+        wait_ms = most_ms - (now - c->since_ns) / 1000000;
+        if (wait_ms > 0) break;
+        conn_tell(c, "no login within %lld s", (long long)most_ms / 1000);
+        conn_close(c);
+    }
+    if (!list_empty(&n->strangers)) timer_set_ms(n->shard, &n->strangers_due, max_i64(wait_ms, 1));
+}
+void net_strangers_due(struct timer *t, struct shard *s)
+{
+    (void)s;
+    close_strangers(CONTAINER_OF(t, struct net, strangers_due));
+}
+void conn_join_strangers(struct conn *c)
+{
+    struct net *n = c->net;
+    c->since_ns = os_mono_ns(n->shard->os);
+    list_push_back(&n->strangers, &c->in_strangers);
+    n->strangers_n++;
+    if (n->strangers_n > n->strangers_max || !timer_armed(&n->strangers_due)) close_strangers(n);
+}
+
+/* ---- names ---- */
+const char *conn_principal(const struct conn *c)
+{
+    return c->principal ? c->principal : CONN_NOBODY;
+}
+
+struct slice conn_host(const struct conn *c, char out[CONN_HOST_BYTES])
+{
+    const char *port = strrchr(c->peer, ':'), *gap = strstr(c->peer, "::");
+    size_t n = port ? (size_t)(port - c->peer) : strlen(c->peer), at = 0;
+    int groups = 1;
+    if (!gap || gap >= port) return slice_of(c->peer, n);
+    for (const char *s = c->peer; s < port; s++) groups += *s == ':';
+    if (gap == c->peer) groups--;
+    if (gap + 2 == port) groups--;
+    at = (size_t)snprintf(out, CONN_HOST_BYTES, "%.*s%s", (int)(gap - c->peer), c->peer,
+                          gap == c->peer ? "" : ":");
+    for (int i = groups; i <= 8; i++)
+        at += (size_t)snprintf(out + at, CONN_HOST_BYTES - at, i < 8 ? "0:" : "0");
+    if (gap + 2 < port)
+        at += (size_t)snprintf(out + at, CONN_HOST_BYTES - at, ":%.*s", (int)(port - gap - 2), gap + 2);
+    return slice_of(out, at);
+}
+
+/* Entries and rules that were written for the old spelling hold on. False: no rule fits either. */
+static bool name_by_certificate(struct conn *c, struct strbuf *out)
+{
+    char *old = tls_peer_old(c->tls);
+    struct strbuf also;
+    strbuf_init(&also);
+    strbuf_add_cstr(&also, "User:");
+    strbuf_add_cstr(out, "User:");
+    bool fits = name_rules_apply(c->listener->names, tls_peer(c->tls), out),
+         fitted = strcmp(old, tls_peer(c->tls)) != 0 && name_rules_apply(c->listener->names, old, &also);
+    if (!fits && fitted) {
+        strbuf_reset(out);
+        strbuf_add_slice(out, strbuf_slice(&also));
+    } else if (fits && fitted && strcmp(also.s, out->s) != 0 && strcmp(also.s, CONN_NOBODY) != 0)
+        c->also = xstrdup(also.s);
+    strbuf_fini(&also);
+    free(old);
+    return fits || fitted;
+}
+
+void conn_handshake(struct conn *c)
+{
+    struct strbuf why;
+    struct os *os = c->net->shard->os;
+    strbuf_init(&why);
+    int rc = tls_handshake(c->tls, os, &c->sock, &why);
+    if (rc == 0 && !c->listener->logs_in && *tls_peer(c->tls)) {
+        bool fits = name_by_certificate(c, &why);
+        if (fits && strcmp(why.s, CONN_NOBODY) != 0) c->principal = xstrdup(why.s);
+        else rc = ERR_INVALID_CONFIG;
+        strbuf_reset(&why);
+        if (rc)
+            strbuf_printf(&why,
+                          fits ? "%s maps to " CONN_NOBODY
+                                 ", which is reserved for clients without a certificate"
+                               : "no rule of ssl.principal.mapping.rules matches %s",
+                          tls_peer(c->tls));
+    }
+    if (rc == 0) {
+        c->shaking = false;
+        if (!c->listener->logs_in) conn_known(c);
+        os_sock_interest(os, &c->sock, OS_READABLE | OS_WRITABLE); /* what TLS has of both is looked at */
+    } else if (rc == ERR_BUSY) {
+        bool full = tls_flush(c->tls, os, &c->sock) == ERR_BUSY;
+        os_sock_interest(os, &c->sock, full ? OS_READABLE | OS_WRITABLE : OS_READABLE);
+    } else {
+        conn_tell(c, "no TLS: %s", strbuf_cstr(&why));
+        if (tls_spoke(c->tls)) conn_refused(c); /* who only knocks costs nothing */
+        conn_close(c);
+    }
+    strbuf_fini(&why);
+}
+
+/* ---- the rules of logins ---- */
+void net_set_sasl(struct net *n, int listener, struct sasl_rules *rules)
+{
+    ASSERT(listener >= 0 && listener < NET_LISTENERS_MAX);
+    sasl_rules_put(n->sasl[listener]);
+    n->sasl[listener] = rules;
+}
+void net_set_token_keys(struct net *n, int listener, struct jwks *keys)
+{
+    ASSERT(listener >= 0 && listener < NET_LISTENERS_MAX);
+    jwks_put(n->token_keys[listener]);
+    n->token_keys[listener] = keys;
+}
+struct sasl_rules *conn_sasl(const struct conn *c)
+{
+    return c->net->sasl[c->listener->index];
+}

@@ -2,18 +2,26 @@
 # The helpers in tests/lib and the older benchmarks have no annotations.
 # mypy: disable-error-code="import-not-found, import-untyped, no-untyped-call"
 import os
+import re
+import subprocess
+import tempfile
 import time
 from collections.abc import Callable
+from typing import Any
 
+import clusters
 import rounds
+from broker import MOLDAU, sh, until
+from cluster import PEER, Cluster
 from messages import Asker
 from messaging import Load, java_clients
-from options import QUICK
-from system import Rows, System, peak_mb, systems
-from warm import warm_up
+from options import NO_KAFKA, QUICK, SECONDS
+from system import PARTITIONS, Rows, System, peak_mb, systems
+from warm import touch_memory, warm_up
 from wire import batch
+from writing import create, in_sync
 
-CASE_NAMES = ["keyed", "sparse"]
+CASE_NAMES = ["keyed", "secured", "curve", "sparse", "steady", "synced"]
 STEADY_SECONDS = 8 if QUICK else 30
 KEYED_RATE = 5000
 KEYED = "Java's clients with their defaults: keyed records of 200 bytes, 500 partitions"
@@ -44,6 +52,100 @@ def keyed() -> None:
             note(rows, name, {**keyed_figures(load, s.cpu_seconds, KEYED_RATE), "peak resident memory (MB)": peak_mb(s.pid)})
         s.stop()
     rounds.table(f"{KEYED}, {KEYED_RATE:,} a second", rows.items())
+
+
+def curve() -> None:
+    """tools/latency_chart.py draws these figures."""
+    rows: Rows = {}
+    for name in systems(floor=False):
+        s = System(name)
+        s.create({"t": 500})
+        with java_clients(s.port, 200) as load:
+            load(KEYED_RATE, STEADY_SECONDS)
+            os.sync()
+            note(rows, name, {str(rate): load(rate, SECONDS) for rate in (1000, 2000, 5000, 10000, 20000, 50000)})
+        s.stop()
+    rounds.table(f"{KEYED}: p99 from end to end (ms) by records a second", rows.items())
+
+
+def secure(c: Any, directory: str) -> list[str]:
+    """Restarts the brokers with TLS and SCRAM, for clients and for each other. Returns a client's properties."""
+    sh(MOLDAU, "configs", "--bootstrap-server", c.bootstrap, "--alter", "--user", "bench", "--add-config", "SCRAM-SHA-512=[password=bench]")
+    pem = directory + "/both.pem"
+    sh("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=bench",
+       "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", pem, "-out", pem)
+    sh("openssl", "x509", "-in", pem, "-out", directory + "/trusted.pem")
+    trust = ["ssl.truststore.type=PEM", f"ssl.truststore.location={directory}/trusted.pem"]
+    login = 'sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="bench" password="bench";'
+    for b in c.brokers:
+        b.stop()
+        with open(b.file, "a") as f:
+            print(f"listeners=PLAINTEXT://127.0.0.1:{b.port},SASL_SSL://127.0.0.1:{b.controller_port}", "inter.broker.listener.name=SASL_SSL",
+                  "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+                  "sasl.enabled.mechanisms=SCRAM-SHA-512", "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512",
+                  "listener.name.sasl_ssl.scram-sha-512." + login, "ssl.keystore.type=PEM", "ssl.keystore.location=" + pem, *trust, sep="\n", file=f)
+        b.start()
+    until("the brokers", lambda: all(b.ready() for b in c.brokers))
+    return ["security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", login, *trust]
+
+
+def secured() -> None:
+    """The same on three brokers, at a rate that Apache Kafka's four JVMs can sustain on a small machine."""
+    rows: Rows = {}
+    rate = KEYED_RATE // 5
+    for name, java in clusters.systems(not NO_KAFKA):
+        with tempfile.TemporaryDirectory() as d, Cluster(brokers=3, controllers=1, java=java, broker_session_timeout_ms=9000) as c:
+            properties = secure(c, d)
+            create(c, "t", partitions=500)
+            in_sync(c, "t")
+            with java_clients(c.brokers[0].controller_port, 200, *properties) as load:
+                note(rows, name, keyed_figures(load, lambda: float(clusters.cpu_seconds(c)), rate))
+    rounds.table(f"{KEYED}, {rate:,} a second; three replicas, TLS and SCRAM", rows.items())
+
+
+def perf_test(s: System, records: int, rate: int) -> dict[str, float]:
+    """Kafka's own kafka-producer-perf-test, while a consumer reads. Its first half is a warm-up of the client."""
+    server = ["--bootstrap-server", f"127.0.0.1:{s.port}", "--topic", "t", "--num-records", str(records)]
+    with subprocess.Popen([MOLDAU, "consumer-perf-test", *server, "--group", "g", "--timeout", "60000"], stdout=subprocess.PIPE, text=True) as consumer:
+        before = s.cpu_seconds()
+        last = sh(PEER, "producer-perf-test", *server, "--record-size", "1000", "--throughput", str(rate), "--warmup-records", str(records // 2),
+                  timeout=900).splitlines()[-1]
+        read = int(consumer.communicate()[0].splitlines()[-1].split(", ")[4])
+    found = re.search(r"([\d.]+) records/sec.* (\d+) ms 99th", last)
+    assert found and read >= records, (last, read)
+    return {"broker CPU (s a GB)": (s.cpu_seconds() - before) / (records / 1e6), "MB/s": float(found[1]) / 1000, "p99 of the producer (ms)": float(found[2])}
+
+
+def steady() -> None:
+    """Segments roll, retention deletes them, and a consumer reads. The first of two runs warms up Apache Kafka."""
+    rows: Rows = {}
+    rate = 30000
+    for name in systems(floor=False):
+        s = System(name, log_retention_check_interval_ms=2000, log_initial_task_delay_ms=0, log_segment_delete_delay_ms=1000,
+                   group_initial_rebalance_delay_ms=0)
+        s.create({"t": PARTITIONS}, segment_bytes=16 << 20, retention_bytes=48 << 20)
+        if name == "kafka":
+            perf_test(s, rate * STEADY_SECONDS, rate)
+        touch_memory(500)
+        note(rows, name, perf_test(s, rate * STEADY_SECONDS, rate))
+        s.stop()
+    rounds.table(f"kafka-producer-perf-test: {rate:,} records of 1,000 bytes a second, acks=all, with retention and a consumer", rows.items())
+
+
+def synced() -> None:
+    """Few producers wait for moldau's disk, and many share its syncs. Apache Kafka does not sync."""
+    rows: Rows = {}
+    for name in systems(floor=False):
+        s = System(name, log_retention_check_interval_ms=2000, log_initial_task_delay_ms=0, log_segment_delete_delay_ms=0)
+        s.create({"t": PARTITIONS}, segment_bytes=128 << 20, retention_bytes=128 << 20)
+        if name == "kafka":
+            s.warm("produce", topic="t", acks=-1, batch=4096, conns=16)
+        for conns in 1, 4, 16, 64, 256:
+            os.sync()
+            touch_memory()
+            note(rows, name, {f"{conns} producers": s.load("produce", topic="t", acks=-1, batch=16384, conns=conns, seconds=SECONDS, limit=2000)["mb_s"]})
+        s.stop()
+    rounds.table("acks=all, 16 KB batches; only moldau syncs (MB/s)", rows.items())
 
 
 def session_cpu_us(s: System, topics: dict[str, int], seconds: float) -> float:

@@ -74,16 +74,20 @@ def replicas(system, quick, kafka):
                 return json.loads(p.stdout)
             if name == "kafka":
                 warm_up(lambda: load("produce", seconds=4, limit=500)["mb_s"])
+                warm_up(lambda: 1 / load("rate", mb=10, seconds=2)["p50_ms"])
+            os.sync()
+            before, had = cpu_seconds(c), written_gb(c.brokers[0])
+            p = load("rate", mb=10, seconds=5 if quick else 30)
+            paced = (cpu_seconds(c) - before) / (written_gb(c.brokers[0]) - had)
             touch_memory()
             before, had = cpu_seconds(c), written_gb(c.brokers[0])
             r = load("produce", seconds=2 if quick else 10, limit=4000)
             until("followers that have it all", lambda: len({written_gb(b) for b in c.brokers}) == 1)
             spent, gb = cpu_seconds(c) - before, written_gb(c.brokers[0]) - had
-            p = load("rate", mb=10, seconds=2 if quick else 10)
-            got[name] = {"cpu": spent / gb, "mb_s": r["mb_s"], "p99": p["p99_ms"], "p50": p["p50_ms"], "idle": idle}
+            got[name] = {"cpu": spent / gb, "mb_s": r["mb_s"], "p99": p["p99_ms"], "p50": p["p50_ms"], "idle": idle, "paced": paced}
     got["moldau"]["brokers"] = got["moldau"]["cpu"] / cpu_of_one_broker(system, quick)
     rows = [("CPU seconds of all nodes a GB", "cpu"), ("the same, relative to one broker with acks=1", "brokers"),
-            ("MB/s", "mb_s"), ("10 MB/s: p50, ms", "p50"), ("10 MB/s: p99, ms", "p99"), ("an idle broker, MB", "idle")]
+            ("MB/s", "mb_s"), ("10 MB/s: CPU seconds of all nodes a GB", "paced"), ("10 MB/s: p50, ms", "p50"), ("10 MB/s: p99, ms", "p99"), ("an idle broker, MB", "idle")]
     table("three replicas, acks=all", [(label, {n: g.get(key) for n, g in got.items()}) for label, key in rows])
 
 

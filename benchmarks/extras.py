@@ -41,9 +41,9 @@ def lag() -> None:
         table("lag monitor: %d groups with 100 partitions, %d commits a second" % (groups, 4 * groups), "history on",
               [(k, {"moldau": v}) for k, v in rows.items()])
     finally:
-        for p in load, monitor:
-            p.terminate()
-            p.wait()
+        for child in load, monitor:
+            child.terminate()
+            child.wait()
         s.stop()
 
 

@@ -46,6 +46,15 @@ const struct image_endpoint *broker_endpoint(const struct broker *b, const struc
     return NULL;
 }
 
+int broker_dir_named(const struct node *node, struct slice path)
+{
+    for (int i = 0; i < node->dirs_n; i++)
+        if (slice_eq_cstr(path, node->dirs[i].path) ||
+            (node->dirs[i].absolute && slice_eq_cstr(path, node->dirs[i].absolute)))
+            return i;
+    return -1;
+}
+
 bool topic_is_internal(struct slice name)
 {
     return slice_eq_cstr(name, "__consumer_offsets") || slice_eq_cstr(name, "__transaction_state") ||

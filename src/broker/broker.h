@@ -172,6 +172,8 @@ void broker_topic_conf(struct broker *b, const struct image_topic *t, struct con
 /* host and port that a broker advertises for this connection's listener. NULL: none, and those of another
  * listener are no help: they may be out of reach for who came by this one. */
 const struct image_endpoint *broker_endpoint(const struct broker *b, const struct conn *c, int32_t node_id);
+/* Returns the log directory with this configured or absolute path, or -1. */
+int broker_dir_named(const struct node *node, struct slice path);
 bool topic_is_internal(struct slice name);
 
 #endif

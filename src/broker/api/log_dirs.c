@@ -157,20 +157,11 @@ struct alteration {
     size_t future_n;
 };
 
-static int dir_of(const struct node *node, struct slice path)
-{
-    for (int i = 0; i < node->dirs_n; i++)
-        if (slice_eq_cstr(path, node->dirs[i].path) ||
-            (node->dirs[i].absolute && slice_eq_cstr(path, node->dirs[i].absolute)))
-            return i;
-    return -1;
-}
-
 static void alter_visit(struct spread_part *x, struct broker *there)
 {
     const struct kp_alter_replica_log_dirs_request_dir *to = x->in;
     struct kp_alter_replica_log_dirs_response_partition_result *o = x->out;
-    int dir = dir_of(there->node, to->path);
+    int dir = broker_dir_named(there->node, to->path);
     struct part *p;
     int rc = hosted_part(there, x->topic_id, x->index, -1, false, &p);
     const struct image_topic *t = image_topic_by_id(&there->image, x->topic_id);
@@ -194,7 +185,7 @@ static void alter_done(struct spread *s)
 static int16_t check_move(const struct broker *b, const struct image_topic *t, struct slice name,
                           int32_t index, struct slice path)
 {
-    int dir = dir_of(b->node, path);
+    int dir = broker_dir_named(b->node, path);
     int digits = snprintf(NULL, 0, "-%d", index);
     if (name.n + (size_t)digits + PART_DIR_TAIL_BYTES > NAME_BYTES_MAX) return KERR_INVALID_TOPIC_EXCEPTION;
     if (dir < 0) return KERR_LOG_DIR_NOT_FOUND;
@@ -245,8 +236,8 @@ void api_alter_replica_log_dirs(struct req *r)
                             : KERR_CLUSTER_AUTHORIZATION_FAILED;
         if (!o->error_code) spread_to(&al->spread, t, o->partition_index, alter_visit, in, o);
         else if (o->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION && al->future_n < PREFERRED_DIRS_MAX)
-            al->future[al->future_n++] =
-                (struct future_replica){to->topic_name, o->partition_index, dir_of(b->node, in->path)};
+            al->future[al->future_n++] = (struct future_replica){to->topic_name, o->partition_index,
+                                                                 broker_dir_named(b->node, in->path)};
     }
     for (int i = 0; al->future_n && i < b->shard->n; i++) spread_to_shard(&al->spread, i, future_visit, al);
     spread_end(&al->spread);

@@ -118,6 +118,8 @@ static bool names_eq(const void *value, const void *key)
 
 int share_session_shard(const struct broker *b, const struct queue_user *u)
 {
+    /* A limit that was set is exact, because one shard counts all sessions. */
+    if (conf_source(&b->conf, CONF_GROUP_SHARE_MAX_SHARE_SESSIONS) != CONF_SOURCE_DEFAULT) return 0;
     return (int)(names_hash(0, u) % (uint64_t)b->shard->n);
 }
 

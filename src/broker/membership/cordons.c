@@ -1,5 +1,6 @@
 #include "membership/cordons.h"
 #include "ctl/brokers.h"
+#include "ctl/feature.h"
 
 #include <stdlib.h>
 
@@ -8,7 +9,7 @@ bool cordons_have(const struct broker *b, int dir)
     size_t n;
     const struct slice *v = conf_list(&b->conf, CONF_CORDONED_LOG_DIRS, &n);
     for (size_t i = 0; i < n; i++)
-        if (slice_eq_cstr(v[i], "*") || slice_eq_cstr(v[i], b->node->dirs[dir].path)) return true;
+        if (slice_eq_cstr(v[i], "*") || broker_dir_named(b->node, v[i]) == dir) return true;
     return false;
 }
 
@@ -23,6 +24,7 @@ int32_t cordons_list(const struct broker *b, struct uuid *out)
 uint64_t cordons_digest(const struct broker *b)
 {
     uint64_t digest = 0;
+    if (image_metadata_version(&b->image) < MV_CORDON) return 0; /* heartbeats cannot carry them yet */
     for (int i = 0; i < b->node->dirs_n; i++) digest = digest * 3 + cordons_have(b, i);
     return digest;
 }
@@ -36,8 +38,7 @@ int cordons_check(const struct broker *b, struct slice value, struct strbuf *why
         while (path.n && path.p[0] == ' ') path = slice_of(path.p + 1, path.n - 1);
         while (path.n && path.p[path.n - 1] == ' ') path.n--;
         bool all = slice_eq_cstr(path, "*"), found = !path.n || (all && !at && !comma);
-        for (int i = 0; i < b->node->dirs_n; i++) found |= slice_eq_cstr(path, b->node->dirs[i].path);
-        if (found) continue;
+        if (found || broker_dir_named(b->node, path) >= 0) continue;
         if (all) strbuf_add_cstr(why, "When cordoned.log.dirs is set to *, it must not contain other values");
         else {
             strbuf_add_cstr(why, "All entries in cordoned.log.dirs must be present in log.dirs or log.dir. "

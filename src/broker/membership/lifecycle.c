@@ -463,6 +463,8 @@ struct lifecycle *lifecycle_new_running(struct broker *zero, const struct lifecy
     l->state = RUNNING;
     l->epoch = zero->node->broker_epoch;
     l->open = l->serves = true;
+    l->granted_ns = os_mono_ns(zero->shard->os) + session_ms(l) * 1000000;
+    renew(l);
     timer_set_ms(zero->shard, &l->timer, 0);
     return l;
 }

@@ -154,6 +154,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         p->isr = NULL;
     }
     if (new_epoch) p->leader_start_offset = -1;
+    bool begins = new_epoch || p->leader < 0; /* a partition is opened with its epoch */
     p->leader = d->leader;
     p->leader_epoch = d->leader_epoch;
     p->cut_offset = -1; /* another leader may want another cut, or none */
@@ -163,7 +164,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         p->isr = isr_new(p->isr, d->self, d->replicas, d->replicas_n, d->in_sync, d->in_sync_n,
                          d->partition_epoch, log_end_offset(p->log), now);
         /* The followers need time to come. The election may be old news if the session has ended. */
-        for (int32_t i = 0; new_epoch && i < d->in_sync_n; i++)
+        for (int32_t i = 0; begins && i < d->in_sync_n; i++)
             isr_heard(p->isr, d->in_sync[i], min_i64(now, p->home->session_ends_ns));
     } else if (leads) {
         free(p->isr);

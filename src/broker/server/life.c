@@ -305,6 +305,7 @@ static void shard_opened(struct os_msg *m, void *owner)
 static void open_shard(struct boot *k)
 {
     struct server *sv = k->server;
+    if (!sv->lifecycle) k->shard->broker->parts.session_ends_ns = INT64_MAX; /* it is the only controller */
     k->failed = broker_open_partitions(k->shard->broker, &sv->checkpoints);
     k->open = true;
     k->msg.run = shard_opened;

@@ -89,9 +89,10 @@ class Node {
             String name = listener.split(":")[0].toUpperCase();
             boolean isNew = !ports.containsKey(name);
             int port = ports.getOrDefault(name, Integer.parseInt(listener.replaceAll(".*:", "")));
-            try (var socket = shared.socketFactory().openServerSocket(name, new InetSocketAddress("localhost", port), 1, -1)) {
-                ports.put(name, port = socket.socket().getLocalPort());
-            }
+            if (isNew)
+                try (var socket = shared.socketFactory().openServerSocket(name, new InetSocketAddress("localhost", port), 1, -1)) {
+                    ports.put(name, port = socket.socket().getLocalPort());
+                }
             if (isNew && listener.endsWith(":0") && !List.of(controllers.toUpperCase().split(",")).contains(name))
                 ports.put(name, port = unusedPort());
             advertised.add(name + "://localhost:" + port);

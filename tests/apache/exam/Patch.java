@@ -13,6 +13,7 @@ import org.objectweb.asm.tree.*;
 public class Patch implements Opcodes {
     static final Map<String, KeyPair> keyPairs = new HashMap<>();
     static final String VERSION = "org/apache/kafka/server/common/MetadataVersion";
+    static final String DISCOVERY = "org/apache/kafka/connect/runtime/isolation/PluginDiscoveryMode";
     static final String DIVERTED =
         "startup|shutdown|awaitShutdown|isShutdown|boundPort|brokerState|socketServer|metadataCache|authorizer(Plugin)?"
         + "|controller|.*Manager(s|Opt)?|.*Coordinator|dataPlane.*|.*HandlerPool|tokenCache|credentialProvider|brokerTopicStats|"
@@ -48,6 +49,12 @@ public class Patch implements Opcodes {
             m.visitMethodInsn(INVOKESTATIC, "exam/Patch", "keyPair", m.desc, false);
             m.visitInsn(ARETURN);
         });
+        // Each Connect worker would scan all jars for plug-ins, which also have service manifests.
+        if (ClassLoader.getSystemResource(DISCOVERY + ".class") != null)
+            edit(both, DISCOVERY, "reflectivelyScan", m -> {
+                clear(m).visitInsn(ICONST_0);
+                m.visitInsn(IRETURN);
+            });
         // The fixtures ask for a metadata.version that has not been released.
         edit(both, VERSION, "latestTesting", m -> {
             clear(m).visitMethodInsn(INVOKESTATIC, VERSION, "latestProduction", m.desc, false);

@@ -104,7 +104,8 @@ static int members_of(rd_kafka_t *rk, const char *group, int64_t end)
 {
     const struct rd_kafka_group_list *l;
     int n = 0;
-    if (rd_kafka_list_groups(rk, group, &l, left_ms(end))) return 0;
+    rd_kafka_resp_err_t err = rd_kafka_list_groups(rk, group, &l, left_ms(end));
+    if (err && err != RD_KAFKA_RESP_ERR__PARTIAL) return 0; /* A partial result has a list too. */
     for (int i = 0; i < l->group_cnt; i++) n += l->groups[i].member_cnt;
     rd_kafka_group_list_destroy(l);
     return n;

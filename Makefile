@@ -4,6 +4,7 @@
 # make unit           the unit-test programs; make fuzz: the fuzz targets (clang)
 # make lib            build/lib: libmoldau and libmoldau-listen, shared and static, for include/moldau
 # make coverage       runs ./test $(TESTS) in a build for gcov, and reports what never ran
+# make docs           the manual as a site, in build/docs/site
 # make install PREFIX=/usr/local DESTDIR=
 # make dist, deb, wheel, npm: packages, in build/dist (packaging/packaging.mk)
 # make ARCH=arm64 dist: for another processor, under build/arm64 (tools/make/cross.mk)
@@ -178,4 +179,4 @@ $(DEPENDS): ;
 clean:
 	@:
 
-include tools/make/lib.mk tools/make/tests.mk tools/make/install.mk packaging/packaging.mk
+include tools/make/docs.mk tools/make/lib.mk tools/make/tests.mk tools/make/install.mk packaging/packaging.mk

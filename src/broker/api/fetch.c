@@ -297,14 +297,12 @@ static void cancel(struct req *r)
 static void wait_more(struct fetch *f, int64_t lacking)
 {
     int64_t each = max_i64((lacking + f->shares_n - 1) / f->shares_n, 1);
-    bool quiet = true;
     f->state = WAITING;
     f->r->cancel = cancel;
     f->r->cancel_arg = f;
     timer_set(f->r->net->shard, &f->timer, f->wake_ns);
     f->away_n = f->shares_n;
-    for (int s = 0; s < f->shares_n; s++) quiet &= fetch_share_arm(f->shares[s], each);
-    if (!quiet) read_all(f, NULL);
+    for (int s = 0; s < f->shares_n; s++) fetch_share_arm(f->shares[s], f->r->net->shard, each);
 }
 
 static bool enough(struct fetch *f, int64_t total)
@@ -332,12 +330,24 @@ static void sweep(struct fetch *f)
         (f->reader.replica < 0 ? SWEEP_NS : min_i64(FOLLOWER_SWEEP_NS, b->parts.lag_max_ns / 16));
 }
 
+/* Asks the shards that this request has not heard from. Returns true if they have answered already. */
+static bool read_rest(struct fetch *f)
+{
+    f->away_n++;
+    for (int s = 0; s < f->shares_n && !f->r->conn->closing; s++) {
+        if (f->shares[s]->current) continue;
+        f->away_n++;
+        fetch_share_send(f->shares[s], f->r->net->shard);
+    }
+    return --f->away_n == 0;
+}
+
 static void all_read(struct fetch *f)
 {
     int64_t total = 0;
     for (int s = 0; s < f->shares_n; s++) total += f->shares[s]->found.bytes;
     if (enough(f, total)) {
-        answer(f);
+        if (read_rest(f)) answer(f);
         return;
     }
     /* Not enough: hold no files while waiting. */
@@ -356,29 +366,44 @@ static void on_read_done(struct os_msg *m, void *owner)
     struct fetch *f = fs->fetch;
     ASSERT(f->magic == FETCH_MAGIC && fs->away);
     fs->away = false;
-    f->away_n--;
+    f->away_n -= 1 + fs->recalled;
     if (f->state == WAITING) read_all(f, fs);
     else if (f->away_n == 0) all_read(f);
 }
 
-/* The shares that stay away have begun to read by themselves. */
-static void disarm_all(struct fetch *f)
+static void on_recall_missed(struct os_msg *m, void *owner)
 {
-    for (int s = 0; s < f->shares_n; s++)
-        if (f->shares[s]->away) f->away_n -= fetch_share_disarm(f->shares[s]);
+    (void)owner;
+    struct fetch *f = CONTAINER_OF(m, struct fetch_share, recall)->fetch;
+    if (--f->away_n == 0) all_read(f);
+}
+
+/* Returns true if the share is at home and has not been read. */
+static bool stop_waiting(struct fetch *f, struct fetch_share *fs)
+{
+    struct shard *home = f->r->net->shard;
+    if (!fs->away) return true;
+    if (fs->shard_id == home->id) {
+        f->away_n -= fetch_share_disarm(fs);
+        return !fs->away;
+    }
+    f->away_n++;
+    fetch_share_recall(fs, home);
+    return false;
 }
 
 /* fresh: a share that has just read, or NULL. */
 static void read_all(struct fetch *f, const struct fetch_share *fresh)
 {
+    struct shard *home = f->r->net->shard;
     f->state = READING;
-    disarm_all(f);
     f->away_n++; /* until all are on their way */
-    for (int s = 0; s < f->shares_n && !f->r->conn->closing; s++) {
+    for (int s = 0; s < f->shares_n; s++) {
         struct fetch_share *fs = f->shares[s];
-        if (fs == fresh || fs->away || !fetch_share_outdated(fs)) continue;
+        if (fs == fresh || !stop_waiting(f, fs) || f->r->conn->closing || !fetch_share_outdated(fs, home))
+            continue;
         f->away_n++;
-        fetch_share_send(fs, f->r->net->shard);
+        fetch_share_send(fs, home);
     }
     if (--f->away_n == 0) all_read(f);
 }
@@ -389,8 +414,9 @@ static void time_up(struct timer *t, struct shard *s)
     struct fetch *f = CONTAINER_OF(t, struct fetch, timer);
     if (f->state != WAITING) return;
     f->state = OVERDUE;
-    disarm_all(f);
-    if (f->away_n == 0) all_read(f);
+    f->away_n++;
+    for (int i = 0; i < f->shares_n; i++) stop_waiting(f, f->shares[i]);
+    if (--f->away_n == 0) all_read(f);
 }
 
 static void fail(struct req *r, int err)
@@ -478,6 +504,7 @@ static void begin(struct req *r, const struct kp_fetch_request *in, struct fetch
     f->r = r;
     f->timer.fire = time_up;
     f->read_done = on_read_done;
+    f->recall_missed = on_recall_missed;
     f->reader.replica = fetch_replica_id(r, in);
     f->reader.replica_epoch = r->version >= 15 ? in->replica_state.replica_epoch : -1;
     f->reader.version = r->version;

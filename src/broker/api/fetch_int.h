@@ -26,7 +26,7 @@ struct fetch {
     int32_t session_id; /* 0: the client has no session */
     struct fetch_share **shares;
     int shares_n;
-    int away_n; /* of them */
+    int away_n; /* shares and their recalls */
     enum { READING, WAITING, OVERDUE } state;
     struct fetch_want **wants; /* those that the response may have to name, in its order */
     int wants_n;
@@ -37,6 +37,7 @@ struct fetch {
     int64_t wake_ns;            /* whichever of the two applies after the last READ */
     struct quota_ask quota;
     void (*read_done)(struct os_msg *m, void *owner);
+    void (*recall_missed)(struct os_msg *m, void *owner);
 };
 
 /* The message READ, on a share's shard: reads its parts that are not settled. Then read_done runs at home. */

@@ -1,15 +1,11 @@
 /* Invariants
  * 1. A settled part is subscribed, or in its share's list `changed`.
- * 2. has_changes is set in the turn of a change, so before any client can learn of that change. Only the
- *    share's shard writes it and gained_bytes.
- * 3. awaited_bytes is positive exactly while the share is ARMED. Whoever exchanges it for 0 has the share.
- * 4. The shard writes gained_bytes before it reads awaited_bytes, and home does the reverse. All of these are
- *    sequentially consistent, so at least one of the two sees that the wait is over. */
+ * 2. awaited_bytes is positive exactly while the share is ARMED and on its shard.
+ * 3. A recall arrives after the message that armed the share, and has ended before it is armed again. */
 #include "api/fetch_share.h"
 #include "api/fetch_int.h"
 #include "base/grow.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 
 #define PLENTY_BYTES INT32_MAX /* ends any wait */
@@ -32,9 +28,9 @@ void fetch_part_invalidate(struct fetch_part *x)
 /* ---- on its shard ---- */
 static void share_gain(struct fetch_share *fs, int64_t bytes)
 {
-    int64_t gained = atomic_fetch_add(&fs->gained_bytes, bytes) + bytes;
-    int64_t awaited = atomic_load(&fs->awaited_bytes);
-    if (!awaited || gained < awaited || !atomic_exchange(&fs->awaited_bytes, 0)) return;
+    fs->gained_bytes += bytes;
+    if (!fs->awaited_bytes || fs->gained_bytes < fs->awaited_bytes) return;
+    fs->awaited_bytes = 0;
     /* Posted, so that it sees all appends of this turn and does not run inside one. */
     os_post(fs->shard->os, fs->shard->os, &fs->read);
 }
@@ -43,7 +39,6 @@ static void part_changed_cb(struct part_subscription *s, const struct part *p, e
 {
     struct fetch_part *x = CONTAINER_OF(s, struct fetch_part, subscription);
     struct fetch_share *fs = x->share;
-    if (list_empty(&fs->changed)) atomic_store(&fs->has_changes, true);
     if (!list_linked(&x->in_changed)) list_push_back(&fs->changed, &x->in_changed);
     if (change == PART_COMMITTED || (change == PART_GREW && s->remote)) return;
     int64_t bytes = change == PART_GREW ? max_i64(log_bytes_after(p->log, x->place), 1) : PLENTY_BYTES;
@@ -93,8 +88,8 @@ void fetch_share_collect(struct fetch_share *fs, struct shard *s)
     share_free_dropped(fs);
     for (struct list *l; (l = list_pop_front(&fs->changed)) != NULL;)
         fetch_part_invalidate(LIST_ENTRY(l, struct fetch_part, in_changed));
-    atomic_store(&fs->has_changes, false);
-    atomic_store(&fs->gained_bytes, 0);
+    fs->gained_bytes = 0;
+    fs->current = true;
     int sorted = 1;
     while (sorted < fs->parts_n && part_compare(&fs->parts[sorted - 1], &fs->parts[sorted]) < 0) sorted++;
     if (sorted < fs->parts_n)
@@ -108,6 +103,28 @@ static void share_free_cb(struct os_msg *m, void *owner)
     share_free_dropped(fs);
     free(fs->parts);
     free(fs);
+}
+
+static void share_arm_cb(struct os_msg *m, void *owner)
+{
+    struct fetch_share *fs = CONTAINER_OF(m, struct fetch_share, read);
+    fs->shard = owner;
+    fs->read = (struct os_msg){.run = fetch_on_read};
+    fs->awaited_bytes = fs->wanted_bytes;
+    share_gain(fs, fs->current || list_empty(&fs->changed) ? 0 : PLENTY_BYTES);
+}
+
+static void share_recall_cb(struct os_msg *m, void *owner)
+{
+    struct fetch_share *fs = CONTAINER_OF(m, struct fetch_share, recall);
+    if (!fs->awaited_bytes) {
+        m->run = fs->fetch->recall_missed;
+        shard_send(owner, fs->fetch->r->net->shard->id, m);
+        return;
+    }
+    fs->awaited_bytes = 0;
+    fs->recalled = true;
+    fetch_on_read(&fs->read, owner);
 }
 
 /* ---- at home ---- */
@@ -163,12 +180,13 @@ void fetch_share_begin(struct fetch_share *fs, struct fetch *f)
     }
     fs->parts_n = n;
     fs->fetch = f;
+    fs->current = fs->shard_id == f->r->net->shard->id;
     fs->lookup.tries = 0;
 }
 
-bool fetch_share_outdated(struct fetch_share *fs)
+bool fetch_share_outdated(const struct fetch_share *fs, const struct shard *home)
 {
-    if (fs->dropped || atomic_load(&fs->has_changes)) return true;
+    if (fs->dropped || (fs->shard_id == home->id && !list_empty(&fs->changed))) return true;
     for (int i = 0; i < fs->parts_n; i++)
         if (!fetch_part_settled(fs->parts[i])) return true;
     return false;
@@ -178,6 +196,7 @@ static void share_leave(struct fetch_share *fs)
 {
     ASSERT(!fs->away && !fs->found.bytes);
     fs->away = true;
+    fs->recalled = false;
     fs->read = (struct os_msg){.run = fetch_on_read};
 }
 
@@ -187,17 +206,26 @@ void fetch_share_send(struct fetch_share *fs, struct shard *home)
     shard_send(home, fs->shard_id, &fs->read);
 }
 
-bool fetch_share_arm(struct fetch_share *fs, int64_t bytes)
+void fetch_share_arm(struct fetch_share *fs, struct shard *home, int64_t bytes)
 {
     ASSERT(bytes > 0 && bytes <= PLENTY_BYTES);
     share_leave(fs);
-    atomic_store(&fs->awaited_bytes, bytes);
-    return atomic_load(&fs->gained_bytes) < bytes;
+    fs->wanted_bytes = bytes;
+    fs->read.run = share_arm_cb;
+    if (fs->shard_id == home->id) share_arm_cb(&fs->read, home);
+    else shard_send(home, fs->shard_id, &fs->read);
 }
 
 bool fetch_share_disarm(struct fetch_share *fs)
 {
-    if (!atomic_exchange(&fs->awaited_bytes, 0)) return false;
+    if (!fs->awaited_bytes) return false;
+    fs->awaited_bytes = 0;
     fs->away = false;
     return true;
+}
+
+void fetch_share_recall(struct fetch_share *fs, struct shard *home)
+{
+    fs->recall = (struct os_msg){.run = share_recall_cb};
+    shard_send(home, fs->shard_id, &fs->recall);
 }

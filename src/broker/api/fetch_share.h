@@ -1,12 +1,12 @@
 /* A shard's share of a fetch set. It stays subscribed to its partitions, so that a fetch reads only those
- * that have changed, and sends no message to a shard on which none has.
+ * that have changed. A wait takes two messages for the shard that ends it, and three for each other one.
  *
  *   AT HOME --fetch_share_send--> READING (on its shard) --fetch.read_done--> AT HOME
- *           --fetch_share_arm---> ARMED --its partitions gain enough--> READING
+ *           --fetch_share_arm---> ARMED --its partitions gain enough, or fetch_share_recall--> READING
  *                                       --fetch_share_disarm--> AT HOME
  *
- * Home is the shard that has the set. The fields of a share and its parts belong to home, or while READING to
- * the share's shard, unless they are noted as that shard's alone. */
+ * Home is the shard that has the set. The fields of a share and its parts belong to home, or while it is away
+ * to the share's shard, unless they are noted as that shard's alone. */
 #ifndef MOLDAU_FETCH_SHARE_H
 #define MOLDAU_FETCH_SHARE_H
 
@@ -51,7 +51,10 @@ struct fetch_share {
     struct fetch_part *dropped; /* their shard has to free them */
     struct fetch *fetch;
     bool away; /* home's alone: it is ARMED or READING */
-    struct os_msg read;
+    bool current;  /* this request has seen the changes that were made before it */
+    bool recalled; /* a recall began this READ */
+    int64_t wanted_bytes;
+    struct os_msg read, recall;
     struct log_warm lookup;
     struct os_job warm; /* brings cold ranges into the page cache, so that sendfile does not wait in a loop */
     char why[96];       /* the last read of warm that failed */
@@ -71,10 +74,7 @@ struct fetch_share {
     struct shard *shard; /* NULL before the first READ */
     struct list changed; /* struct fetch_part, since the last READ began */
     int32_t min_bytes;   /* of that READ */
-
-    /* ---- for both at any time: see fetch_share.c ---- */
-    _Atomic bool has_changes;
-    _Atomic int64_t gained_bytes, awaited_bytes;
+    int64_t gained_bytes, awaited_bytes;
 };
 
 static inline bool fetch_part_settled(const struct fetch_part *x)
@@ -96,15 +96,17 @@ void fetch_part_drop(struct fetch_part *x);
 void fetch_share_unlist(struct fetch_share *fs);
 /* Begins a request, after the set has taken its changes. */
 void fetch_share_begin(struct fetch_share *fs, struct fetch *f);
-/* Returns whether a READ has anything to do. */
-bool fetch_share_outdated(struct fetch_share *fs);
+/* Returns whether home knows of anything for a READ to do. It does not see the changes on other shards. */
+bool fetch_share_outdated(const struct fetch_share *fs, const struct shard *home);
 /* Sends a READ. fetch.read_done may run before this returns. */
 void fetch_share_send(struct fetch_share *fs, struct shard *home);
 /* Lets its shard begin a READ once its partitions have gained so many bytes, or changed in another way.
- * Returns false if that has happened already. The share is armed all the same, but the READ may not come. */
-bool fetch_share_arm(struct fetch_share *fs, int64_t bytes) MUST_USE;
-/* Returns true if it was ARMED, and is now at home. */
+ * fetch.read_done does not run before this returns. */
+void fetch_share_arm(struct fetch_share *fs, struct shard *home, int64_t bytes);
+/* For the home shard's own share. Returns true if it was ARMED, and is now at home. */
 bool fetch_share_disarm(struct fetch_share *fs) MUST_USE;
+/* For that of another shard: begins a READ. If one has begun already, fetch.recall_missed runs as well. */
+void fetch_share_recall(struct fetch_share *fs, struct shard *home);
 
 /* ---- on its shard ---- */
 /* Begins a READ: invalidates the parts that have changed, and sorts share.parts as the response has them. */

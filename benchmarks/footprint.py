@@ -1,6 +1,6 @@
 """Start times, memory and sizes: of the broker, the tools and the packages."""
-# The helpers in tests/lib have no annotations.
-# mypy: disable-error-code="import-not-found, import-untyped, no-untyped-call"
+# The helpers in tests/lib have no annotations, and mypy may take debian.py for the package of that name.
+# mypy: disable-error-code="import-not-found, import-untyped, no-untyped-call, attr-defined"
 import multiprocessing
 import os
 import shutil

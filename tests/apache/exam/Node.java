@@ -83,7 +83,8 @@ class Node {
         if (!p.containsKey("log.dir")) p.putIfAbsent("log.dirs", config.metadataLogDir()); // never the default folder
         p.put("moldau.metrics.listener", "127.0.0.1:" + metricsPort);
         stateDefaults(p);
-        String controllers = p.getProperty("controller.listener.names");
+        String controllers = p.getProperty("controller.listener.names").replaceAll(",$", ""); // only 4.0 allows the comma
+        p.put("controller.listener.names", controllers);
         List<String> bound = new ArrayList<>(), advertised = new ArrayList<>();
         for (String listener : p.getProperty("listeners").split("\\s*,\\s*")) {
             String name = listener.split(":")[0].toUpperCase();

@@ -78,6 +78,7 @@ public class Views {
                  "controller", "raftManager", "raftLog", "replicatedLog", "loader", "lifecycleManager", "client":
                 return view(type, (m, args) -> answer(n, name + ".", m.getName(), args, m.getReturnType()));
             case "config": return n.config;
+            case "getLog$default$2": return false; // Scala's default for isFuture
             case "isConsumerGroupProtocolEnabled": return Queries.feature(n, "group.version") > 0 && n.config.getList("group.coordinator.rebalance.protocols").contains("consumer");
             case "kraftVersion": return KRaftVersion.fromFeatureLevel(Queries.feature(n, "kraft.version"));
             case "leaderAndEpoch": return new org.apache.kafka.raft.LeaderAndEpoch(election(n).optionalLeaderId(), election(n).epoch());

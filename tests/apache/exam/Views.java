@@ -44,6 +44,7 @@ public class Views {
     }
 
     static Object as(Class<?> type, Object value) {
+        if (type == scala.collection.Seq.class) return scala.jdk.javaapi.CollectionConverters.asScala((List<?>) value);
         return type == Optional.class ? Optional.ofNullable(value) : type == scala.Option.class ? scala.Option.apply(value) : value;
     }
 
@@ -126,7 +127,7 @@ public class Views {
                 return m.invoke(cache, args);
             });
             case "credentialProvider": return credentials(n);
-            case "liveLogDirs": return n.logDirs().map(File::new).filter(d -> new File(d, "cleaner-offset-checkpoint").exists()).toList();
+            case "liveLogDirs": return as(type, n.logDirs().map(File::new).filter(d -> new File(d, "cleaner-offset-checkpoint").exists()).toList());
             case "getLog", "localLog", "localLogOrException": return as(type, a.length > 1 && (boolean) a[1] ? null : log(n, (TopicPartition) a[0]));
             case "onlinePartition", "getPartitionOrException": return as(type, partition(n, (TopicPartition) a[0]));
             default:

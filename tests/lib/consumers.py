@@ -65,11 +65,18 @@ def delete_below(b, topic, offset, partition=0):
 
 
 def corrupt(b, topic, value, partition=0):
-    """Flips the bit that turns the value's first digit into another."""
+    """Flips the bit that turns the value's first digit into another, and waits until the broker no longer has the batch in memory."""
     path, = glob.glob("%s/%s-%d/*.log" % (b.data, topic, partition))
     with open(path, "r+b") as f:
-        at = f.read().rindex(value.encode() + b"\0") + 3
+        data, start = f.read(), 0
+        at = data.rindex(value.encode() + b"\0") + 3
         os.pwrite(f.fileno(), bytes([value.encode()[3] ^ 8]), at)
+    while (end := start + 12 + int.from_bytes(data[start + 8:start + 12], "big")) <= at:
+        start = end
+    wanted = {"partition": partition, "fetch_offset": int.from_bytes(data[start:start + 8], "big"), "partition_max_bytes": 1}
+    with Asker(b.port) as a:
+        until("the damage to be served", lambda: data[start:end] != a.call(
+            1, 12, topics=[{"topic": topic.encode(), "partitions": [wanted]}])["responses"][0]["partitions"][0]["records"])
 
 
 def stored(b, topic):

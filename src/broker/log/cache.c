@@ -73,6 +73,8 @@ bool log_cache_trim(struct log_cache *c)
 {
     if (!c->written) log_cache_fini(c);
     c->written = false;
+    if (c->oldest < c->trimmed) c->oldest = c->trimmed;
+    c->trimmed = c->head;
     return !c->ring;
 }
 

@@ -13,6 +13,7 @@ struct log_cache {
     uint8_t *ring;   /* NULL while it is empty */
     uint64_t head;   /* the place of the next write. Places count bytes, and are never reused */
     uint64_t oldest; /* earlier places are gone */
+    uint64_t trimmed; /* head at the last log_cache_trim */
     bool written;    /* since the last log_cache_trim */
 };
 
@@ -28,7 +29,8 @@ void log_cache_add(struct log_cache *c, struct log_cached *file, const struct io
 /* Copies bytes of the file. Returns false if not all of them are here; `to` may then be partly written. */
 bool log_cache_read(const struct log_cache *c, struct log_cached *file, void *to, int64_t pos,
                     int64_t bytes) MUST_USE;
-/* Frees the memory if nothing was added since the last call. Returns true if it holds none. */
+/* Forgets what was added before the last call, so that a damaged file does not stay hidden. Frees the memory
+ * if nothing was added since. Returns true if it holds none. */
 bool log_cache_trim(struct log_cache *c);
 void log_cache_fini(struct log_cache *c);
 

@@ -53,6 +53,19 @@ TEST(memory_is_held_only_while_files_are_written_and_read)
     log_cache_fini(&c);
 }
 
+TEST(old_writes_are_forgotten_while_new_ones_come)
+{
+    struct log_cache c = {.bytes = RING_BYTES};
+    struct file f = {0};
+    CHECK(!hits(&c, &f, 0, 100));
+    for (int i = 0; i < 2; i++) {
+        append(&c, &f, 100);
+        CHECK(!log_cache_trim(&c));
+    }
+    CHECK(!hits(&c, &f, 0, 100) && hits(&c, &f, 100, 100));
+    log_cache_fini(&c);
+}
+
 TEST(a_write_that_was_resumed_is_not_kept)
 {
     struct log_cache c = {.bytes = RING_BYTES};

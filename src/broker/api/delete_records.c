@@ -13,6 +13,7 @@
 #include "tiered/event.h"
 
 #define PAUSE_MS_MAX 100
+#define CATCH_UP_MS 1000
 #define WAIT_MS_MAX 600000
 
 struct target {
@@ -21,7 +22,7 @@ struct target {
     int shard; /* which owns the rest during a round */
     int64_t offset;
     uint32_t failures; /* the partition's start_failures before */
-    bool deleted, decided;
+    bool deleted, advances, decided;
     struct kp_delete_records_response_partition_result *result;
 };
 
@@ -38,6 +39,7 @@ struct deletion {
 static int target_delete(struct target *t, struct part *p)
 {
     if (t->offset == -1) t->offset = p->high_watermark;
+    t->advances = t->offset > log_start_offset(p->log);
     int rc = part_delete_records(p, t->offset);
     if (rc) return rc;
     t->deleted = true;
@@ -54,6 +56,11 @@ static void target_visit(const struct deletion *d, struct target *t, struct brok
 {
     struct part *p;
     int rc = hosted_part(there, t->topic_id, t->result->partition_index, -1, true, &p);
+    if (rc == 0 && !t->deleted && (t->offset == -1 || t->offset > p->high_watermark) &&
+        part_end_is_unknown(p)) {
+        if (d->waited_ms < min_i64(d->in.timeout_ms, CATCH_UP_MS)) return;
+        rc = ERR_OFFSET_NOT_AVAILABLE;
+    }
     if (rc == 0 && !t->deleted) rc = target_delete(t, p);
     if (rc == 0 && log_start_offset(p->log) < t->offset)
         rc = ERR_NOT_LEADER_OR_FOLLOWER; /* it was, meanwhile */
@@ -72,6 +79,8 @@ static void target_visit(const struct deletion *d, struct target *t, struct brok
         if (d->waited_ms < min_i64(d->in.timeout_ms, WAIT_MS_MAX)) return;
         rc = ERR_REQUEST_TIMED_OUT;
     }
+    /* A replica that is out of sync may then be elected, with its old start. */
+    if (rc == 0 && t->offset > 0 && part_under_min(p)) rc = ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
     t->decided = true;
     t->result->error_code = err_kafka(rc);
     t->result->low_watermark = low;
@@ -88,7 +97,7 @@ static void target_log(struct req *r, const struct target *t)
 {
     const struct slice purged = slice_cstr("-repartition"); /* Kafka Streams does that all the time */
     if (t->topic.n >= purged.n && memcmp(t->topic.p + t->topic.n - purged.n, purged.p, purged.n) == 0) return;
-    if (t->deleted && t->offset > 0)
+    if (t->deleted && t->advances)
         logline(LOG_INFO, "change", "%s deleted the records of %.*s-%d below offset %lld", api_who(r),
                 (int)t->topic.n, (const char *)t->topic.p, t->result->partition_index, (long long)t->offset);
 }

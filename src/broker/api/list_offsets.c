@@ -133,12 +133,10 @@ static void await_download(struct lo_part *x, struct part *p, struct shard *s)
     (void)!part_watch(p, &x->watch);
 }
 
-/* KIP-207: until a new leader's followers have fetched, its high watermark may be below the old leader's. */
 static bool may_go_back(const struct part *p, const struct lo_part *x)
 {
     int64_t t = x->in->timestamp;
-    if (x->lo->in.replica_id != REPLICA_CLIENT || !p->isr || p->high_watermark >= p->isr->epoch_start)
-        return false;
+    if (x->lo->in.replica_id != REPLICA_CLIENT || !part_end_is_unknown(p)) return false;
     return t == TIME_LATEST || (x->out->offset < 0 && (t >= 0 || t == TIME_MAX));
 }
 

@@ -265,6 +265,10 @@ int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offs
  * parts.confirm_ns. Below min.insync.replicas, replicas outside the set can be elected too (KIP-966), so the
  * broker's session with the controller must also be running. */
 bool part_confirmed(const struct part *p);
+/* Fewer replicas are in sync than min.insync.replicas. */
+bool part_under_min(const struct part *p);
+/* KIP-207: until a new leader's followers have fetched, its high watermark may be below the old leader's. */
+bool part_end_is_unknown(const struct part *p);
 /* It leads, but has gone unconfirmed for so long that there may be another leader by now. */
 bool part_cut_off(const struct part *p);
 /* It is cut off, and the broker's session has ended too. No controller will drop the silent follower, so

@@ -25,8 +25,6 @@ int part_append_to_log(struct part *p, const uint8_t *batch, const struct batch_
 /* ---- replicas.c ---- */
 /* No other replica is in sync: what is acknowledged is safe on this disk or nowhere. */
 bool part_alone(const struct part *p);
-/* Fewer replicas are in sync than min.insync.replicas. */
-bool part_under_min(const struct part *p);
 /* An append that is as safe as this node can make it: done, or it waits for the followers. */
 void part_wait_replicas(struct part *p, struct part_append *a);
 

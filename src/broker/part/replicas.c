@@ -32,6 +32,11 @@ bool part_under_min(const struct part *p)
     return (p->isr ? p->isr->in_sync_n : 1) < min_in_sync(p);
 }
 
+bool part_end_is_unknown(const struct part *p)
+{
+    return p->isr && p->high_watermark < p->isr->epoch_start;
+}
+
 static bool confirmed_within(const struct part *p, int64_t within_ns)
 {
     int64_t now = os_mono_ns(p->home->shard->os);

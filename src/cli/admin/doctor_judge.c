@@ -49,6 +49,7 @@ struct group {
     int n;
     struct id_set brokers;
     bool electable;        /* one of them has a running replica that is not in sync */
+    bool unlisted;         /* one of them has a leader, which lacks this listener */
     struct strbuf lowered; /* commands that lower min.insync.replicas of the first topics */
     const topic *last;
     int topics_n;
@@ -150,6 +151,7 @@ static void note_helpers(const struct exam *x, struct group *g, enum trouble tro
 {
     for (int32_t i = 0; i < p->replica_nodes_n; i++) {
         bool synced = is_among(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[i]);
+        g->unlisted |= p->error_code == KERR_LISTENER_NOT_FOUND;
         g->electable |= is_live(x, p->replica_nodes[i]);
         if (trouble == OFFLINE ? synced || !p->isr_nodes_n : !synced)
             id_set_add(&g->brokers, p->replica_nodes[i]);
@@ -183,6 +185,13 @@ static void tell_offline(const struct exam *x, struct group *g, struct findings 
 {
     struct strbuf help;
     struct id_set down = {0};
+    if (g->unlisted) {
+        say(f, PROBLEM_OFFLINE,
+            "%d %s no leader on the listener of %s (%s): add that listener to every broker, or use one that "
+            "all have.",
+            g->n, plural(g->n, "partition has", "partitions have"), x->bootstrap, group_names(g));
+        return;
+    }
     strbuf_init(&help);
     for (int32_t i = 0; i < g->brokers.n; i++)
         if (!is_live(x, g->brokers.v[i])) id_set_add(&down, g->brokers.v[i]);

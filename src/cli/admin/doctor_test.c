@@ -110,6 +110,8 @@ TEST(partitions_without_a_leader_wait_for_those_that_have_the_records)
                "1 partition has no leader and can neither be read nor written (t-2): start broker 3 again"));
     p.parts[2].isr_nodes_n = 0;
     CHECK(says(&p, 1, "(t-2): start broker 3 again"));
+    p.parts[2].error_code = KERR_LISTENER_NOT_FOUND;
+    CHECK(says(&p, 1, "(t-2): add that listener to every broker"));
 }
 
 TEST(replicas_out_of_sync_name_the_broker_that_is_away)

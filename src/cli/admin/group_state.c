@@ -268,17 +268,19 @@ static int topic_cmp(const void *a, const void *b)
 }
 
 /* Topics are sorted. */
+#define NO_PARTITION (-2)
+
 static int32_t leader_of(const struct kp_metadata_response *m, struct topic_part tp)
 {
     const struct kp_metadata_response_topic key = {.name = tp.topic}, *t;
     t = m->topics_n ? bsearch(&key, m->topics, (size_t)m->topics_n, sizeof key, topic_cmp) : NULL;
-    if (!t) return -1;
+    if (!t) return NO_PARTITION;
     /* brokers tell them in order */
     if (tp.part >= 0 && tp.part < t->partitions_n && t->partitions[tp.part].partition_index == tp.part)
         return t->partitions[tp.part].leader_id;
     for (int32_t k = 0; k < t->partitions_n; k++)
         if (t->partitions[k].partition_index == tp.part) return t->partitions[k].leader_id;
-    return -1;
+    return NO_PARTITION;
 }
 
 static int by_partition(const void *a, const void *b)
@@ -349,7 +351,10 @@ static int offsets_ask(struct admin *a, struct group_offsets *o, int64_t time, b
     strbuf_reset(&a->why);
     int rc = caller_metadata(&a->c, names, names_n, &m, &a->why);
     if (rc == 0 && m.topics_n) qsort(m.topics, (size_t)m.topics_n, sizeof *m.topics, topic_cmp);
-    for (int32_t i = 0; i < o->n && rc == 0; i++) leaders[i] = leader_of(&m, v[i]->tp);
+    for (int32_t i = 0; i < o->n && rc == 0; i++) {
+        leaders[i] = leader_of(&m, v[i]->tp);
+        if (leaders[i] == -1) v[i]->error = KERR_LEADER_NOT_AVAILABLE;
+    }
     for (int32_t i = 0; rc == 0 && i < m.brokers_n; i++) {
         int32_t id = m.brokers[i].node_id;
         bool leads = false;

@@ -388,7 +388,8 @@ static bool stop_waiting(struct fetch *f, struct fetch_share *fs)
         return !fs->away;
     }
     f->away_n++;
-    fetch_share_recall(fs, home);
+    /* A sweep would drop the records, after a throttle has counted them. */
+    fetch_share_recall(fs, home, f->state != OVERDUE);
     return false;
 }
 

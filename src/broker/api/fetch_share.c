@@ -124,7 +124,9 @@ static void share_recall_cb(struct os_msg *m, void *owner)
     }
     fs->awaited_bytes = 0;
     fs->recalled = true;
-    fetch_on_read(&fs->read, owner);
+    fs->read.run = fs->fetch->read_done;
+    if (fs->recall_reads) fetch_on_read(&fs->read, owner);
+    else shard_send(owner, fs->fetch->r->net->shard->id, &fs->read);
 }
 
 /* ---- at home ---- */
@@ -224,8 +226,9 @@ bool fetch_share_disarm(struct fetch_share *fs)
     return true;
 }
 
-void fetch_share_recall(struct fetch_share *fs, struct shard *home)
+void fetch_share_recall(struct fetch_share *fs, struct shard *home, bool reads)
 {
+    fs->recall_reads = reads;
     fs->recall = (struct os_msg){.run = share_recall_cb};
     shard_send(home, fs->shard_id, &fs->recall);
 }

@@ -52,9 +52,10 @@ struct fetch_share {
     struct fetch *fetch;
     bool away; /* home's alone: it is ARMED or READING */
     bool current;  /* this request has seen the changes that were made before it */
-    bool recalled; /* a recall began this READ */
+    bool recalled; /* a recall has ended its wait */
     int64_t wanted_bytes;
     struct os_msg read, recall;
+    bool recall_reads; /* travels with `recall` */
     struct log_warm lookup;
     struct os_job warm; /* brings cold ranges into the page cache, so that sendfile does not wait in a loop */
     char why[96];       /* the last read of warm that failed */
@@ -105,8 +106,9 @@ void fetch_share_send(struct fetch_share *fs, struct shard *home);
 void fetch_share_arm(struct fetch_share *fs, struct shard *home, int64_t bytes);
 /* For the home shard's own share. Returns true if it was ARMED, and is now at home. */
 bool fetch_share_disarm(struct fetch_share *fs) MUST_USE;
-/* For that of another shard: begins a READ. If one has begun already, fetch.recall_missed runs as well. */
-void fetch_share_recall(struct fetch_share *fs, struct shard *home);
+/* For that of another shard: brings it home, with or without a READ. If one has begun already,
+ * fetch.recall_missed runs as well. */
+void fetch_share_recall(struct fetch_share *fs, struct shard *home, bool reads);
 
 /* ---- on its shard ---- */
 /* Begins a READ: invalidates the parts that have changed, and sorts share.parts as the response has them. */

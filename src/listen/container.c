@@ -4,7 +4,10 @@
  * 1. records[at, end) are of the poll that is delivered, records[end, records_n) wait for the next. Between
  * polls at == end.
  * 2. A place's pending offset is never beyond a record of it that is in records, except by an
- * acknowledgement. */
+ * acknowledgement.
+ *
+ * During delays longer than 250 ms, the container keeps its group membership alive. For a batch listener,
+ * COUNT counts each partition in a batch as one, as in Spring. */
 #include "listen/container.h"
 #include "base/grow.h"
 #include "listen/backoff.h"

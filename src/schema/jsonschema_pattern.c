@@ -1,6 +1,10 @@
 /* Regular expressions. Every step of a match is charged to the trail: PCRE2's own limit starts anew at each
  * position of the text. A valid pattern that exceeds PCRE2 is accepted, and only a text that cannot be
- * checked against it is refused. */
+ * checked against it is refused.
+ *
+ * As in JavaScript, [ and && within a class are plain characters. With a repetition that is too large to
+ * compile, texts longer than its bound are refused. All texts are refused by a pattern of many kilobytes,
+ * a lookbehind of unbounded length or with several ranges, or an uncommon Unicode block. */
 #include "schema/jsonschema.h"
 #include "base/text.h"
 #include "schema/dialect.h"

@@ -1,6 +1,12 @@
 /* Prints a file in the layout of Confluent's registry, which compares schemas by this text. Declarations are
  * gathered by kind, and comments are gone. The normalized form also sorts them and spells out type names.
- * Where Confluent's text would change the schema's meaning or not compile, only the identity follows it. */
+ * Where Confluent's text would change the schema's meaning or not compile, only the identity follows it.
+ *
+ * The differences from Confluent's text:
+ * - A normalized enum keeps its default first; Confluent sorts all constants.
+ * - (f).s.min = 1, (f).s.max = 3 gives s one message unless it is repeated; Confluent gives it a list.
+ * - default = 0.0001 keeps its number; Confluent rounds to three digits after the point.
+ * - A descriptor's group or delimited field gets the comment "encoded as a group", and is encoded so. */
 #include "schema/proto.h"
 #include "base/base64.h"
 

@@ -7,7 +7,16 @@
  *
  *   controller_open:  newest sound snapshot -> tail of the log -> else the bootstrap records     (reads only)
  *   controller_start: log for appending -> quorum-state -> LeaderChange -> first records
- *                     -> registration, partitions taken over -> synced */
+ *                     -> registration, partitions taken over -> synced
+ *
+ * A node starts in this order, so that it writes nothing to a directory that it cannot use:
+ * 1. Lock every directory, skipping any that has a disk error.
+ * 2. Check that every meta.properties names the same cluster and this node.
+ * 3. Load the newest valid metadata snapshot, then the log up to the first invalid batch.
+ * 4. Complete interrupted moves: rename a future copy that is all that the assigned directory has.
+ * 5. Make the first writes: a new epoch, the registration, and partitions' leaders and directories.
+ * 6. Open each partition (log/recover.c), and restore batches past its end from the journal.
+ * 7. Load the coordinators, restart unfinished moves, and open the listeners. */
 #include "controller/controller_int.h"
 #include "controller/controller.h"
 #include "controller/kraft.h"

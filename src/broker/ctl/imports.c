@@ -1,3 +1,10 @@
+/* Finishing sets own.epoch 100,000 above the highest leader epoch so far. A replica remembers an imported
+ * producer only while its transaction is open, and the leader aborts those transactions before it appends
+ * anything else. So a new producer with the same id is never fenced or deduplicated.
+ *
+ * Before a batch is appended, a ProducerIdsRecord moves the next producer id at least a billion above the
+ * batch's, unless it is above it already. Apache Kafka obeys that record too. Ids from 2^52 on are not
+ * reserved. A transactional id that exists already keeps its producer id. */
 #include "ctl/imports.h"
 #include "base/hash.h"
 #include "base/text.h"

@@ -1,3 +1,5 @@
+/* A mirror without an id marks its ACLs with mirr and the CRC-32C of its name. When one is created, the
+ * ACLs that its namesakes have left get other ids. */
 #include "ctl/mirrors.h"
 #include "base/base64.h"
 #include "base/hash.h"

@@ -1,6 +1,9 @@
 /* While any quota exists, net.c measures each request. The throttle time is obtained before the response
  * leaves, and the connection is then muted. A fetch obtains it before its response is built, because a
- * throttled one carries no records. Connection limits are kept on shard 0 (net/accept.c). */
+ * throttled one carries no records. Connection limits are kept on shard 0 (net/accept.c).
+ *
+ * A client's total is discarded after an hour of inactivity. If a shard holds more than 20,000 totals, it
+ * discards the least recently used. The controller counts partition changes. */
 #include "limits/quotas.h"
 #include "kp/client_quota_record.h"
 

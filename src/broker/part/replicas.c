@@ -6,7 +6,11 @@
  * Invariants
  * 1. Only part_advance moves the high watermark of a leader, only part_copy that of a follower, and never
  *    back.
- * 2. wait_replicas holds appends at or above the high watermark, in offset order, and only while it leads. */
+ * 2. wait_replicas holds appends at or above the high watermark, in offset order, and only while it leads.
+ *
+ * A replaced leader does not take old requests of its followers as proof that it still leads, so its
+ * coordinators do not answer from outdated state. While fewer than min.insync.replicas are in sync, it
+ * redirects clients once no controller has accepted a heartbeat for broker.session.timeout.ms. */
 #include "part/part_int.h"
 #include "base/grow.h"
 #include "base/logline.h"

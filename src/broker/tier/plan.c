@@ -1,3 +1,5 @@
+/* For retention, the leader moves the log start offset first, and deletes the objects afterwards. Where
+ * segments overlap after a change of leader, retention.bytes counts too little rather than too much. */
 #include "tier/plan.h"
 
 /* ---- which records are the log's own ---- */

@@ -1,4 +1,8 @@
-/* Reading remote records through the cache: the implementation of part/remote.h. */
+/* Reading remote records through the cache: the implementation of part/remote.h.
+ *
+ * A consumer that reads on causes the next windows to be loaded ahead: three from a directory, and from S3
+ * twice as many as there are reader threads. A fetch never waits for a download while it has other records
+ * to return. */
 #include "tier/cache.h"
 #include "tier/tier_int.h"
 

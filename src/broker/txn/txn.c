@@ -3,7 +3,13 @@
  * 1. A transaction is prepared exactly while its markers or its last record are outstanding.
  * 2. An ongoing transaction without a change under way has a timer, and so has an unwritten one.
  * 3. Requests wait only while a change is under way, and held ones only for a limited time.
- * 4. The partitions of a transaction are sorted, so that each can be found. */
+ * 4. The partitions of a transaction are sorted, so that each can be found.
+ *
+ * While a transaction is completing, a request that adds to the next one waits for up to one second.
+ *
+ * Without KIP-890, a request does not say which transaction it belongs to. A coordinator that was replaced
+ * a moment ago could mistake the next transaction for a repetition of the last. In a cluster, it therefore
+ * answers a repetition only after writing the state again, which only the current one can do (must_prove). */
 #include "txn/txn_int.h"
 #include "base/grow.h"
 #include "base/hash.h"

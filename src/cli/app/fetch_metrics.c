@@ -1,3 +1,6 @@
+/* librdkafka does not report which records arrived in which response. So the records and bytes of each
+ * interval of its statistics are divided evenly among that interval's responses, counting no more
+ * responses than there were record sets. */
 #include "app/fetch_metrics.h"
 #include "base/grow.h"
 #include "os/blocking.h"

@@ -3,7 +3,9 @@
  *   the topic is known --(transactional: begun)--> each record: sent --(unless --callback: waited for)-->
  *     acknowledged: TOPIC-PARTITION@OFFSET, as Java's RecordMetadata prints itself
  *     refused: why, on standard error; the exit code is 1
- *   --> all waited for --(transactional: committed, or aborted if one was refused)--> end */
+ *   --> all waited for --(transactional: committed, or aborted if one was refused)--> end
+ *
+ * A transaction fails after 20 s (max.block.ms) if the cluster has no coordinator. */
 #include "app/produce.h"
 #include "app/lines.h"
 #include "app/options.h"

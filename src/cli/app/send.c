@@ -1,3 +1,4 @@
+/* Each request has at most 2,000 records in flight, and stops sending if the client disconnects. */
 #include "app/send.h"
 #include "base/percent.h"
 #include "base/grow.h"

@@ -1,3 +1,5 @@
+/* Each program serves 500 connections at a time; further connections wait. Request headers are limited to
+ * 8 KB and bodies to 4 KB. Receiving a request and sending a response each time out after 10 s. */
 #include "app/site.h"
 #include "cli/tools.h"
 

@@ -6,7 +6,11 @@
  * they are. Only one process can create a state, which keeps a second one out.
  *
  * A source can lose records and reuse their offsets (archive_marks.h). The archive then goes back to the last
- * batch that both still share. Up to its former position, it writes only the lines that its files lack. */
+ * batch that both still share. Up to its former position, it writes only the lines that its files lack.
+ *
+ * If compaction has removed the last archived batch and the leader epochs show no loss, the records are
+ * compared all the same. Older ones whose files were removed or cannot be read are not written again, and
+ * a note counts them. */
 #include "copies/archive_files.h"
 #include "copies/archive_marks.h"
 #include "base/map.h"

@@ -6,7 +6,8 @@
  *    run cuts a second time, when little is left to copy, and with a pause after reading the groups.
  * 4. An application may delete its input once it has consumed it. If that happens after the cut, the point
  *    would have neither those records nor their results, so the run cuts again.
- */
+ *
+ * A topic that was deleted or is no longer selected is named once, and expires with the earlier points. */
 #include "copies/copy_int.h"
 #include "os/blocking.h"
 

@@ -1,6 +1,9 @@
 /* A restore from the objects of tiered storage alone. Each manifest repeats its segment's metadata, and is
  * written last and deleted first, so the manifests are the catalog. They are turned into the topics of a
- * backup's plan. */
+ * backup's plan.
+ *
+ * Where segments overlap, the leader epochs of the newest decide, so records that an unclean election
+ * discarded stay discarded. */
 #include "copies/restore.h"
 #include "base/grow.h"
 #include "base/text.h"

@@ -1,5 +1,12 @@
 /* moldau experiment: in simulated time the program beside this one does it. With --real, the same scenarios
- * run against a cluster, each consumer a process; and the scenarios' topics can be made there. */
+ * run against a cluster, each consumer a process; and the scenarios' topics can be made there.
+ *
+ * Brokers and processes do not get faster with --speed. So unless a record is being processed, the clock
+ * of a real run stops while consumers start, rebalance, find their positions, fetch what was just sent, or
+ * exit. After a pause of a minute, the experiment warns and finishes the phase without pausing.
+ *
+ * With latest, a consumer that neither commits nor reports its first position gets five seconds after
+ * joining to find it. */
 #include "cli/commands.h"
 #include "experiment/experiment_int.h"
 #include "cli/tools.h"

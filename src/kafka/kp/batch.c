@@ -1,4 +1,12 @@
-/* See batch.h. */
+/* See batch.h.
+ *
+ * A varint or varlong is zigzag-encoded with seven bits per byte, least significant first. The codecs are
+ * 0 none, 1 gzip, 2 snappy, 3 lz4 and 4 zstd. Compaction preserves offsets, so a batch may contain fewer
+ * records than its offset range.
+ *
+ * A control batch contains one record. Its key is a 2-byte version (0) and a 2-byte type. Type 0 aborts a
+ * transaction and type 1 commits it; their value is a 2-byte version (0) and a 4-byte coordinator epoch.
+ * Types 2 to 6 are used in the metadata log. */
 #include "kp/batch.h"
 
 _Static_assert(BATCH_AT_COUNT + 4 == BATCH_HEAD_BYTES, "the records follow the count");

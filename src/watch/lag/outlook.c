@@ -1,3 +1,6 @@
+/* The monitor estimates ages from 16 samples of the log end offset, spaced seconds apart for the recent
+ * past and more widely before that. If the first unread record is older than a minute, or than all
+ * samples, the monitor fetches it to read its timestamp, up to 2,000 records per refresh. */
 #include "lag/outlook.h"
 
 #define RATE_MS 60000

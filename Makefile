@@ -7,12 +7,12 @@
 # make docs           the manual as a site, in build/docs/site
 # make install PREFIX=/usr/local DESTDIR=
 # make dist, deb, wheel, npm: packages, in build/dist (packaging/packaging.mk)
+# make release        the release tier of the tests, and then `make packages`: all packages, in build/packages
 # make ARCH=arm64 dist: for another processor, under build/arm64 (tools/make/cross.mk)
 MAKEFLAGS += --no-builtin-rules
 V ?= release
 CC ?= gcc
 PREFIX ?= /usr/local
-VERSION := 0.1.0
 B := build$(if $(filter-out release,$(V)),/$(V))
 # In the tree of `make coverage`, one build stands in for the others: build/asan and build/verify are links to it.
 ifdef MOLDAU_COVERAGE
@@ -26,7 +26,7 @@ endif
 ifneq ($(if $(MAKE_RESTARTS)$(findstring n,$(firstword -$(MAKEFLAGS))),,$(filter clean,$(MAKECMDGOALS))),)
 $(shell rm -rf build)
 endif
-include tools/make/cross.mk
+include tools/make/cross.mk tools/make/version.mk
 
 # ./run builds the tools behind the running broker, and two makes at once would write the same files.
 ifneq ($(if $(MOLDAU_RUN_BUILDS),,$(wildcard $(B)/run.lock)),)
@@ -54,7 +54,7 @@ CFLAGS_tsan := -Og -g1 $(if $(findstring clang,$(CC)),,-Wno-maybe-uninitialized)
 CFLAGS_fuzz := -O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
 # An include names a room ("os/os.h"), not the place that the room is in.
 PLACES := -Isrc $(addprefix -Isrc/,io kafka broker watch console cli)
-CFLAGS += -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE -DMOLDAU_VERSION='"$(VERSION)"' $(PLACES) -Iinclude -I$(B)/gen -pthread
+CFLAGS += -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE $(PLACES) -Iinclude -I$(B)/gen -pthread
 # Plain char is unsigned on Arm. The simulator and the fuzzers check the code with a signed one.
 CFLAGS += $(if $(filter x86_64,$(MACHINE)),,-fsigned-char)
 # The programs and the libraries are made of the same objects.
@@ -68,10 +68,15 @@ SERVER_LIBS += $(if $(call static,stdc++,),$(call static,snappy,-lsnappy) -l:lib
 LDFLAGS += -Wl,--as-needed,--build-id $(if $(filter release,$(V)),-static-libgcc -Xlinker --gc-sections)
 TOOL_LIBS := -lrdkafka -ljansson -lcrypto -lsqlite3 -lpcre2-8 -lm
 LISTEN_LIBS := -lrdkafka -lsqlite3
+include tools/make/hardening.mk
 ifeq ($(V),release)
-# Commands spend their time waiting for a cluster, and nobody steps through generated code.
-$(B)/o/src/cli/%.o: CFLAGS += -O1 -g1
-$(B)/gen/%.o: CFLAGS += -g1
+# The programs do not depend on the directory that they were built in.
+CFLAGS += -fdebug-prefix-map="$$PWD"=.
+# Optimized for size: what mostly waits for a cluster or a person, and the codecs of administration.
+$(foreach room,cli registry watch/services broker/server,$(eval $(B)/o/src/$(room)/%.o: CFLAGS += -Os -g1))
+BUSY_CODECS := kp_api request_header response_header produce fetch metadata list_offsets %heartbeat %_txn %offset_commit offset_% \
+	share_% join_group sync_group transaction_log% partition_%
+$(B)/gen/%.o: CFLAGS += -g1 $(if $(filter $(BUSY_CODECS),$(basename $(@F))),,-Os)
 endif
 ifneq ($(filter asan tsan,$(V)),)
 # Every program passes its sanitizer's reports to the test that started it. Tests start thousands of programs, which load faster
@@ -158,7 +163,7 @@ WORLD_C := sim/world.c sim/http_sim.c sim/node.c sim/os_sim.c sim/wire.c sim/dis
 $(B)/moldau-experiment: $(patsubst %.c,$(B)/o/%.o,$(EXPERIMENT_C) $(WORLD_C)) $(ALL_A)
 	@$(call link,$(SERVER_LIBS) -lpcre2-8 -lm)
 
-$(B)/o/%.o: %.c
+$(B)/o/%.o: %.c $(FLAGS_FILE)
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
@@ -169,7 +174,7 @@ $(B)/o/src/cli/experiment/scenarios.o: $(wildcard src/cli/experiment/scenarios/*
 # Nor does ccache see them, so their checksum becomes part of the command.
 $(patsubst %,$(B)/o/src/%.o,console/routes cli/app/pages cli/experiment/scenarios): \
 	private CFLAGS += -DPAGES_SUM=$(firstword $(shell cat $(filter-out %.h,$^) | cksum))
-$(B)/gen/%.o: $(B)/gen/%.c
+$(B)/gen/%.o: $(B)/gen/%.c $(FLAGS_FILE)
 	@echo "  CC    $<"
 	@$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
 DEPENDS := $(shell find $(B)/o $(B)/gen -name '*.d' 2>/dev/null)

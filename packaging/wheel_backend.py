@@ -3,7 +3,6 @@
 import base64
 import hashlib
 import io
-import re
 import subprocess
 import sys
 import tarfile
@@ -15,9 +14,9 @@ import elf
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = ROOT / "packaging/python"
 PORTABLE = ROOT / "build/portable"
-VERSION = re.findall(r"(?m)^VERSION := (\S+)", (ROOT / "Makefile").read_text("utf-8"))[0]
+VERSION = (ROOT / "VERSION").read_text("utf-8").strip()
 NAME = f"moldau-{VERSION}"
-SOURCES = ["LICENSE", "Makefile", "pyproject.toml", "include", "packaging", "proto", "sim", "src", "tools"]
+SOURCES = ["LICENSE", "Makefile", "VERSION", "pyproject.toml", "include", "packaging", "proto", "sim", "src", "tools"]
 METADATA = f"""Metadata-Version: 2.1
 Name: moldau
 Version: {VERSION}
@@ -76,10 +75,12 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
     path = Path(sdist_directory, f"{NAME}.tar.gz")
     with tarfile.open(path, "w:gz") as tar:
         for source in SOURCES:
-            tar.add(ROOT / source, f"{NAME}/{source}", filter=lambda e: None if "__pycache__" in e.name else e)
-        entry = tarfile.TarInfo(f"{NAME}/PKG-INFO")
-        entry.size = len(METADATA)
-        tar.addfile(entry, io.BytesIO(METADATA))
+            tar.add(ROOT / source, f"{NAME}/{source}", filter=lambda e: None if e.name.endswith(("/__pycache__", "/commit.sh")) else e)
+        commit = subprocess.check_output(["sh", "tools/commit.sh"], cwd=ROOT)
+        for name, data in ("PKG-INFO", METADATA), ("tools/commit.sh", b"echo " + commit):
+            entry = tarfile.TarInfo(f"{NAME}/{name}")
+            entry.size = len(data)
+            tar.addfile(entry, io.BytesIO(data))
     return path.name
 
 

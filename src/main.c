@@ -5,6 +5,7 @@
 #include "os/exec.h"
 #include "server/server.h"
 #include "os/crash.h"
+#include "base/version.h"
 
 #include <stdio.h>
 
@@ -23,7 +24,7 @@ static void help_line(const char *name, const char *what)
 static void help(void)
 {
     printf("moldau %s, a Kafka broker and its tools\n\nusage: moldau COMMAND [ARGUMENTS]\n\n",
-           MOLDAU_VERSION);
+           version_number);
     printf("The broker:\n");
     help_line("server", "run a broker");
 #define X(name, entry, what) help_line(name, what);
@@ -55,7 +56,7 @@ int main(int argc, char **argv)
         return server_main(0, argv);
     }
     if (strcmp(argv[1], "--version") == 0) {
-        printf("moldau %s\n", MOLDAU_VERSION);
+        printf("moldau %s\n", version_number);
         return 0;
     }
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0) {

@@ -1,6 +1,7 @@
 # A Kafka image that can stand in for apache/kafka, confluentinc/cp-kafka and bitnami/kafka. From the root of the repository:
 #   docker build -f packaging/container/Dockerfile -t moldau .
 # With --build-arg ARCH=arm64 or amd64 it cross-compiles, and unlike with --platform, no step needs an emulator.
+# The build cannot see the repository, so `moldau version` knows its commit only with --build-arg COMMIT=$(tools/commit.sh).
 # After `make dist` on Debian 12, --build-context release=build/release skips the compilation.
 ARG BASE=debian:12
 ARG ARCH=
@@ -11,7 +12,8 @@ WORKDIR /src
 COPY tools/setup.sh tools/
 RUN bash -c '. tools/setup.sh && moldau_setup build $(echo $ARCH | grep -vx "$(dpkg --print-architecture)")'
 COPY . .
-RUN make -s -j"$(nproc)" ARCH="$ARCH" B=build dist
+ARG COMMIT
+RUN make -s -j"$(nproc)" ARCH="$ARCH" ${COMMIT:+COMMIT=$COMMIT} B=build dist
 
 FROM scratch AS release
 COPY --from=build /src/build/release /

@@ -11,6 +11,7 @@
 #define TOOL_COMMANDS(X, HEADING)                                                                            \
     X("storage", storage_main, "format and inspect log directories")                                         \
     X("settings", settings_main, "print the reference of all settings")                                      \
+    X("version", version_main, "print the version and the commit")                                           \
     HEADING("Local clusters and services")                                                                   \
     X("up", up_main, "start a local cluster, optionally emulating Amazon MSK")                               \
     X("console", console_main, "serve a web console for any Kafka cluster")                                  \

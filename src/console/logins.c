@@ -2,6 +2,7 @@
 #include "console/console_int.h"
 #include "base/hash.h"
 #include "accounts/password.h"
+#include "base/version.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -121,9 +122,10 @@ void session_describe(struct ask *a)
     for (size_t i = 0; i < a->console->clusters_n; i++)
         if (person_role(&a->person, s, a->console->clusters[i].setup, NULL))
             json_array_append_new(clusters, cluster_describe(&a->person, s, a->console->clusters[i].setup));
-    ask_put(a, "{s:b, s:o, s:b, s:b, s:b, s:o}", "admitted", known, "user",
+    ask_put(a, "{s:b, s:o, s:b, s:b, s:b, s:o, s:s?}", "admitted", known, "user",
             json_of_text(slice_cstr(a->person.name)), "passwords", passwords, "oidc", s->oidc.issuer != NULL,
-            "audit", s->audit_log && person_is_auditor(&a->person, s), "clusters", clusters);
+            "audit", s->audit_log && person_is_auditor(&a->person, s), "clusters", clusters, "version",
+            known ? version_text : NULL);
 }
 
 /* ---- passwords ---- */

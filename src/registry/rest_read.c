@@ -1,6 +1,7 @@
 /* The requests that list and fetch subjects and schemas. */
 #include "registry/rest_int.h"
 #include "base/text.h"
+#include "base/version.h"
 
 #include <strings.h>
 
@@ -137,7 +138,7 @@ json_t *rest_get_cluster(struct rest *q)
 json_t *rest_get_server_version(struct rest *q)
 {
     (void)q;
-    return json_pack("{s:s, s:s}", "version", MOLDAU_VERSION, "commitId", "moldau");
+    return json_pack("{s:s, s:s}", "version", version_number, "commitId", "moldau");
 }
 
 json_t *rest_get_contexts(struct rest *q)

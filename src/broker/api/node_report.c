@@ -6,6 +6,7 @@
 #include "metrics/warnings.h"
 #include "tier/status.h"
 #include "tls/tls.h"
+#include "base/version.h"
 
 #include <stdlib.h>
 
@@ -232,6 +233,7 @@ void node_report_end(struct node_report *x, struct req *r, struct kp_describe_lo
     if (x && x->shards) traffic_put(x, r, out);
     if (x && x->tiers) tiers_put(x, r, out);
     if (!x || !x->full_in_ms) return;
+    out->build = slice_cstr(version_text);
     out->unready = slice_cstr(x->unready);
     out->full_listeners = x->full, out->full_listeners_n = x->full_n;
     out->restarts = x->restarts, out->restarts_n = x->restarts_n;

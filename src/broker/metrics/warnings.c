@@ -5,6 +5,7 @@
 #include "metrics/gauges.h"
 #include "raft/raft.h"
 #include "tls/tls.h"
+#include "base/version.h"
 
 #include <stdlib.h>
 
@@ -239,6 +240,9 @@ static void listener_write(struct strbuf *out, const char *name, const struct ne
 static void process_write(const struct warnings *w, struct strbuf *out)
 {
     static const char full[] = "moldau_listener_full", refused[] = "moldau_connections_refused_total";
+    gauges_head(out, "moldau_build_info", "gauge", "Always 1. The labels name the node's build.");
+    strbuf_printf(out, "moldau_build_info{version=\"%s\",commit=\"%s\",} 1\n", version_number,
+                  version_commit);
     gauge_write(out, "process_start_time_seconds", w->started_ms / 1000, "When the node started.");
     gauge_write(out, "moldau_time_seconds", os_wall_ms(w->zero->shard->os) / 1000, "The node's clock.");
     gauge_write(out, "process_max_fds", w->files_max, "The limit of open files.");

@@ -19,6 +19,7 @@
 #include "server/settings.h"
 #include "web/web.h"
 #include "os/descriptors.h"
+#include "base/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,7 +50,8 @@ static int conf_print(int rc, struct strbuf *errors, struct strbuf *warnings)
 }
 
 /* unknown: gets the warnings about names that are no settings; NULL: they are logged. */
-static int conf_read(struct conf *c, const char *file, char **overrides, int overrides_n, struct strbuf *unknown)
+static int conf_read(struct conf *c, const char *file, char **overrides, int overrides_n,
+                     struct strbuf *unknown, bool logs_version)
 {
     struct strbuf errors, warnings, text;
     strbuf_init(&errors);
@@ -78,6 +80,7 @@ static int conf_read(struct conf *c, const char *file, char **overrides, int ove
     }
     if (rc == 0) rc = settings_resolve(NULL, c, &errors);
     if (rc == 0) logline_set_json(strcmp(conf_str(c, CONF_MOLDAU_LOG_FORMAT), "json") == 0);
+    if (rc == 0 && logs_version) logline(LOG_INFO, "server", "%s is starting", version_text);
     if (unknown) {
         *unknown = warnings;
         strbuf_init(&warnings);
@@ -101,7 +104,7 @@ int server_conf_finish(struct conf *c)
 
 int server_conf(struct conf *c, const char *file, char **overrides, int overrides_n)
 {
-    int rc = conf_read(c, file, overrides, overrides_n, NULL);
+    int rc = conf_read(c, file, overrides, overrides_n, NULL, false);
     return rc ? rc : server_conf_finish(c);
 }
 
@@ -323,7 +326,7 @@ static int options_check(const struct options *o, struct conf *c)
 {
     struct strbuf unknown = {0}, why = {0};
     struct conf_report r;
-    if (conf_read(c, o->file, o->overrides, o->overrides_n, &unknown) || server_conf_finish(c)) {
+    if (conf_read(c, o->file, o->overrides, o->overrides_n, &unknown, false) || server_conf_finish(c)) {
         strbuf_fini(&unknown);
         return 1;
     }
@@ -359,7 +362,7 @@ static int options_run(struct options *o)
     if (o->why.n) return 1;
     logline_setup(LOG_INFO, os_write_stderr, os_boot_wall_ms);
     if (o->check) return options_check(o, &server.conf);
-    if (conf_read(&server.conf, o->file, o->overrides, o->overrides_n, NULL)) return 1;
+    if (conf_read(&server.conf, o->file, o->overrides, o->overrides_n, NULL, !o->ephemeral)) return 1;
     if (o->ephemeral) return ephemeral_run(&server.conf, (int)brokers, o->temp_dir, o->control);
     if (os_files_max() < FILES_LOW)
         logline(LOG_WARN, "server",

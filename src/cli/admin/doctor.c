@@ -250,6 +250,7 @@ int doctor_main(int argc, char **argv)
     strbuf_init(&f.text);
     doctor_judge(&x, &f);
     doctor_settings(&x, &f);
+    doctor_builds(&x, &f);
     doctor_groups(&a, &x, &f);
     doctor_mirrors(&a, &x, &f);
     doctor_tiers(&a, &x, &f);

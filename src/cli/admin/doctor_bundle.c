@@ -7,6 +7,7 @@
 #include "copies/state.h"
 #include "http/http.h"
 #include "output/report.h"
+#include "base/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,7 +103,7 @@ void doctor_bundle(struct admin *a, const struct exam *x, const struct findings 
     json_t *brokers = json_array();
     for (int32_t i = 0; i < x->brokers_n; i++) broker_add(a, &x->brokers[i], brokers);
     json_t *bundle =
-        json_pack("{s:s, s:I, s:o, s:o, s:o, s:o, s:o, s:o}", "tool_version", MOLDAU_VERSION, "time_ms",
+        json_pack("{s:s, s:I, s:o, s:o, s:o, s:o, s:o, s:o}", "tool_version", version_number, "time_ms",
                   (json_int_t)x->asked_ms, "problems", report_lines(strbuf_cstr(&f->text)), "notes",
                   report_lines(strbuf_cstr(&f->notes)), "cluster",
                   response_json(&kp_describe_cluster_response_message, x->cluster), "quorum",

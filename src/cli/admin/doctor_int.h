@@ -74,6 +74,10 @@ struct findings {
 int findings_count(const struct findings *f);
 void doctor_judge(const struct exam *x, struct findings *out);
 void doctor_settings(const struct exam *x, struct findings *out);
+/* False also if the broker's settings are not known. */
+bool doctor_is_moldau(const struct exam_broker *b);
+/* Notes it if the brokers run different builds. */
+void doctor_builds(const struct exam *x, struct findings *out);
 /* doctor_groups.c: examines share groups and streams groups, where each question follows from the last
  * answer. */
 struct admin;

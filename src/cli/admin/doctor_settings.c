@@ -16,7 +16,7 @@ static const entry *entry_named(const resource *r, const char *name)
     return NULL;
 }
 
-static bool is_moldau(const struct exam_broker *b)
+bool doctor_is_moldau(const struct exam_broker *b)
 {
     const entry *mark = entry_named(b->settings, UNSUPPORTED_MARK);
     return mark && mark->value.p;
@@ -107,7 +107,7 @@ void doctor_settings(const struct exam *x, struct findings *out)
         if (r && idle && !defaults_seen) note_throttle(x, r, CONF_SOURCE_DYNAMIC_DEFAULT, out);
         defaults_seen |= r != NULL;
         if (r && idle) note_throttle(x, r, CONF_SOURCE_DYNAMIC_BROKER, out);
-        if (!is_moldau(&x->brokers[i])) continue;
+        if (!doctor_is_moldau(&x->brokers[i])) continue;
         if (!moldau) judge_support(x, r, CONF_SOURCE_DYNAMIC_DEFAULT, out);
         judge_support(x, r, CONF_SOURCE_DYNAMIC_BROKER, out);
         judge_support(x, r, CONF_SOURCE_STATIC, out);

@@ -90,6 +90,24 @@ static bool says(const struct patient *p, int n, const char *words)
     return yes;
 }
 
+TEST(different_builds_are_a_note_and_no_problem)
+{
+    struct patient p;
+    struct findings f = {0};
+    patient_init(&p);
+    struct kp_describe_log_dirs_response other = p.dirs;
+    p.dirs.build = slice_cstr("one");
+    p.brokers[1].dirs = NULL;
+    doctor_builds(&p.x, &f);
+    CHECK(f.notes.n == 0);
+    other.build = slice_cstr("two");
+    p.brokers[1].dirs = &other;
+    doctor_builds(&p.x, &f);
+    CHECK(strstr(strbuf_cstr(&f.notes), ": one on brokers 1, 3; two on broker 2.\n"));
+    CHECK(findings_count(&f) == 0);
+    strbuf_fini(&f.notes);
+}
+
 TEST(nothing_is_said_of_a_cluster_that_is_well)
 {
     struct patient p;

@@ -7,6 +7,7 @@
 #include "kp/describe_cluster.h"
 #include "os/blocking.h"
 #include "records/filter.h"
+#include "base/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -139,7 +140,7 @@ static int method_choose(struct restore_tool *t)
     struct kp_api_versions_request req;
     kp_api_versions_request_init(&req);
     req.client_software_name = slice_cstr("moldau"); /* only then does a broker list its own APIs */
-    req.client_software_version = slice_cstr(MOLDAU_VERSION);
+    req.client_software_version = slice_cstr(version_number);
     t->method = &restore_by_producing;
     int rc = cluster_call(&t->admin, CALLER_ANY_NODE, KP_API_API_VERSIONS, -1, &req, &resp);
     if (rc == 0 && resp.error_code)

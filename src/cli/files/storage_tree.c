@@ -10,6 +10,7 @@
 #include "kp/register_controller_record.h"
 #include "kp/user_scram_credential_record.h"
 #include "os/os.h"
+#include "base/version.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -327,5 +328,5 @@ json_t *storage_tree_read(const char *path)
     arena_fini(&t.arena);
     image_fini(&t.image);
     strbuf_fini(&file);
-    return json_pack("{s:o, s:{s:s}}", "image", t.top, "local", "version", MOLDAU_VERSION);
+    return json_pack("{s:o, s:{s:s}}", "image", t.top, "local", "version", version_number);
 }

@@ -3,6 +3,7 @@
 #include "cli/commands.h"
 #include "options/usage.h"
 #include "os/os.h"
+#include "base/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,7 +62,7 @@ static void man_page(struct arena *a, const struct help_item *c, const char *dir
     const char *name = c ? arena_printf(a, "moldau-%s", c->name) : "moldau";
     const char *script = c ? help_script_name(a, c->name) : NULL;
     strbuf_printf(&b, ".TH %s 1 \"\" \"moldau %s\" \"User Commands\"\n.ad l\n.nh\n.SH NAME\n", name,
-                  MOLDAU_VERSION);
+                  version_number);
     man_text(&b, arena_printf(a, "%s - %s", name, c ? c->text : "a Kafka broker and its tools"));
     strbuf_add_cstr(&b, ".SH SYNOPSIS\n");
     man_synopsis(&b, *h.synopsis || !c ? h.synopsis : arena_printf(a, "moldau %s [OPTION]...", c->name));

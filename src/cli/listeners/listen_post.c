@@ -11,6 +11,7 @@
 #include "cli/tools.h"
 #include "os/blocking.h"
 #include "http/http.h"
+#include "base/version.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -105,7 +106,7 @@ static void add_headers(struct request *q, const struct task *t)
     const struct moldau_record shown = listen_shown(t), *m = &shown;
     const char *topic = m->topic, *type = content_type(m);
     strbuf_reset(&q->http.headers);
-    http_header_add(&q->http, "User-Agent", slice_cstr("moldau-listen/" MOLDAU_VERSION));
+    http_header_add(&q->http, "User-Agent", slice_cstr(version_listen_agent));
     add_header(q, "Content-Type", NULL, type, strlen(type));
     add_header(q, "X-Moldau-Topic", NULL, topic, strlen(topic));
     add_int(q, "X-Moldau-Partition", m->partition);

@@ -1,6 +1,7 @@
 #include "options/cli.h"
 #include "base/text.h"
 #include "os/os.h"
+#include "base/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -68,7 +69,7 @@ void cli_parse(int argc, char **argv, const char *usage, struct cli_option *opti
             exit(0);
         }
         if (strcmp(a, "--version") == 0) {
-            printf("%s\n", MOLDAU_VERSION);
+            printf("%s\n", version_number);
             exit(0);
         }
         if (a[0] != '-' || a[1] == 0) {

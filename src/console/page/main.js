@@ -179,6 +179,7 @@ function showMenu(current) {
     h("nav", { "aria-label": "Sections" }, links),
     page.cluster.read_only && h("p", badge("Read-only", "warn")),
     session.user && h(".row", quiet(session.user), button("Sign out", signOut, "plain")),
+    h("small.version", quiet(session.version)),
   );
   menu.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
 }

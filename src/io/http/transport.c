@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "libs/curl.h"
 #include "os/blocking.h"
+#include "base/version.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -170,7 +171,7 @@ static void http_set(struct http_transfer *t)
     SET(t, CURLOPT_HTTPHEADER, t->headers);
     SET(t, OPTION_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
     SET(t, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    SET(t, CURLOPT_USERAGENT, "moldau/" MOLDAU_VERSION);
+    SET(t, CURLOPT_USERAGENT, version_agent);
     SET(t, CURLOPT_CUSTOMREQUEST, q->method);
     SET(t, CURLOPT_PATH_AS_IS, (long)q->path_as_is);
     if (q->wanted_header) {

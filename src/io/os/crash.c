@@ -2,6 +2,7 @@
  * library, an alarm ends the process. */
 #include "os/crash.h"
 #include "base/logline.h"
+#include "base/version.h"
 
 #include <dlfcn.h>
 #include <link.h>
@@ -101,7 +102,7 @@ static void crashed(int number)
     pthread_sigmask(SIG_UNBLOCK, &alarms, NULL);
     alarm(HANG_SECONDS);
     while (i + 1 < NELEMS(fatal) && fatal[i].number != number) i++;
-    snprintf(text, sizeof text, "moldau %s, build id %s, got %s", MOLDAU_VERSION, program.build_id,
+    snprintf(text, sizeof text, "moldau %s, build id %s, got %s", version_number, program.build_id,
              fatal[i].name);
     line_write(text, "; to report it, send these lines and the file from `moldau doctor --bundle`");
     _Unwind_Backtrace(frame_add, &s);

@@ -1,6 +1,7 @@
 #include "client/caller.h"
 #include "kp/find_coordinator.h"
 #include "shard/alone.h"
+#include "base/version.h"
 
 #include <stdlib.h>
 
@@ -80,7 +81,7 @@ int caller_open(struct caller *c, const struct client_conf *conf, struct strbuf 
     if (rc) return rc;
     kp_api_versions_request_init(&req);
     req.client_software_name = slice_cstr("moldau");
-    req.client_software_version = slice_cstr(MOLDAU_VERSION);
+    req.client_software_version = slice_cstr(version_number);
     return call_wait(c, caller_prepare(c, CALLER_ANY_NODE, KP_API_API_VERSIONS, &req, &resp), why);
 }
 
@@ -188,7 +189,7 @@ int caller_api_versions(struct caller *c, int32_t node, const struct kp_api_vers
     struct kp_api_versions_response *resp = arena_zalloc(&c->arena, 1, sizeof *resp);
     kp_api_versions_request_init(&req);
     req.client_software_name = slice_cstr("moldau");
-    req.client_software_version = slice_cstr(MOLDAU_VERSION);
+    req.client_software_version = slice_cstr(version_number);
     *out = resp;
     int rc = caller_call(c, node, KP_API_API_VERSIONS, -1, &req, resp, why);
     while (rc == 0 && resp->api_keys_n > 0 &&

@@ -14,6 +14,7 @@
 #include "auth/login.h"
 #include "base/grow.h"
 #include "kp/header.h"
+#include "base/version.h"
 
 #include <stdlib.h>
 
@@ -210,7 +211,7 @@ static void greet(struct client_peer *p, int16_t version)
     struct kp_api_versions_request req = nobody;
     kp_api_versions_request_init(&req);
     req.client_software_name = slice_cstr("moldau");
-    req.client_software_version = slice_cstr(MOLDAU_VERSION);
+    req.client_software_version = slice_cstr(version_number);
     p->hello.req = &req;
     p->hello.resp = &p->versions;
     p->hello.key = KP_API_API_VERSIONS;

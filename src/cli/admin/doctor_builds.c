@@ -1,0 +1,35 @@
+/* Finds an upgrade that is not complete. */
+#include "admin/doctor_int.h"
+#include "base/text.h"
+
+/* Empty if the broker has not answered, or may not be asked. */
+static struct slice build_of(const struct exam_broker *b)
+{
+    if (!b->dirs) return slice_cstr("");
+    if (b->dirs->build.n) return b->dirs->build;
+    return slice_cstr(doctor_is_moldau(b) ? "moldau 0.1.0" : "an unknown version");
+}
+
+/* Returns the index of the next broker with this build, or the number of brokers. */
+static int32_t next_with(const struct exam *x, struct slice build, int32_t from)
+{
+    while (from < x->brokers_n && !slice_eq(build_of(&x->brokers[from]), build)) from++;
+    return from;
+}
+
+void doctor_builds(const struct exam *x, struct findings *out)
+{
+    struct strbuf list = {0};
+    int builds = 0;
+    for (int32_t i = 0; i < x->brokers_n; i++) {
+        struct slice build = build_of(&x->brokers[i]);
+        if (!build.n || next_with(x, build, 0) < i) continue;
+        if (builds++) strbuf_add_cstr(&list, "; ");
+        text_add_printable(&list, build);
+        strbuf_add_cstr(&list, next_with(x, build, i + 1) < x->brokers_n ? " on brokers" : " on broker");
+        for (int32_t k = i; k < x->brokers_n; k = next_with(x, build, k + 1))
+            strbuf_printf(&list, "%s %d", k > i ? "," : "", x->brokers[k].id);
+    }
+    if (builds > 1) strbuf_printf(&out->notes, "The brokers run different versions: %s.\n", list.s);
+    strbuf_fini(&list);
+}

@@ -1,11 +1,18 @@
 # The packages of docs/INSTALL.md. They are written to build/dist.
 DIST := $(B)/dist
+# Two builds of one commit give the same bytes, so files have the commit's time. `git archive` gives that time to VERSION.
+SOURCE_DATE_EPOCH ?= $(shell [ -e .git ] && git log -1 --format=%ct 2>/dev/null || stat -c %Y VERSION)
+TAR = tar -c -I 'gzip -9n' --format=gnu --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime=@$(SOURCE_DATE_EPOCH)
+
+.PHONY: release packages chart symbols
+release packages:
+	@packaging/$@.sh
 
 # make portable: programs that need nothing but glibc, for the packages that cannot depend on other packages.
 PORTABLE := $(B)/portable
 PORTABLE_O := $(B)/o/packaging/portable
 PORTABLE_PROGRAMS := $(addprefix $(PORTABLE)/libexec/,moldau moldau-experiment)
-PORTABLE_FILES := $(PORTABLE_PROGRAMS) $(addprefix $(PORTABLE)/,bin/moldau LICENSE NOTICE)
+PORTABLE_FILES := $(PORTABLE_PROGRAMS) $(addprefix $(PORTABLE)/,bin/moldau LICENSE NOTICE LIBRARIES)
 PORTABLE_LIBS = $(foreach l,rdkafka jansson sqlite3 pcre2-8,$(call static,$(l),-l$(l))) $(SERVER_LIBS) -lm
 library_file = $(abspath $(filter-out $(1),$(shell $(CC) -print-file-name=$(1))))
 portable: $(PORTABLE_FILES)
@@ -25,14 +32,13 @@ $(PORTABLE_O)/main_tools.o: $(B)/o/src/main_tools.o
 	@$(CROSS)objcopy --redefine-sym main=tools_main $< $@
 $(PORTABLE)/libexec/moldau: $(patsubst %,$(PORTABLE_O)/%.o,main main_tools tools imports) $(ALL_A)
 $(PORTABLE)/libexec/moldau-experiment: $(patsubst %.c,$(B)/o/%.o,$(EXPERIMENT_C) $(WORLD_C)) $(ALL_A)
-# The experiments serve nobody and log no stack.
-$(PORTABLE)/libexec/moldau-experiment: private LDFLAGS += -no-pie
-$(PORTABLE)/libexec/moldau-experiment: private UNWANTED := -R .eh_frame -R .eh_frame_hdr
-$(PORTABLE_PROGRAMS):
+# The experiments log no stack.
+$(PORTABLE)/libexec/moldau-experiment: private LDFLAGS += -Wl,--no-eh-frame-hdr,--no-ld-generated-unwind-info,-T,packaging/portable/no-frames.ld
+$(PORTABLE_PROGRAMS): $(PORTABLE_O)/unwind.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(LDFLAGS) -Wl,--strip-debug,--gc-sections -o $(B)/$(@F).unstripped $^ $(PORTABLE_LIBS)
-	@$(CROSS)objcopy --strip-all $(UNWANTED) $(B)/$(@F).unstripped $@
+	@$(CC) $(LDFLAGS) -Wl,--gc-sections,--wrap=_dl_find_object -o $(B)/$(@F).unstripped $^ $(PORTABLE_LIBS)
+	@$(CROSS)objcopy --strip-all $(B)/$(@F).unstripped $@
 $(PORTABLE)/bin/moldau: packaging/portable/moldau.sh $(PORTABLE_PROGRAMS)
 	@mkdir -p $(@D)
 	@minor=$$(python3 packaging/elf.py glibc $(PORTABLE_PROGRAMS)) && sed "s/^minor=0$$/minor=$$minor/" $< > $@
@@ -42,6 +48,9 @@ $(PORTABLE)/LICENSE: LICENSE
 $(PORTABLE)/NOTICE: packaging/portable/notice.sh
 	@mkdir -p $(@D)
 	@sh $< $(SYSROOT) > $@
+$(PORTABLE)/LIBRARIES: packaging/portable/libraries.sh $(PORTABLE_PROGRAMS)
+	@sh $< '$(realpath $(SYSROOT))' $(SYSROOT)/usr/include/xxhash.h \
+		$(foreach l,$(filter -l:%,$(PORTABLE_LIBS)) libgcc.a,$(call library_file,$(l:-l:%=%))) > $@
 
 # make wheel. Its name depends on the programs, so a stamp stands for it.
 wheel: $(B)/wheel.stamp
@@ -58,7 +67,7 @@ dist: $(ARCHIVE)
 $(ARCHIVE): $(PORTABLE_FILES) $(wildcard *.md bin bin/* docs/* examples/* examples/*/* include/*/* packaging/*.md packaging/*/README.md \
 		packaging/release/*/* packaging/helm/* packaging/helm/*/*)
 	@echo "  PACK  $@"
-	@rm -rf $(RELEASE)
+	@rm -rf $(RELEASE) $(DIST)/moldau-*-linux-*.tar.gz
 	@mkdir -p $(RELEASE) $(@D)
 	@cp -RP $(PORTABLE)/* packaging/release/* CONTRIBUTING.md docs examples examples/grafana include $(RELEASE)
 	@cp -R --parents packaging/*/README.md packaging/helm $(RELEASE)
@@ -66,9 +75,10 @@ $(ARCHIVE): $(PORTABLE_FILES) $(wildcard *.md bin bin/* docs/* examples/* exampl
 	@sed -n '/^## Features/,$$p' README.md >> $(RELEASE)/README.md
 	@cp -P bin/* $(RELEASE)/bin
 	@$(CROSS)objcopy --only-keep-debug $(B)/moldau.unstripped $(RELEASE)/moldau.symbols
+	@$(CROSS)objcopy --strip-debug $(RELEASE)/moldau.symbols
 	@chmod -x $(RELEASE)/moldau.symbols
 	@chmod -R u=rwX,go=rX $(RELEASE)
-	@tar -czf $@.tmp -C $(B) --sort=name --owner=0 --group=0 --transform 's/^release/moldau-$(VERSION)/S' release
+	@$(TAR) -f $@.tmp -C $(B) --transform 's/^release/moldau-$(VERSION)/S' release
 	@mv $@.tmp $@
 
 # make deb: what `make install` installs, and a service.
@@ -78,7 +88,7 @@ $(B)/deb.stamp: $(addprefix $(B)/,moldau moldau-tools moldau-experiment lib/$(LI
 	@rm -rf $(B)/deb $(DIST)/*.deb
 	@mkdir -p $(DIST)
 	@$(MAKE) -s install PREFIX=/usr DESTDIR=$(B)/deb/moldau
-	@packaging/debian/build.sh $(VERSION) $(B)/deb $(DIST)
+	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) packaging/debian/build.sh $(VERSION) $(B)/deb $(DIST)
 	@touch $@
 
 # make npm: the files that package.json lists. Packed with tar, so that a build machine needs no Node.js.
@@ -92,6 +102,22 @@ $(B)/npm/package.json: package.json
 $(NPM): $(B)/npm/package.json $(PORTABLE_FILES) $(wildcard packaging/node/*)
 	@echo "  PACK  $@"
 	@mkdir -p $(@D)
-	@rm -f $(DIST)/moldau-*.tgz
-	@tar -czf $@.tmp --owner=0 --group=0 --transform 's|.*/README|README|;s|.*/package.json|package.json|;s|^|package/|' $^
+	@rm -f $(DIST)/moldau-*-linux-*.tgz
+	@$(TAR) -f $@.tmp --transform 's|.*/README|README|;s|.*/package.json|package.json|;s|^|package/|' $^
 	@mv $@.tmp $@
+
+# make chart: the Helm chart as one file.
+chart:
+	@mkdir -p $(DIST)
+	@$(TAR) -f $(DIST)/helm-moldau-$(VERSION).tgz -C packaging --transform 's/^helm/moldau/' helm
+
+# make symbols: the debug information of the packages' programs and libraries, by build ID, to unpack in /usr/lib/debug.
+INSTALLED_CODE := $(if $(CROSS),,$(addprefix $(B)/,moldau moldau-tools moldau-experiment) $(SHARED))
+symbols: $(PORTABLE_PROGRAMS) $(INSTALLED_CODE)
+	@rm -rf $(B)/.build-id
+	@set -e; for code in $(B)/moldau.unstripped $(B)/moldau-experiment.unstripped $(INSTALLED_CODE); do \
+		file=$(B)/.build-id/$$(LC_ALL=C readelf -n $$code | sed -n 's|.*Build ID: \(..\)|\1/|p').debug; \
+		mkdir -p $${file%/*} $(DIST); \
+		$(CROSS)objcopy --only-keep-debug $$code $$file; \
+	done
+	@$(TAR) -f $(DIST)/moldau-$(VERSION)-symbols-$(MACHINE).tar.gz -C $(B) .build-id

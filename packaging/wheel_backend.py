@@ -50,7 +50,7 @@ def write_wheel(directory: str) -> str:
         **programs,
         **{f"moldau/{p.name}": p.read_bytes() for p in sorted(PACKAGE.glob("moldau/*.py"))},
         "moldau/py.typed": b"",
-        **{f"{info}/{name}": (PORTABLE / name).read_bytes() for name in ("LICENSE", "NOTICE")},
+        **{f"{info}/{name}": (PORTABLE / name).read_bytes() for name in ("LICENSE", "NOTICE", "LIBRARIES")},
         f"{info}/METADATA": METADATA,
         f"{info}/entry_points.txt": ENTRY_POINTS,
         f"{info}/WHEEL": f"Wheel-Version: 1.0\nGenerator: moldau\nRoot-Is-Purelib: false\nTag: {tag}\n".encode(),
@@ -61,7 +61,7 @@ def write_wheel(directory: str) -> str:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
             entry.external_attr = (0o100755 if name in programs else 0o100644) << 16
-            wheel.writestr(entry, data, zipfile.ZIP_DEFLATED)
+            wheel.writestr(entry, data, zipfile.ZIP_DEFLATED, 9)
     return path.name
 
 

@@ -1,0 +1,38 @@
+name: release
+on:
+  push:
+    tags: ["v*"]
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: debian:12
+      options: --privileged --init --shm-size=8g # the tests create namespaces and containers
+    steps:
+      - run: apt-get update -qq && apt-get install -y -qq git ca-certificates
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade test builds the previous release
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$PWD"
+      - name: Check that the tag names the version
+        if: github.ref_type == 'tag'
+        run: test "$GITHUB_REF_NAME" = "v$(cat VERSION)"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: packaging/release.sh
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: build/packages
+          if-no-files-found: error
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: test-results
+          path: build/test-results

@@ -1,0 +1,24 @@
+#!/bin/bash
+# make release: runs the release tier, and then builds the packages. On the same commit, it continues with what has not passed yet.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+unset MAKEFLAGS MAKELEVEL
+commit=$(git rev-parse HEAD)
+results=build/test-results/release
+
+check_tree() {
+    if [ -n "$(git status --porcelain)" ] || [ "$(git rev-parse HEAD)" != "$commit" ]; then
+        echo "moldau: a release is made of one commit, but the tree differs from ${commit:0:8}; see git status" >&2
+        exit 1
+    fi
+}
+
+check_tree
+if ! grep -qsx "$commit" $results/commit; then
+    rm -rf $results
+    mkdir -p $results
+    echo "$commit" >$results/commit
+fi
+./test --release --resume --failed
+check_tree
+packaging/packages.sh

@@ -77,6 +77,8 @@ static void add(struct fetcher *f, struct follow *x, int64_t part_bytes)
     o->partition_max_bytes = (int32_t)part_bytes;
     o->high_watermark = p->high_watermark;
     x->asked_epoch = p->leader_epoch;
+    f->idle[o - q->topics[0].partitions] = x->caught_up && !x->told && o->high_watermark == o->fetch_offset &&
+                                           p->leader_start_offset == o->log_start_offset && p->cut_offset < 0;
 }
 
 static void answered(struct client_call *call, int rc);
@@ -98,6 +100,7 @@ static void ask(struct fetcher *f)
     q->session_epoch = -1;
     q->topics = arena_zalloc(&f->arena, n + 1, sizeof *q->topics);
     q->topics[0].partitions = arena_zalloc(&f->arena, n + 1, sizeof *q->topics[0].partitions);
+    f->idle = arena_zalloc(&f->arena, n + 1, sizeof *f->idle);
     LIST_FOREACH(l, &f->parts)
     {
         struct follow *x = LIST_ENTRY(l, struct follow, link);
@@ -272,6 +275,21 @@ static void take_answer(struct fetcher *f, struct uuid topic_id,
     } else x->told = false;
 }
 
+/* Most entries of a response only repeat what the request said in the same place. Their partitions need not
+ * be looked up. */
+static bool is_unchanged(const struct fetcher *f, int32_t i, int32_t k)
+{
+    if (i >= f->req.topics_n || k >= f->req.topics[i].partitions_n) return false;
+    const struct kp_fetch_request_partition *o = &f->req.topics[i].partitions[k];
+    const struct kp_fetch_response_partition_data *d = &f->resp.responses[i].partitions[k];
+    if (d->error_code || d->records.s.n || d->diverging_epoch.epoch >= 0) return false;
+    if (d->partition_index != o->partition ||
+        !uuid_eq(f->resp.responses[i].topic_id, f->req.topics[i].topic_id))
+        return false;
+    return f->idle[o - f->req.topics[0].partitions] && d->high_watermark == o->high_watermark &&
+           d->log_start_offset == o->log_start_offset;
+}
+
 static void answered(struct client_call *call, int rc)
 {
     struct fetcher *f = call->arg;
@@ -285,7 +303,7 @@ static void answered(struct client_call *call, int rc)
         const struct kp_fetch_response_fetchable_topic *t = &f->resp.responses[i];
         for (int32_t k = 0; k < t->partitions_n; k++) {
             bytes += t->partitions[k].records.s.n;
-            take_answer(f, t->topic_id, &t->partitions[k]);
+            if (!is_unchanged(f, i, k)) take_answer(f, t->topic_id, &t->partitions[k]);
         }
     }
     /* Page faults would cost a quarter of the copying; who has little to copy holds no memory for it. */

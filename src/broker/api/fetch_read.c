@@ -102,7 +102,7 @@ static enum part_isolation isolation_of(const struct fetch *f)
  * would add to remote records. */
 static bool is_urgent(const struct fetch_part *x)
 {
-    return x->err || x->trimmed || x->diverging.epoch != -1 || x->nearer >= 0 ||
+    return x->err || x->trimmed || x->undated || x->diverging.epoch != -1 || x->nearer >= 0 ||
            (x->remote && x->range.bytes);
 }
 
@@ -129,7 +129,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
     x->diverging.end_offset = -1;
     x->high_watermark = x->last_stable = x->log_start = -1;
     x->nearer = -1;
-    x->remote = x->pending = x->trimmed = false;
+    x->remote = x->pending = x->trimmed = x->undated = false;
     x->settled_offset = -1;
     part_unsubscribe(&x->subscription);
     x->err = hosted_part(b, x->want->topic->id, x->want->index,
@@ -181,6 +181,9 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
     x->log_start = log_start_offset(p->log);
     x->trimmed = f->reader.replica >= 0 &&
                  isr_starts_at(p->isr, f->reader.replica, x->want->follower_start, x->log_start);
+    x->undated = f->reader.replica >= 0 &&
+                 os_mono_ns(b->shard->os) - f->made_after_ns > b->parts.confirm_ns &&
+                 topic_is_internal(slice_cstr(p->topic));
     /* A consumer at its end would wait here for ever, while others write to another leader. */
     if (f->reader.replica < 0 && !x->range.seg && os_mono_ns(b->shard->os) >= f->deadline_ns &&
         is_left_behind(b, p, f->reader.replica))

@@ -34,6 +34,7 @@ struct fetch_part {
     bool remote;  /* its offset is in tiered storage */
     bool pending; /* and is being downloaded */
     bool trimmed; /* the follower has records that were deleted here */
+    bool undated; /* the follower's request may be too old to confirm a coordinator, unlike its next one */
 
     /* ---- its shard's alone ---- */
     struct part_subscription subscription;

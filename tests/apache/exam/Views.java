@@ -39,8 +39,10 @@ public class Views {
     }
 
     static <T> T view(Class<T> type, Reply reply) {
-        var settings = Mockito.withSettings().stubOnly().mockMaker(Modifier.isFinal(type.getModifiers()) ? MockMakers.INLINE : MockMakers.SUBCLASS);
-        return Mockito.mock(type, settings.defaultAnswer(i -> i.getMethod().getName().equals("toString") ? type.getName() : reply.to(i.getMethod(), i.getArguments())));
+        var settings = Mockito.withSettings().stubOnly()
+            .mockMaker(Modifier.isFinal(type.getModifiers()) ? MockMakers.INLINE : MockMakers.SUBCLASS);
+        return Mockito.mock(type,
+            settings.defaultAnswer(i -> i.getMethod().getName().equals("toString") ? type.getName() : reply.to(i.getMethod(), i.getArguments())));
     }
 
     static Object as(Class<?> type, Object value) {
@@ -53,7 +55,8 @@ public class Views {
     }
 
     public static Object call(Object server, String name, Object argument, Class<?> type) throws Throwable {
-        SharedServer shared = server instanceof BrokerServer b ? b.sharedServer() : server instanceof ControllerServer c ? c.sharedServer() : (SharedServer) server;
+        SharedServer shared = server instanceof BrokerServer b ? b.sharedServer()
+            : server instanceof ControllerServer c ? c.sharedServer() : (SharedServer) server;
         Node n = nodes.computeIfAbsent(shared, Node::new);
         switch (name) {
             case "startup" -> {
@@ -80,7 +83,9 @@ public class Views {
                 return view(type, (m, args) -> answer(n, name + ".", m.getName(), args, m.getReturnType()));
             case "config": return n.config;
             case "getLog$default$2": return false; // Scala's default for isFuture
-            case "isConsumerGroupProtocolEnabled": return Queries.feature(n, "group.version") > 0 && n.config.getList("group.coordinator.rebalance.protocols").contains("consumer");
+            case "isConsumerGroupProtocolEnabled":
+                return Queries.feature(n, "group.version") > 0
+                    && n.config.getList("group.coordinator.rebalance.protocols").contains("consumer");
             case "kraftVersion": return KRaftVersion.fromFeatureLevel(Queries.feature(n, "kraft.version"));
             case "leaderAndEpoch": return new org.apache.kafka.raft.LeaderAndEpoch(election(n).optionalLeaderId(), election(n).epoch());
             case "brokerId": return n.config.nodeId();
@@ -102,7 +107,8 @@ public class Views {
             case "findAllTopicIds": return completedFuture(new HashMap<>(n.image().topics().topicNameToIdView()));
             case "findTopicIds": {
                 var ids = n.image().topics().topicNameToIdView();
-                return completedFuture(((Collection<String>) a[1]).stream().collect(Collectors.toMap(t -> t, t -> ResultOrError.of(ids.get(t)))));
+                return completedFuture(((Collection<String>) a[1]).stream()
+                    .collect(Collectors.toMap(t -> t, t -> ResultOrError.of(ids.get(t)))));
             }
             case "groupMetadataTopicConfigs", "transactionTopicConfigs", "transactionStateTopicConfigs": {
                 Properties p = new Properties();
@@ -114,12 +120,14 @@ public class Views {
                 Authorizer acls = view(Authorizer.class, (m, args) -> answer(n, "authorizer.", m.getName(), args, m.getReturnType()));
                 return as(type, Plugin.wrapInstance(acls, null, "authorizer.class.name"));
             }
-            case "acls": return n.image().acls().acls().values().stream().map(acl -> acl.toBinding()).filter(((AclBindingFilter) a[0])::matches).toList();
+            case "acls":
+                return n.image().acls().acls().values().stream().map(acl -> acl.toBinding()).filter(((AclBindingFilter) a[0])::matches).toList();
             case "createAcls", "deleteAcls":
                 try (Admin admin = Admin.create(Map.of("bootstrap.controllers", "localhost:" + n.firstPort()))) {
                     if (name.equals("createAcls")) admin.createAcls((List<AclBinding>) a[1]).all().get();
                     else admin.deleteAcls((List<AclBindingFilter>) a[1]).all().get();
-                    return ((List<?>) a[1]).stream().map(x -> completedFuture(name.equals("createAcls") ? AclCreateResult.SUCCESS : new AclDeleteResult(List.of()))).toList();
+                    return ((List<?>) a[1]).stream()
+                        .map(x -> completedFuture(name.equals("createAcls") ? AclCreateResult.SUCCESS : new AclDeleteResult(List.of()))).toList();
                 }
             case "tokenCache": return view(DelegationTokenCache.class, (m, args) -> {
                 var cache = new DelegationTokenCache(ScramMechanism.mechanismNames());
@@ -127,8 +135,10 @@ public class Views {
                 return m.invoke(cache, args);
             });
             case "credentialProvider": return credentials(n);
-            case "liveLogDirs": return as(type, n.logDirs().map(File::new).filter(d -> new File(d, "cleaner-offset-checkpoint").exists()).toList());
-            case "getLog", "localLog", "localLogOrException": return as(type, a.length > 1 && (boolean) a[1] ? null : log(n, (TopicPartition) a[0]));
+            case "liveLogDirs":
+                return as(type, n.logDirs().map(File::new).filter(d -> new File(d, "cleaner-offset-checkpoint").exists()).toList());
+            case "getLog", "localLog", "localLogOrException":
+                return as(type, a.length > 1 && (boolean) a[1] ? null : log(n, (TopicPartition) a[0]));
             case "onlinePartition", "getPartitionOrException": return as(type, partition(n, (TopicPartition) a[0]));
             default:
                 if (calledFrom("kafka.server.\\w+Server.<init>")) return null;
@@ -143,7 +153,8 @@ public class Views {
         field.setAccessible(true);
         field.set(provider, view(CredentialCache.class, (cache, mechanism) -> view(CredentialCache.Cache.class, (m, args) -> {
             var users = new CredentialProvider(ScramMechanism.mechanismNames(), null);
-            n.image().scram().mechanisms().forEach((each, all) -> all.forEach((user, data) -> users.updateCredential(each, user, data.toCredential())));
+            n.image().scram().mechanisms()
+                .forEach((each, all) -> all.forEach((user, data) -> users.updateCredential(each, user, data.toCredential())));
             return m.invoke(cache.invoke(users.credentialCache, mechanism), args);
         })));
         return provider;
@@ -152,12 +163,14 @@ public class Views {
     static void registerUncleanElections() throws Exception {
         var add = MetricsRegistry.class.getDeclaredMethod("getOrAdd", MetricName.class, Metric.class);
         add.setAccessible(true);
-        add.invoke(KafkaYammerMetrics.defaultRegistry(), new MetricName("kafka.controller", "ControllerStats", "UncleanLeaderElectionsPerSec"),
+        add.invoke(KafkaYammerMetrics.defaultRegistry(),
+            new MetricName("kafka.controller", "ControllerStats", "UncleanLeaderElectionsPerSec"),
             view(Meter.class, (m, args) -> m.getName().equals("count") ? uncleanElections() : null));
     }
 
     static long uncleanElections() {
-        return nodes.values().stream().mapToLong(n -> n.metric("kafka_controller_controllerstats_uncleanleaderelections_total")).max().orElseThrow();
+        return nodes.values().stream().mapToLong(n -> n.metric("kafka_controller_controllerstats_uncleanleaderelections_total"))
+            .max().orElseThrow();
     }
 
     static PartitionRegistration state(Node n, TopicPartition tp) throws Exception {

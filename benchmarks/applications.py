@@ -21,9 +21,10 @@ from warm import touch_memory, warm_up
 from wire import batch
 from writing import create, in_sync
 
-CASE_NAMES = ["keyed", "secured", "curve", "sparse", "steady", "synced"]
+CASE_NAMES = ["keyed", "rolling", "secured", "curve", "sparse", "steady", "synced"]
 STEADY_SECONDS = 8 if QUICK else 30
 KEYED_RATE = 5000
+PROMPT_RETENTION: dict[str, Any] = {"log_retention_check_interval_ms": 2000, "log_initial_task_delay_ms": 0, "log_segment_delete_delay_ms": 1000}
 KEYED = "Java's clients with their defaults: keyed records of 200 bytes, 500 partitions"
 
 
@@ -42,16 +43,20 @@ def keyed_figures(load: Load, cpu_seconds: Callable[[], float], rate: int) -> di
     return dict(zip(("broker CPU for a record (us)", "p99 from end to end (ms)"), run(STEADY_SECONDS), strict=True))
 
 
-def keyed() -> None:
+def keyed(remark: str = "", **topic_settings: int) -> None:
     """A batch holds a record or two."""
     rows: Rows = {}
     for name in systems(floor=False):
-        s = System(name)
-        s.create({"t": 500})
+        s = System(name, **PROMPT_RETENTION) if topic_settings else System(name)
+        s.create({"t": 500}, **topic_settings)
         with java_clients(s.port, 200) as load:
             note(rows, name, {**keyed_figures(load, s.cpu_seconds, KEYED_RATE), "peak resident memory (MB)": peak_mb(s.pid)})
         s.stop()
-    rounds.table(f"{KEYED}, {KEYED_RATE:,} a second", rows.items())
+    rounds.table(f"{KEYED}, {KEYED_RATE:,} a second{remark}", rows.items())
+
+
+def rolling() -> None:
+    keyed("; each partition rolls and deletes a segment about every 30 s", segment_ms=40000, segment_jitter_ms=20000, retention_ms=5000)
 
 
 def curve() -> None:
@@ -121,8 +126,7 @@ def steady() -> None:
     rows: Rows = {}
     rate = 30000
     for name in systems(floor=False):
-        s = System(name, log_retention_check_interval_ms=2000, log_initial_task_delay_ms=0, log_segment_delete_delay_ms=1000,
-                   group_initial_rebalance_delay_ms=0)
+        s = System(name, group_initial_rebalance_delay_ms=0, **PROMPT_RETENTION)
         s.create({"t": PARTITIONS}, segment_bytes=16 << 20, retention_bytes=48 << 20)
         if name == "kafka":
             perf_test(s, rate * STEADY_SECONDS, rate)

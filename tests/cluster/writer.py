@@ -1,5 +1,5 @@
 """Writes numbered records with acks=all until a line comes in, then says which were acknowledged, as JSON.
-writer.py BOOTSTRAP TOPIC [TRANSACTIONAL_ID]: with the latter in transactions of ten; only committed ones are told."""
+writer.py BOOTSTRAP TOPIC [TRANSACTIONAL_ID [LINGER_MS]]: with an id that is not empty, in transactions of ten; only committed ones are told."""
 import json
 import sys
 import threading
@@ -7,7 +7,7 @@ import threading
 from confluent_kafka import KafkaException, Producer
 
 bootstrap, topic, txn = (sys.argv[1:] + [None])[:3]
-conf = {"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": 1, "log_level": 0,
+conf = {"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": (sys.argv[4:] or [1])[0], "log_level": 0,
         "reconnect.backoff.max.ms": 500}
 end, acked, refused, unconfirmed, renumbered = threading.Event(), [], [], set(), []
 

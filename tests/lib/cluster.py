@@ -33,7 +33,7 @@ class Node:
         self.file = self.data + ".properties"
         with open(self.file, "w") as f:
             f.writelines("%s=%s\n" % i for i in lines.items())
-        sh(MOLDAU, "storage", "format", "-t", cluster_id, "-c", self.file, *(["--release-version", release] if release else []), *([quorum] if quorum else []))
+        sh(self.cluster.binary, "storage", "format", "-t", cluster_id, "-c", self.file, *(["--release-version", release] if release else []), *([quorum] if quorum else []))
 
     def start(self):
         self.said = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0

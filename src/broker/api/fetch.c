@@ -345,7 +345,8 @@ static bool read_rest(struct fetch *f)
 static void all_read(struct fetch *f)
 {
     int64_t total = 0;
-    for (int s = 0; s < f->shares_n; s++) total += f->shares[s]->found.bytes;
+    for (int s = 0; s < f->shares_n; s++)
+        total += f->shares[s]->found.bytes + f->shares[s]->found.unread_bytes;
     if (enough(f, total)) {
         if (read_rest(f)) answer(f);
         return;

@@ -116,6 +116,17 @@ static int64_t settled_offset(const struct fetch *f, const struct fetch_part *x,
     return each_offset && x->want->offset != limit ? -1 : limit;
 }
 
+/* A read ends with a whole batch, and within one segment. Waiting would not make such a range longer. So, as
+ * in Kafka, it counts as filling its room, and in an older segment as enough. */
+static int64_t unread_bytes(const struct fetch_share *fs, const struct fetch_part *x, const struct part *p)
+{
+    int64_t next = x->range.seg ? x->range.next_offset : x->want->offset;
+    if (x->pending || (fs->first && !x->range.seg) || next >= part_read_limit(p, isolation_of(fs->fetch)))
+        return 0;
+    if (x->range.seg && x->range.seg != log_active_segment(p->log)) return fs->min_bytes;
+    return max_i64(min_i64(x->want->max_bytes, fs->budget) - x->range.bytes, 0);
+}
+
 /* The first partition with records gives at least one batch, however large; the others what room there is
  * (KIP-74). */
 static void read_part(struct broker *b, const struct fetch *f, struct fetch_part *x, struct fetch_share *fs,
@@ -164,6 +175,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
         if (x->err == 0 && x->range.seg && max < 0)
             x->err = ERR_UNKNOWN_SERVER_ERROR; /* Kafka has no error of its own for it */
         if (x->err == 0 && x->range.bytes > f->room) x->err = ERR_MESSAGE_TOO_LARGE;
+        if (x->err == 0 && fs->min_bytes > 1) fs->unread_bytes += unread_bytes(fs, x, p);
     }
     if (x->err) {
         drop_range(x);
@@ -260,7 +272,7 @@ static void warm_run(struct os_job *j)
 
 static struct fetch_found sum_up(const struct fetch_share *fs)
 {
-    struct fetch_found found = {0};
+    struct fetch_found found = {.unread_bytes = fs->unread_bytes};
     for (int i = 0; i < fs->parts_n; i++) {
         const struct fetch_part *x = fs->parts[i];
         found.bytes += x->range.bytes;
@@ -341,5 +353,6 @@ void fetch_on_read(struct os_msg *m, void *owner)
     fs->at = 0;
     fs->budget = f->max_bytes;
     fs->first = true;
+    fs->unread_bytes = 0;
     read_on(fs, s);
 }

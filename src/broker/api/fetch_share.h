@@ -65,8 +65,10 @@ struct fetch_share {
     int at;
     int64_t budget;
     bool first;
+    int64_t unread_bytes;
     struct fetch_found {
         int64_t bytes;
+        int64_t unread_bytes; /* they count toward min_bytes, but the response cannot have them */
         int files_n;  /* ranges that hold a segment */
         bool urgent;  /* something is to be told at once */
         bool pending; /* something is being downloaded */

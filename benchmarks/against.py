@@ -13,7 +13,7 @@ import rounds
 from broker import MOLDAU, ROOT
 from options import QUICK, SCALE
 
-orders = itertools.cycle([("moldau", "other"), ("other", "moldau")])  # the second run inherits the first one's dirty pages
+orders = itertools.cycle([("other", "moldau"), ("moldau", "other")])  # the second run inherits the first one's dirty pages
 
 
 def build(commit: str) -> str:

@@ -43,6 +43,11 @@ def keyed_figures(load: Load, cpu_seconds: Callable[[], float], rate: int) -> di
     return dict(zip(("broker CPU for a record (us)", "p99 from end to end (ms)"), run(STEADY_SECONDS), strict=True))
 
 
+def check_retention(s: System, partitions: int) -> None:
+    with s.wire() as w:
+        assert all(found[2] > 0 for found in w.offsets({"t": range(partitions)}, -2).values()) or QUICK, s.name + " has deleted no segment of a partition"
+
+
 def keyed(remark: str = "", **topic_settings: int) -> None:
     """A batch holds a record or two."""
     rows: Rows = {}
@@ -51,8 +56,10 @@ def keyed(remark: str = "", **topic_settings: int) -> None:
         s.create({"t": 500}, **topic_settings)
         with java_clients(s.port, 200) as load:
             note(rows, name, {**keyed_figures(load, s.cpu_seconds, KEYED_RATE), "peak resident memory (MB)": peak_mb(s.pid)})
+        if topic_settings:
+            check_retention(s, 500)
         s.stop()
-    rounds.table(f"{KEYED}, {KEYED_RATE:,} a second{remark}", rows.items())
+    rounds.table(f"{KEYED}, {KEYED_RATE:,} a second; only moldau syncs{remark}", rows.items())
 
 
 def rolling() -> None:
@@ -66,7 +73,8 @@ def curve() -> None:
         s = System(name)
         s.create({"t": 500})
         with java_clients(s.port, 200) as load:
-            load(KEYED_RATE, STEADY_SECONDS)
+            for rate in KEYED_RATE, 50000:  # a warm-up
+                load(rate, STEADY_SECONDS * 2 // 3)
             os.sync()
             note(rows, name, {str(rate): load(rate, SECONDS) for rate in (1000, 2000, 5000, 10000, 20000, 50000)})
         s.stop()
@@ -99,7 +107,8 @@ def secured() -> None:
     rows: Rows = {}
     rate = KEYED_RATE // 5
     for name, java in clusters.systems(not NO_KAFKA):
-        with tempfile.TemporaryDirectory() as d, Cluster(brokers=3, controllers=1, java=java, broker_session_timeout_ms=9000) as c:
+        with tempfile.TemporaryDirectory() as d, Cluster(brokers=3, controllers=1, java=java, broker_session_timeout_ms=9000,
+                                                         broker_heartbeat_interval_ms=2000) as c:
             properties = secure(c, d)
             create(c, "t", partitions=500)
             in_sync(c, "t")
@@ -118,7 +127,7 @@ def perf_test(s: System, records: int, rate: int) -> dict[str, float]:
         read = int(consumer.communicate()[0].splitlines()[-1].split(", ")[4])
     found = re.search(r"([\d.]+) records/sec.* (\d+) ms 99th", last)
     assert found and read >= records, (last, read)
-    return {"broker CPU (s a GB)": (s.cpu_seconds() - before) / (records / 1e6), "MB/s": float(found[1]) / 1000, "p99 of the producer (ms)": float(found[2])}
+    return {"broker CPU (s a GB)": (s.cpu_seconds() - before) / (records / 1e6), "MB/s reached": float(found[1]) / 1000, "p99 of the producer (ms)": float(found[2])}
 
 
 def steady() -> None:
@@ -132,8 +141,9 @@ def steady() -> None:
             perf_test(s, rate * STEADY_SECONDS, rate)
         touch_memory(500)
         note(rows, name, perf_test(s, rate * STEADY_SECONDS, rate))
+        check_retention(s, PARTITIONS)
         s.stop()
-    rounds.table(f"kafka-producer-perf-test: {rate:,} records of 1,000 bytes a second, acks=all, with retention and a consumer", rows.items())
+    rounds.table(f"kafka-producer-perf-test: {rate:,} records of 1,000 bytes a second, acks=all, with retention and a consumer; only moldau syncs", rows.items())
 
 
 def synced() -> None:

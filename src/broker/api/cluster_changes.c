@@ -139,6 +139,9 @@ static void features_build(struct ctl_op *op, struct broker *zero, struct ctl_no
     else rc = ctl_update_features(&zero->image, now, &x->update, rs, &why);
     if (rc || x->update.validate_only || x->trial) ctl_records_cut(rs, 0);
     change_result(x, rc, &why);
+    /* A new metadata.version can put cordons into effect. Without heartbeats, a node records them by an
+     * operation that queues behind this one. */
+    if (rs->n && conf_alone(&zero->conf) && zero->on_limits) zero->on_limits(zero->on_settings_arg);
 }
 
 static void features_tell(struct cluster_change *x)

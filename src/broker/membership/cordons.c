@@ -73,9 +73,7 @@ void cordons_record(struct cordons_recorder *r, struct broker *zero)
     size_t n;
     (void)conf_list(&zero->conf, CONF_CORDONED_LOG_DIRS, &n);
     r->again = r->busy;
-    r->digest = cordons_digest(zero);
     if (r->busy || !self || (!n && !self->cordoned_n)) return;
-    *r = (struct cordons_recorder){
-        .op = {.build = record_build, .done = record_done}, .busy = true, .digest = r->digest};
+    *r = (struct cordons_recorder){.op = {.build = record_build, .done = record_done}, .busy = true};
     ctl_submit(zero, &r->op);
 }

@@ -18,7 +18,6 @@ int cordons_check(const struct broker *b, struct slice value, struct strbuf *why
 struct cordons_recorder {
     struct ctl_op op;
     bool busy, again;
-    uint64_t digest; /* at the last cordons_record */
 };
 void cordons_record(struct cordons_recorder *r, struct broker *zero);
 

@@ -181,17 +181,6 @@ static void dynamic_changed(void *arg)
     healer_configure(&sv->brokers[0]);
 }
 
-static void metadata_came(void *arg)
-{
-    struct server *sv = arg;
-    struct broker *b = &sv->brokers[0];
-    if (sv->lifecycle) lifecycle_look(sv->lifecycle);
-    /* A new metadata.version can put the file's cordons into effect. */
-    else if (sv->conf.is_broker && b->phase == PHASE_RUNNING && sv->cordons.digest != cordons_digest(b))
-        cordons_record(&sv->cordons, b);
-    if (sv->introduction) introduction_look(sv->introduction);
-}
-
 static void ready(struct server *sv)
 {
     struct broker *b = &sv->brokers[0];
@@ -202,8 +191,6 @@ static void ready(struct server *sv)
     if (sv->reload) b->on_settings = settings_changed;
     b->on_limits = dynamic_changed;
     b->on_settings_arg = sv;
-    b->on_metadata = metadata_came;
-    b->on_metadata_arg = sv;
     dynamic_changed(sv);
     old_names_tell(&b->access, &b->image);
     settings_log_stored(b);
@@ -353,6 +340,12 @@ static void serve(void *arg)
 {
     struct server *sv = arg;
     if (!sv->stop_asked) listen_all(sv);
+}
+static void metadata_came(void *arg)
+{
+    struct server *sv = arg;
+    if (sv->lifecycle) lifecycle_look(sv->lifecycle);
+    if (sv->introduction) introduction_look(sv->introduction);
 }
 
 static void log_ends_collected(struct log_ends *e)

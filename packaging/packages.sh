@@ -4,6 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 unset MAKEFLAGS MAKELEVEL
+export CCACHE_DISABLE=1 # it can miss an update of the system's headers
 umask 022
 out=$PWD/build/packages
 tree=$out.tree

@@ -181,7 +181,8 @@ static struct capacity capacity_of(const struct service *v)
                              .most = scalable_clamp(v, INT32_MAX),
                              .out_suspended = wire_flag(suspended, "DynamicScalingOutSuspended", false),
                              .in_suspended = wire_flag(suspended, "DynamicScalingInSuspended", false),
-                             .cooldown_end_ms = member_int(cooldown, "untilMs", 0),
+                             /* Decisions use whole seconds, but 0.1.0 stored fractions. */
+                             .cooldown_end_ms = member_int(cooldown, "untilMs", 0) / 1000 * 1000,
                              .added = (int32_t)min_i64(max_i64(added, 0), INT32_MAX)};
 }
 static void service_decide(struct service *v, const struct cloud_action *actions, int actions_n)

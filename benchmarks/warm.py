@@ -23,4 +23,4 @@ def warm_up(throughput: Callable[[], float]) -> None:
         best = max(best, now)
         if flat >= 2 and done >= ROUNDS_MIN:
             return
-    print(f"It was still getting faster after {ROUNDS_MAX} rounds of warm-up")
+    print(f"The broker was still getting faster after {ROUNDS_MAX} rounds of warm-up")

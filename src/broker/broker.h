@@ -147,7 +147,7 @@ struct broker {
     bool isolated; /* part_isolated holds on some shard, so other brokers may have newer metadata */
     /* shard 0: a setting of this broker was written at run time, maybe with the value it had; may be NULL */
     void (*on_settings)(void *arg);
-    /* the same, or one of all brokers */
+    /* the same, or one of all brokers; on a single node, also before features change */
     void (*on_limits)(void *arg);
     void *on_settings_arg;
     /* shard 0, in a cluster: metadata was applied, or another controller is active; may be NULL */

@@ -42,7 +42,7 @@ struct fetcher {
     struct kp_fetch_request req;
     struct kp_fetch_response resp;
     struct arena arena; /* of req */
-    bool *idle;         /* for each partition of req: it agrees with the leader, as far as it knows */
+    bool *idle;         /* for each partition of req: its log matched the leader's last response */
     struct timer again;
     bool told; /* the current series of failed requests has been logged */
 };

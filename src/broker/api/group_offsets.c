@@ -68,6 +68,8 @@ void api_offset_delete(struct req *r)
     d->denied = arena_zalloc(&r->arena, (size_t)d->in.topics_n, sizeof *d->denied);
     d->known = d->in;
     d->known.topics = arena_zalloc(&r->arena, (size_t)d->in.topics_n, sizeof *d->known.topics);
+    struct seen named; /* each mention would write a tombstone */
+    seen_init(&named, &r->arena, (size_t)d->in.topics_n, prng_next(&req_broker(r)->prng));
     for (int32_t i = 0; i < d->in.topics_n; i++) {
         const struct kp_offset_delete_request_topic *t = &d->in.topics[i];
         struct kp_offset_delete_request_topic *k = &d->known.topics[i];
@@ -75,7 +77,8 @@ void api_offset_delete(struct req *r)
         k->partitions = arena_zalloc(&r->arena, (size_t)t->partitions_n, sizeof *k->partitions);
         d->denied[i] = !api_authorize(r, ACL_READ, ACL_TOPIC, t->name);
         for (int32_t p = 0; p < t->partitions_n && !d->denied[i]; p++)
-            if (partition_exists(r, t->name, t->partitions[p].partition_index))
+            if (partition_exists(r, t->name, t->partitions[p].partition_index) &&
+                seen_note(&named, t->name, t->partitions[p].partition_index, 0) < 0)
                 k->partitions[k->partitions_n++] = t->partitions[p];
     }
     group_request_begin(r, &d->g, 1, answer_offset_delete);

@@ -32,8 +32,9 @@ $(PORTABLE_O)/main_tools.o: $(B)/o/src/main_tools.o
 	@$(CROSS)objcopy --redefine-sym main=tools_main $< $@
 $(PORTABLE)/libexec/moldau: $(patsubst %,$(PORTABLE_O)/%.o,main main_tools tools imports) $(ALL_A)
 $(PORTABLE)/libexec/moldau-experiment: $(patsubst %.c,$(B)/o/%.o,$(EXPERIMENT_C) $(WORLD_C)) $(ALL_A)
-# The experiments log no stack.
-$(PORTABLE)/libexec/moldau-experiment: private LDFLAGS += -Wl,--no-eh-frame-hdr,--no-ld-generated-unwind-info,-T,packaging/portable/no-frames.ld
+# The experiments log no stack. Only the linker for x86 adds tables of its own.
+NO_FRAMES_x86_64 := -Wl,--no-ld-generated-unwind-info
+$(PORTABLE)/libexec/moldau-experiment: private LDFLAGS += -Wl,--no-eh-frame-hdr,-T,packaging/portable/no-frames.ld $(NO_FRAMES_$(MACHINE))
 $(PORTABLE_PROGRAMS): $(PORTABLE_O)/unwind.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"

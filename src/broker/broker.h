@@ -114,6 +114,8 @@ struct broker {
     struct list admissions; /* of records to transactions, on their way */
     bool pid_asked;
     struct timer tick;
+    int producing;       /* Produce requests under way */
+    int64_t produced_ns; /* when the last one ended; 0: none has */
     int64_t bytes_out; /* of records, in answers to fetches */
     struct traffic *traffic;
     int64_t isr_shrinks, isr_expands, unclean_elections; /* since the start; shard 0 */

@@ -52,6 +52,9 @@ static void tell_leaders(struct produce *p)
 static void finish(struct produce *p)
 {
     struct req *r = p->r;
+    struct broker *b = req_broker(r);
+    b->producing--;
+    b->produced_ns = os_mono_ns(b->shard->os);
     if (p->in.acks == 0) {
         /* There is no answer to carry an error; closing is how such a producer learns of it. */
         if (p->failed) {
@@ -324,6 +327,7 @@ void api_produce(struct req *r)
     struct produce *p = arena_zalloc(&r->arena, 1, sizeof *p);
     p->r = r;
     if (!API_READ(r, produce, &p->in)) return;
+    b->producing++;
     p->client = activity_request(b->activity, req_principal(r), r->client_id);
     kp_produce_response_init(&p->out);
     list_parts(p);

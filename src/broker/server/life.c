@@ -74,9 +74,8 @@ static void handover_check(void *arg)
     if (st.leader_id >= 0 && st.leader_id != sv->node.id) handover_end(&sv->handover, &sv->shards[0]);
 }
 
-static void left(void *arg)
+static void leave_quorum(struct server *sv)
 {
-    struct server *sv = arg;
     struct broker *b = &sv->brokers[0];
     struct raft_status st;
     kraft_status(b, &st);
@@ -102,6 +101,18 @@ static bool others_serve(const struct server *sv)
     return false;
 }
 
+static void lingered(struct linger *l)
+{
+    leave_quorum(CONTAINER_OF(l, struct server, linger));
+}
+
+static void left(void *arg)
+{
+    struct server *sv = arg;
+    if (others_serve(sv)) linger_begin(&sv->linger, &sv->shards[0], lingered);
+    else leave_quorum(sv);
+}
+
 static void stop_asked(struct os_msg *m, void *owner)
 {
     struct server *sv = CONTAINER_OF(m, struct server, stop);
@@ -112,7 +123,7 @@ static void stop_asked(struct os_msg *m, void *owner)
     logline(LOG_INFO, "server", "stopping");
     if (!sv->lifecycle && sv->conf.is_broker && !sv->conf.solo && others_serve(sv)) become_member(sv);
     if (sv->lifecycle) lifecycle_leave(sv->lifecycle);
-    else if (!sv->conf.solo) left(sv);
+    else if (!sv->conf.solo) leave_quorum(sv);
     else stop_shards(sv);
 }
 

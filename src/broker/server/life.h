@@ -15,6 +15,7 @@
 #include "server/limits.h"
 #include "server/storage.h"
 #include "server/tiers.h"
+#include "server/linger.h"
 
 #include <stdatomic.h>
 
@@ -63,6 +64,7 @@ struct server {
     struct boot *boots;
     int opened, failed_parts, paid;
     struct os_msg stop; /* posted to loop 0, it ends every shard's loop */
+    struct linger linger;
     struct timer handover; /* armed while a stopping node waits for its successor in the quorum */
     bool stop_asked, failed;
     atomic_bool recovering; /* the shards are opening their partitions, and may not respond for long */

@@ -46,6 +46,8 @@ struct console_consumer {
     const char *group;
     bool assigned; /* by itself: the group has no say */
     struct strbuf out;
+    rd_kafka_topic_partition_list_t *unwritten; /* where each run of records in `out` begins, or NULL */
+    bool commits, write_failed;
     struct ahead ahead;
     struct message_headers headers;
 };
@@ -68,11 +70,52 @@ static void flush(struct console_consumer *c)
         ssize_t n = write(1, c->out.s + done, c->out.n - done);
         if (n < 0 && errno == EINTR) continue;
         if (n < 0) {
+            c->write_failed = errno != EPIPE; /* a reader such as head may have seen enough */
+            if (c->write_failed) rk_say("ERROR", "%s", strerror(errno));
             fprintf(stderr, "Unable to write to standard out, closing consumer.\n");
             c->closed = true;
         } else done += (size_t)n;
     }
     strbuf_reset(&c->out);
+    if (c->closed || !c->unwritten) return;
+    rd_kafka_topic_partition_list_destroy(c->unwritten);
+    c->unwritten = NULL;
+}
+
+static void unwritten_add(struct console_consumer *c, const rd_kafka_message_t *m)
+{
+    const char *topic = rd_kafka_topic_name(m->rkt);
+    if (c->unwritten) {
+        const rd_kafka_topic_partition_t *last = &c->unwritten->elems[c->unwritten->cnt - 1];
+        if (last->partition == m->partition && strcmp(last->topic, topic) == 0) return;
+    } else c->unwritten = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_topic_partition_list_add(c->unwritten, topic, m->partition)->offset = m->offset;
+}
+
+/* Moves the group back to the records that could not be written. An automatic commit may have passed them. */
+static void unwritten_give_back(struct console_consumer *c)
+{
+    rd_kafka_topic_partition_list_t *first = rd_kafka_topic_partition_list_new(1);
+    for (int i = 0; i < c->unwritten->cnt; i++) {
+        const rd_kafka_topic_partition_t *p = &c->unwritten->elems[i];
+        if (!rd_kafka_topic_partition_list_find(first, p->topic, p->partition))
+            rd_kafka_topic_partition_list_add(first, p->topic, p->partition)->offset = p->offset;
+    }
+    for (int i = 0; i < first->cnt; i++) { /* rd_kafka_offsets_store refuses while storing is automatic */
+        rd_kafka_topic_t *t = rd_kafka_topic_new(c->rk, first->elems[i].topic, NULL);
+        rd_kafka_offset_store(t, first->elems[i].partition, first->elems[i].offset - 1);
+        rd_kafka_topic_destroy(t);
+    }
+    rd_kafka_resp_err_t err = rd_kafka_commit(c->rk, first, 0);
+    for (const rd_kafka_topic_partition_t *p = first->elems; p < first->elems + first->cnt; p++) {
+        if (!err && !p->err) continue;
+        rk_say("ERROR", "Cannot move group %s back to the unwritten offset %lld of %s-%d: %s", c->group,
+               (long long)p->offset, p->topic, p->partition, rd_kafka_err2str(err ? err : p->err));
+        c->write_failed = true;
+    }
+    rd_kafka_topic_partition_list_destroy(first);
+    rd_kafka_topic_partition_list_destroy(c->unwritten);
+    c->unwritten = NULL;
 }
 
 /* All partitions of the topic, from the start or the end; 0 of them if it is not there. */
@@ -142,7 +185,9 @@ static int show(struct console_consumer *c, const rd_kafka_message_t *m, struct 
     message_record(m, rd_kafka_topic_name(m->rkt), &c->headers, &r);
     message_point(&c->headers, &r, 1);
     r.attempt = 0;
+    size_t before = c->out.n;
     int rc = record_print(c, &r, why);
+    if (c->commits && c->out.n > before) unwritten_add(c, m);
     /* Without its registry, a good record is neither skipped nor committed. */
     if (rc == ERR_IO) rd_kafka_offset_store(m->rkt, m->partition, m->offset - 1);
     else if (rc && c->skip_errors) {
@@ -194,6 +239,7 @@ static int consume(struct console_consumer *c, struct strbuf *why)
         rd_kafka_message_t *m = rd_kafka_consumer_poll(c->rk, 0);
         if (!m) {
             flush(c);
+            if (c->closed) break;
             int64_t wait = WAIT_MS;
             if (c->timeout_ms >= 0) wait = min_i64(wait, since + c->timeout_ms - os_now_mono_ms());
             if (wait <= 0) {
@@ -213,6 +259,7 @@ static int consume(struct console_consumer *c, struct strbuf *why)
         rd_kafka_message_destroy(m);
     }
     flush(c);
+    if (c->unwritten) unwritten_give_back(c);
     return rc;
 }
 
@@ -240,6 +287,9 @@ static int run(struct console_consumer *c, const struct properties *props)
         strbuf_fini(&why);
         return 1;
     }
+    char commits[8];
+    rd_kafka_conf_get(rd_kafka_conf(c->rk), "enable.auto.commit", commits, &(size_t){sizeof commits});
+    c->commits = strcmp(commits, "true") == 0;
     rd_kafka_poll_set_consumer(c->rk);
     ahead_init(&c->ahead, rd_kafka_conf(c->rk));
     rk_catch_signals();
@@ -258,7 +308,7 @@ static int run(struct console_consumer *c, const struct properties *props)
                why.s);
     rk_client_free(c->rk);
     strbuf_fini(&why);
-    return rc || c->denied ? 1 : signal_at_end ? 128 + signal_at_end : 0;
+    return rc || c->denied || c->write_failed ? 1 : signal_at_end ? 128 + signal_at_end : 0;
 }
 
 static int64_t number(const struct cli_option *o, const char *name, int64_t otherwise)
@@ -495,7 +545,7 @@ static int share_run(struct console_consumer *c, const struct properties *p, enu
     }
     int code = share_tool_fini(&t);
     fprintf(stderr, "Processed a total of %lld messages\n", (long long)c->seen);
-    return rc ? 1 : code;
+    return rc || c->write_failed ? 1 : code;
 }
 
 int console_share_main(int argc, char **argv)

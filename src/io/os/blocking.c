@@ -40,6 +40,11 @@ int64_t os_now_mono_rough_ms(void)
     return now_ms(CLOCK_MONOTONIC_COARSE);
 }
 
+bool os_stdout_is_file(void)
+{
+    return lseek(STDOUT_FILENO, 0, SEEK_CUR) >= 0;
+}
+
 void os_sleep_ms(int64_t ms)
 {
     struct timespec ts = {ms / 1000, ms % 1000 * 1000000};

@@ -6,6 +6,7 @@
 #include "conf/conf_tiers.h"
 #include "kp/create_topics.h"
 #include "tiered/event.h"
+#include "base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -136,8 +137,10 @@ static void auto_build(struct ctl_op *op, struct broker *zero, struct ctl_now *n
         uint64_t hash = hash_bytes(zero->hash_seed, c->names[i].p, c->names[i].n);
         if (map_get(&seen, hash, &c->names[i], name_eq)) continue;
         map_put(&seen, hash, &c->names[i]);
-        if (!auto_one(zero, now, c->names[i], c->dead_letters, rs, &parts, &why) && refused++ == 0)
-            strbuf_add_slice(&first, strbuf_slice(&why));
+        if (!auto_one(zero, now, c->names[i], c->dead_letters, rs, &parts, &why) && refused++ == 0) {
+            text_add_printable(&first, slice_of(c->names[i].p, min_size(c->names[i].n, 249)));
+            strbuf_printf(&first, ": %s", strbuf_cstr(&why));
+        }
         strbuf_reset(&why);
     }
     if (refused)

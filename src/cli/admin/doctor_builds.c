@@ -1,6 +1,7 @@
 /* Finds an upgrade that is not complete. */
 #include "admin/doctor_int.h"
 #include "base/text.h"
+#include "base/version.h"
 
 /* Empty if the broker has not answered, or may not be asked. */
 static struct slice build_of(const struct exam_broker *b)
@@ -17,6 +18,13 @@ static int32_t next_with(const struct exam *x, struct slice build, int32_t from)
     return from;
 }
 
+static bool is_other_release(const char *build)
+{
+    static const char name[] = "moldau ";
+    size_t with_number = strlen(name) + strlen(version_number) + 1;
+    return strncmp(build, name, strlen(name)) == 0 && strncmp(build, version_text, with_number) != 0;
+}
+
 void doctor_builds(const struct exam *x, struct findings *out)
 {
     struct strbuf list = {0};
@@ -31,5 +39,8 @@ void doctor_builds(const struct exam *x, struct findings *out)
             strbuf_printf(&list, "%s %d", k > i ? "," : "", x->brokers[k].id);
     }
     if (builds > 1) strbuf_printf(&out->notes, "The brokers run different versions: %s.\n", list.s);
+    else if (builds && is_other_release(list.s))
+        strbuf_printf(&out->notes, "This tool is version %s, but the cluster runs %s.\n", version_number,
+                      list.s);
     strbuf_fini(&list);
 }

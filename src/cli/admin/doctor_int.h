@@ -76,7 +76,7 @@ void doctor_judge(const struct exam *x, struct findings *out);
 void doctor_settings(const struct exam *x, struct findings *out);
 /* False also if the broker's settings are not known. */
 bool doctor_is_moldau(const struct exam_broker *b);
-/* Notes it if the brokers run different builds. */
+/* Notes it if the brokers run different builds, or another release than this program. */
 void doctor_builds(const struct exam *x, struct findings *out);
 /* doctor_groups.c: examines share groups and streams groups, where each question follows from the last
  * answer. */

@@ -1,8 +1,10 @@
-/* Finds settings that moldau cannot honour, and replication throttles that outlived their reassignment. */
+/* Finds settings that cannot be honoured, and replication throttles that outlived their reassignment. */
 #include "admin/doctor_int.h"
 #include "admin/unsupported.h"
 #include "base/text.h"
 #include "conf/conf.h"
+
+#include <stdio.h>
 
 #define TEXT(s) (int)(s).n, (const char *)(s).p
 
@@ -99,9 +101,36 @@ static void note_throttle(const struct exam *x, const resource *r, int8_t source
     strbuf_fini(&names);
 }
 
+/* An internal topic is created on first use, and only if all its replicas have a broker. */
+static bool lacks_brokers(const struct exam *x, const char *topic, const char *setting, const char *users,
+                          struct strbuf *to)
+{
+    int64_t least = INT64_MAX;
+    for (int32_t i = 0; i < x->meta->topics_n; i++)
+        if (slice_eq_cstr(x->meta->topics[i].name, topic)) return false;
+    for (int32_t i = 0; i < x->brokers_n; i++) {
+        const entry *e = entry_named(x->brokers[i].settings, setting);
+        char value[24];
+        int64_t replicas;
+        if (!e || !e->value.n) continue;
+        snprintf(value, sizeof value, "%.*s", TEXT(e->value));
+        if (parse_i64(value, &replicas)) least = min_i64(least, replicas);
+    }
+    if (least == INT64_MAX || least <= x->cluster->brokers_n) return false;
+    strbuf_printf(to,
+                  "%s cannot work, because %s needs %lld brokers to be created and the cluster has %d: add "
+                  "brokers, or lower %s in each node's file and restart.\n",
+                  users, topic, (long long)least, x->cluster->brokers_n, setting);
+    return true;
+}
+
 void doctor_settings(const struct exam *x, struct findings *out)
 {
     bool idle = x->moves && !x->moves->topics_n, moldau = false, defaults_seen = false;
+    out->counts[PROBLEM_SETTING] +=
+        lacks_brokers(x, "__consumer_offsets", "offsets.topic.replication.factor", "Groups", &out->text);
+    lacks_brokers(x, "__transaction_state", "transaction.state.log.replication.factor", "Transactions",
+                  &out->notes);
     for (int32_t i = 0; i < x->brokers_n; i++) {
         const resource *r = x->brokers[i].settings;
         if (r && idle && !defaults_seen) note_throttle(x, r, CONF_SOURCE_DYNAMIC_DEFAULT, out);

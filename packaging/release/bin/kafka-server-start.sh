@@ -18,3 +18,8 @@ logs=${LOG_DIR:-$base/logs}
 mkdir -p "$logs"
 exec >>"$logs/server.log"
 nohup "$@" 2>&1 </dev/null &
+sleep 0.5 # most starts that fail do so at once
+if ! kill -0 $! 2>/dev/null && ! wait $!; then
+    echo "moldau did not start; see $logs/server.log" >&2
+    exit 1
+fi

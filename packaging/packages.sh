@@ -15,7 +15,8 @@ moldau_setup build packages "${archs[@]}"
 [ -z "$(git status --porcelain)" ] || echo "moldau: uncommitted changes are left out of the packages" >&2
 rm -rf "$out" "$tree"
 mkdir -p "$tree"
-git archive HEAD | tar -xC "$tree"
+commit=$(git rev-parse HEAD)
+git archive "$commit" | tar -xC "$tree"
 version=$(cat "$tree/VERSION")
 
 (
@@ -27,7 +28,7 @@ version=$(cat "$tree/VERSION")
         mv build/"$arch"/dist/* build/dist
     done
 )
-git archive --prefix="moldau-$version/" -o "$tree/build/dist/moldau-$version-source.tar.gz" HEAD
+git archive --prefix="moldau-$version/" -o "$tree/build/dist/moldau-$version-source.tar.gz" "$commit"
 (cd "$tree/build/dist" && sums=$(sha256sum -- *) && echo "$sums" >SHA256SUMS)
 mv "$tree/build/dist" "$out"
 rm -rf "$tree"

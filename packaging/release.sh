@@ -19,6 +19,6 @@ if ! grep -qsx "$commit" $results/commit; then
     mkdir -p $results
     echo "$commit" >$results/commit
 fi
-./test --release --resume --failed
+./test --release --resume --failed --strict
 check_tree
 packaging/packages.sh

@@ -41,6 +41,7 @@ def arguments():
         tiers.add_argument("--" + tier, dest="tier", action="store_const", const=tier, help=text)
     parser.add_argument("--resume", action="store_true", help="run the tests that the last run, or the last one with this selection, did not finish")
     parser.add_argument("--failed", action="store_true", help="repeat the cases that failed in that run")
+    parser.add_argument("--strict", action="store_true", help="fail if a case is skipped; with --resume, accept only results of the current sources")
     parser.add_argument("--list", action="store_true", help="print the names of the selected tests, or of all")
     return parser.parse_intermixed_args()
 
@@ -118,7 +119,7 @@ class Schedule:
             jobs.interrupt(self.running + [self.build] * bool(self.build))
 
 
-def summary(tests, results, seconds):
+def summary(tests, results, seconds, strict):
     """Prints the state of the whole selection, including earlier parts of the run. Returns the exit code."""
     names = [t.name for t in tests]
     for line in ["FAIL %s: %s" % (name, case) for name in names for case in results.failures(name)][:40]:
@@ -129,6 +130,9 @@ def summary(tests, results, seconds):
         print("FAIL %d tests have not run; ./test --resume goes on" % unfinished)
     counts = results.counts(names)
     counts["failed"] += bool(unfinished)  # so that the last line never passes for that of a whole run
+    if strict and counts["skipped"]:
+        print("FAIL cases were skipped in", *(name for name in names if results.counts([name])["skipped"]))
+        counts["failed"] += 1
     print("%.0f s; junit.xml and the output of each test are in %s" % (seconds, os.path.relpath(results.folder, ROOT)))
     print(last_line(**counts))
     return 1 if counts["failed"] or not counts["passed"] else 0
@@ -149,6 +153,8 @@ def main():
         print("\n".join(t.name for t in tests))
         return 0
     results = Results(tier, names, continued, [t.name for t in tests])
+    if args.strict:
+        results.forget_unproven()
     due = [t for t in tests if not continued or args.resume and t.name not in results.tests or args.failed and results.failures(t.name)]
     if not due and any(result["sources"] != results.sources for result in results.tests.values()):
         raise catalog.Refusal("that run leaves nothing to do, but the sources have changed since; start a new one")
@@ -157,7 +163,7 @@ def main():
         Schedule(due, tier or "release", results).run()
     except KeyboardInterrupt:
         print("interrupted")
-    return summary(tests, results, time.monotonic() - began)
+    return summary(tests, results, time.monotonic() - began, args.strict)
 
 
 try:

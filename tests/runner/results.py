@@ -73,12 +73,18 @@ class Results:
     def counts(self, names):
         return collections.Counter(c["state"] for n in names if n in self.tests for c in self.tests[n]["cases"])
 
+    def forget_unproven(self):
+        """Drops the results that other sources gave, and those with a skipped case."""
+        self.tests = {name: r for name, r in self.tests.items() if r["sources"] == self.sources and not self.counts([name])["skipped"]}
+
     def add(self, test, result, repeated):
         """repeated names the cases that ran, if only some did. The others keep their results."""
         result["sources"] = self.sources
         if repeated:
             earlier, reported = self.tests[test.name], {c["name"] for c in result["cases"]}
             result = dict(earlier, cases=[c for c in earlier["cases"] if c["name"] not in reported] + result["cases"])
+            if earlier["sources"] != self.sources:
+                result["sources"] = "mixed"
         self.tests[test.name] = result
         if not self.failures(test.name):
             self.seconds[test.name] = result["seconds"]

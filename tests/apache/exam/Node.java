@@ -161,7 +161,9 @@ class Node {
                 String jaas = System.getProperty("java.security.auth.login.config");
                 if (jaas != null) builder.environment().put("KAFKA_OPTS", "-Djava.security.auth.login.config=" + jaas);
                 builder.environment().put("KRB5_CONFIG", System.getProperty("java.security.krb5.conf", "/dev/null"));
-                process = builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
+                synchronized (Node.class) { // until its exec, another child holds the socket that reserved this node's port
+                    process = builder.redirectErrorStream(true).redirectOutput(log.toFile()).start();
+                }
             }
         }
         if (broker)

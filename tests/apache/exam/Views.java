@@ -124,10 +124,17 @@ public class Views {
                 return n.image().acls().acls().values().stream().map(acl -> acl.toBinding()).filter(((AclBindingFilter) a[0])::matches).toList();
             case "createAcls", "deleteAcls":
                 try (Admin admin = Admin.create(Map.of("bootstrap.controllers", "localhost:" + n.firstPort()))) {
-                    if (name.equals("createAcls")) admin.createAcls((List<AclBinding>) a[1]).all().get();
-                    else admin.deleteAcls((List<AclBindingFilter>) a[1]).all().get();
-                    return ((List<?>) a[1]).stream()
-                        .map(x -> completedFuture(name.equals("createAcls") ? AclCreateResult.SUCCESS : new AclDeleteResult(List.of()))).toList();
+                    if (name.equals("createAcls")) {
+                        admin.createAcls((List<AclBinding>) a[1]).all().get();
+                        return ((List<?>) a[1]).stream().map(x -> completedFuture(AclCreateResult.SUCCESS)).toList();
+                    }
+                    List<Object> results = new ArrayList<>(); // tests wait until the brokers have dropped what these name
+                    for (var filter : (List<AclBindingFilter>) a[1]) {
+                        var deleted = admin.deleteAcls(List.of(filter)).all().get();
+                        results.add(completedFuture(
+                            new AclDeleteResult(deleted.stream().map(AclDeleteResult.AclBindingDeleteResult::new).toList())));
+                    }
+                    return results;
                 }
             case "tokenCache": return view(DelegationTokenCache.class, (m, args) -> {
                 var cache = new DelegationTokenCache(ScramMechanism.mechanismNames());

@@ -13,6 +13,7 @@ A test declares what it needs in comments right below its first line:
   # needs: disk           its temporary files must be on a real file system. Those of other tests are in memory if there is room,
                           because a broker that stops syncs its whole file system, and so would wait for every other test's data
   # needs: early start    it takes minutes; this matters only until a run has recorded the real times
+  # needs: extras         a part needs software that no script can install, so it may be skipped even with --strict
   # needs: order          its cases build on each other, so --failed repeats them all
 
 As many tests run at once as there are cores, and more while the cores are idle. TEST_JOBS=1 runs one after the other."""
@@ -130,8 +131,8 @@ def summary(tests, results, seconds, strict):
         print("FAIL %d tests have not run; ./test --resume goes on" % unfinished)
     counts = results.counts(names)
     counts["failed"] += bool(unfinished)  # so that the last line never passes for that of a whole run
-    if strict and counts["skipped"]:
-        print("FAIL cases were skipped in", *(name for name in names if results.counts([name])["skipped"]))
+    if strict and (skipping := [t.name for t in tests if "extras" not in t.needs and results.counts([t.name])["skipped"]]):
+        print("FAIL cases were skipped in", *skipping)
         counts["failed"] += 1
     print("%.0f s; junit.xml and the output of each test are in %s" % (seconds, os.path.relpath(results.folder, ROOT)))
     print(last_line(**counts))

@@ -109,6 +109,17 @@ bool cue_follower_must_cut(struct peer *n, struct part *p, bool may_strike)
     return end < log_start_offset(leader->log) || (shared_end >= 0 && shared_end < end);
 }
 
+/* A replica that was moved away and back begins empty below its old claim. */
+bool cue_cut_below_checkpoint(struct peer *n, struct part *p, bool may_strike)
+{
+    (void)may_strike;
+    int64_t end = log_end_offset(p->log);
+    if (part_is_load(p) && end > log_start_offset(p->log) && end < p->claimed)
+        world_fail("node %d has cut %s to offset %lld, while a checkpoint calls it synced up to %lld", n->id,
+                   log_directory(p->log), (long long)end, (long long)p->claimed);
+    return false;
+}
+
 /* ---- unsynced bytes at a start ---- */
 static bool start_is_written(const struct peer *n, const struct part *p)
 {

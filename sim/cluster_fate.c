@@ -237,6 +237,8 @@ static const struct regression {
     {{.name = "overtaken-sync"}, cue_epochs_queued, STOP, 5},
     /* A follower's disk fills up just as it must truncate its log, or with --share restart it. */
     {{"full-follower", {{5, LEADER, APART, 30}, {55, FOLLOWER, KILL, 40}}}, cue_follower_must_cut, FULL, 10},
+    /* A leader that is cut off syncs records that nobody else has, and then must give them up. */
+    {{"synced-orphans", {{5, LEADER, APART, 55}}}, .cue = cue_cut_below_checkpoint},
     /* With --share, a broker is killed when it has deleted records that it never synced. */
     {{.name = "deleted-unsynced"}, cue_start_beyond_synced, KILL, 2},
     /* The power fails again and again while logs have unsynced ends, which recovery must cut for good. */

@@ -379,18 +379,22 @@ int os_pwrite(struct os *os, int fd, const void *p, size_t n, int64_t off)
     return n ? os_pwritev(os, fd, &v, 1, off) : 0;
 }
 /* As on Linux, pages that could not be written count as clean, so the next sync succeeds without them. */
-int os_write_back(struct os *os, int fd, int64_t end)
+static int write_out(struct inode *f, uint32_t error_rate)
 {
-    (void)os, (void)end;
-    struct inode *f = file_of(fd);
-    if (!fails(world.faults.sync_error)) return 0;
+    if (!fails(error_rate)) return 0;
     if (f->dirty_cap) memset(f->dirty, 0, (size_t)f->dirty_cap);
     world.sync_errors++;
     return err(ERR_IO);
 }
+int os_write_back(struct os *os, int fd, int64_t end)
+{
+    (void)os, (void)end;
+    return write_out(file_of(fd), world.faults.sync_error * 30); /* it is far rarer than a sync */
+}
 int os_fdatasync(struct os *os, int fd)
 {
-    int rc = os_write_back(os, fd, file_of(fd)->size);
+    (void)os;
+    int rc = write_out(file_of(fd), world.faults.sync_error);
     if (rc == 0) keep(file_of(fd));
     return rc;
 }

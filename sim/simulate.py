@@ -18,7 +18,7 @@
   ./simulate --aging ...               the same with one topic, whose tiny segments are uploaded and expire all the time
   ./simulate --scenario=NAME ...       clusters in histories in which others lost records: last-standing, two-leaders, restless,
                                        rolling, double-crash, deposed-alone, sleepers; or in which moldau once failed: overtaken-sync,
-                                       full-follower, deleted-unsynced (with --share), torn-tails, compacted-gap, stale-producers,
+                                       full-follower, deleted-unsynced (with --share), torn-tails, synced-orphans, compacted-gap, stale-producers,
                                        queued-uploads (with --tiers)
 
 A failing seed is printed with the line that runs it again."""

@@ -156,8 +156,10 @@ static void admin_go(void *arg, uint64_t tag)
         probe_call(&admin.client, 20, 5, &q, topic_answer);
         return;
     }
-    ask_create_topic(&admin.client, run.topic_made ? name_of(admin.at) : TOPIC, PARTITIONS, 1, NULL, 0,
-                     topic_answer);
+    /* Half a segment counts as a backlog, which is written back before its sync. */
+    static const char *const small[][2] = {{"internal.segment.bytes", "16384"}};
+    ask_create_topic(&admin.client, run.topic_made ? name_of(admin.at) : TOPIC, PARTITIONS, 1, small,
+                     world.faults.sync_error && !run.topic_made ? NELEMS(small) : 0, topic_answer);
 }
 
 /* ---- the mover: takes partitions from one log directory to the other ---- */

@@ -38,9 +38,8 @@ class Test:
     def long(self):
         return self.name.startswith("long-")
 
-    @property
-    def timeout_s(self):
-        return 600 if self.unit else 4 * 3600 if self.long else 4800 if "background" in self.needs else 1800
+    def timeout_s(self, tier):
+        return 600 if self.unit else 4 * 3600 if tier == "release" else 4800 if "background" in self.needs else 1800
 
 
 def declared(path):

@@ -119,7 +119,7 @@ class Run(Job):
         if self.temporary:
             os.chmod(self.temporary, 0o1777)
             env["TMPDIR"] = self.temporary
-        super().__init__(LOWEST * ("background" in test.needs) + [test.program], results.file(test, ".log"), test.timeout_s, env)
+        super().__init__(LOWEST * ("background" in test.needs) + [test.program], results.file(test, ".log"), test.timeout_s(tier), env)
 
     def clean_up(self):
         super().clean_up()

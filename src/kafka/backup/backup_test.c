@@ -177,6 +177,20 @@ TEST(a_pause_stands_in_for_an_unknown_boundary)
     source_finish(&x);
 }
 
+TEST(a_very_late_marker_is_not_taken_for_the_next_transaction)
+{
+    struct source x;
+    source_open(&x, store_memory_open(NULL, NULL));
+    piece_add(&x, A, 90000);
+    source_add(&x, A, BACKUP_RECORDS, 0, 90010);
+    source_add(&x, B, BACKUP_RECORDS, 0, 90010);
+    source_add(&x, A, BACKUP_COMMIT, 0, 90020);
+    source_add(&x, B, BACKUP_COMMIT, 0, 125000);
+    CHECK_INT(source_commit(&x, 130000), 0);
+    CHECK_STR(restored(&x, 110000), "rCrA|r");
+    source_finish(&x);
+}
+
 TEST(clocks_do_not_matter_if_each_transaction_has_an_epoch)
 {
     struct source x;

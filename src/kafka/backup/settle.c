@@ -34,7 +34,7 @@
 
 #define PIECES_KEPT 8192      /* of a producer, before its first excluded one */
 #define SEARCHED_MS 2000      /* a boundary is not looked for further back */
-#define PAUSE_ENOUGH_MS 30000 /* no marker is expected to be this late */
+#define PAUSE_ENOUGH_MS 30000 /* a marker is seldom this late */
 
 struct piece {
     struct backup_part *part;
@@ -282,21 +282,31 @@ static bool is_boundary(const struct cut_producer *c, int i, int end)
     return true;
 }
 
+/* Whether a long pause ends the search. After a broker's failure, a marker can be that late; its records then
+ * date from shortly before the other markers. */
+static bool pause_is_enough(const struct piece *x, const struct piece *next)
+{
+    bool late = next->records_ms <= x->marker_ms && next->records_ms > x->marker_ms - PAUSE_ENOUGH_MS;
+    return !late && next->marker_ms - x->marker_ms >= PAUSE_ENOUGH_MS;
+}
+
 /* Returns how many pieces stay committed. */
 static int boundary_find(struct settling *s, const struct cut_producer *c)
 {
     int end = c->before_n, excluded = end ? ties_first(c, end - 1) : 0, widest = excluded, i = excluded;
     int64_t widest_ms = 0;
-    for (; i > 0 && widest_ms < PAUSE_ENOUGH_MS; end = i, i = ties_first(c, i - 1)) {
+    bool paused = false;
+    for (; i > 0 && !paused; end = i, i = ties_first(c, i - 1)) {
         const struct piece *x = &c->before[i - 1];
         if (is_boundary(c, i, end)) return i;
-        if (x[1].marker_ms - x->marker_ms > widest_ms) {
+        paused = pause_is_enough(x, x + 1);
+        if (paused || x[1].marker_ms - x->marker_ms > widest_ms) {
             widest_ms = x[1].marker_ms - x->marker_ms;
             widest = i;
         }
         if (c->before[excluded - 1].marker_ms - x->marker_ms > SEARCHED_MS) break;
     }
-    if (i == 0 && widest_ms < PAUSE_ENOUGH_MS && !c->trimmed) return 0;
+    if (i == 0 && !paused && !c->trimmed) return 0;
     s->plan->estimated++;
     return widest;
 }

@@ -6,6 +6,7 @@
  *   4. a leader's high watermark never goes back
  *   5. a replica knows the leader epoch of each of those records, or it could not tell where logs diverge
  *   6. a leader that was replaced some seconds ago does not consider itself confirmed
+ *   7. no shard keeps waiting for the answer of a broker that it knows to be fenced
  *
  * 1, 2 and 6 are looked at after each turn of a loop, the others now and then. */
 #include "cluster_int.h"
@@ -16,6 +17,7 @@
 #include "base/hash.h"
 #include "base/logline.h"
 #include "ctl/recovery.h"
+#include "replica/nodes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -271,6 +273,21 @@ static void check_replaced(const struct peer *n)
     }
 }
 
+static void check_calls(int node)
+{
+    static int looks[NODES_MAX][LOOPS_SEEN][NODES_MAX]; /* in a row that found such a call */
+    const struct machine *m = cluster.nodes[node].machine;
+    if (!m->run || m->ended || m->paused_until_ns > world.now_ns) return;
+    for (int k = 0; k < m->loops_n; k++)
+        for (int i = 0; i < cluster.n; i++) {
+            const struct broker *b = &m->run->brokers[k];
+            const struct image_broker *to = image_broker(&b->image, cluster.nodes[i].id);
+            if (!to || !to->fenced || !nodes_awaits(b, to->id)) looks[node][k][i] = 0;
+            else if (++looks[node][k][i] * EVERY > DOUBT_WITHIN)
+                world_fail("node %d keeps waiting for node %d, which is fenced", b->node->id, to->id);
+        }
+}
+
 static void look(void *arg, uint64_t tag)
 {
     (void)arg, (void)tag;
@@ -281,6 +298,7 @@ static void look(void *arg, uint64_t tag)
             check_part(&cluster.nodes[i], part);
             note_replaced(i, part);
         }
+    for (int i = 0; i < cluster.n; i++) check_calls(i);
     world_at(world.now_ns + EVERY, look, NULL, 0);
 }
 

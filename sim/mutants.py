@@ -65,6 +65,7 @@ MUTANTS = [
 
 """The same for runs of whole clusters."""
 CLUSTER_MUTANTS = [
+    ("fenced-broker-awaited", "src/broker/server/wiring.c", "    nodes_image_changed(b);\n", "", 16),
     ("full-controller-stays", "src/broker/controller/kraft.c", "if (st.voters.n < 2) return false;", "if (st.voters.n) return false;", 10, "--lasting"),
     ("starved-broker-stays", "src/broker/controller/kraft.c", " || is_starved(k));", ");", 60, "--lasting"),
     ("deletion-skips-followers", "src/broker/api/delete_records.c", "rc == 0 && low < t->offset", "false", 100, "--aging"),

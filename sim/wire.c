@@ -22,6 +22,7 @@ struct end {
     struct list of_machine;    /* linked while it is open, and a machine's */
     struct wire_client client; /* outside */
     bool open, hup;            /* hup: the other side has closed, and that has arrived */
+    bool discards;             /* what it has sent no longer arrives */
     uint8_t *in;               /* arrived, not read */
     size_t in_n, in_cap;
     uint64_t turn;   /* the last one that looked at it */
@@ -117,7 +118,7 @@ static void arrive(void *arg, uint64_t tag)
             e->client.data(e->client.arg, p->data, p->n);
         }
     } else if (e->open && p->end) e->hup = true;
-    else if (e->open) {
+    else if (e->open && !other(e)->discards) {
         if (e->in_n + p->n > e->in_cap) e->in = xrealloc(e->in, e->in_cap = (e->in_n + p->n) * 2);
         memcpy(e->in + e->in_n, p->data, p->n);
         e->in_n += p->n;
@@ -362,6 +363,12 @@ ssize_t os_sendfile(struct os *os, struct os_sock *s, int fd, int64_t off, size_
     if (r > 0) r = send_some(end_of_fd(s->fd), p, (size_t)r);
     free(p);
     return r;
+}
+void os_sock_discard_on_close(struct os *os, struct os_sock *s)
+{
+    struct end *e = end_of_fd(s->fd);
+    (void)os;
+    if (e) e->discards = true;
 }
 void os_sock_close(struct os *os, struct os_sock *s)
 {

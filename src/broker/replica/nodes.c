@@ -98,6 +98,27 @@ void node_call_free(struct node_call *n)
     free(n);
 }
 
+void nodes_image_changed(struct broker *b)
+{
+    if (!b->nodes) return;
+    LIST_FOREACH(l, &b->nodes->calls)
+    {
+        struct client_call *call = &LIST_ENTRY(l, struct node_call, link)->call;
+        const struct image_broker *to = image_broker(&b->image, call->node);
+        if (!to || to->fenced) client_expire(call);
+    }
+}
+
+bool nodes_awaits(const struct broker *b, int32_t node)
+{
+    if (!b->nodes) return false;
+    LIST_FOREACH(l, &b->nodes->calls)
+    {
+        if (LIST_ENTRY(l, struct node_call, link)->call.node == node) return true;
+    }
+    return false;
+}
+
 void nodes_free(struct broker *b)
 {
     if (!b->nodes) return;

@@ -239,6 +239,7 @@ static void topic_removed(struct broker *b, struct image_topic *t)
 static void image_changed(struct broker *b)
 {
     insync_check_all(b);
+    nodes_image_changed(b);
     mirrors_changed(b);
 }
 

@@ -291,6 +291,12 @@ ssize_t os_sendfile(struct os *os, struct os_sock *s, int fd, int64_t off, size_
         return errno == EAGAIN ? ERR_BUSY : ERR_IO;
     }
 }
+void os_sock_discard_on_close(struct os *os, struct os_sock *s)
+{
+    struct linger none = {.l_onoff = 1};
+    (void)os;
+    (void)setsockopt(s->fd, SOL_SOCKET, SO_LINGER, &none, sizeof none);
+}
 void os_sock_close(struct os *os, struct os_sock *s)
 {
     if (s->fd < 0) return;

@@ -202,6 +202,8 @@ ssize_t os_recv(struct os *os, struct os_sock *s, void *p, size_t n) MUST_USE;
 ssize_t os_sendv(struct os *os, struct os_sock *s, const struct iovec *iov, int iov_n, bool more) MUST_USE;
 ssize_t os_sendfile(struct os *os, struct os_sock *s, int fd, int64_t off, size_t n) MUST_USE;
 void os_sock_close(struct os *os, struct os_sock *s);
+/* Makes the close discard undelivered bytes, which the kernel would otherwise retransmit for minutes. */
+void os_sock_discard_on_close(struct os *os, struct os_sock *s);
 
 /* ---- the loop ---- */
 /* Waits for sockets, messages or until deadline_ns (mono; INT64_MAX: none), then delivers what came. */

@@ -37,6 +37,12 @@ void client_cancel(struct client_call *call)
 {
     if (call->client) call_release(call);
 }
+void client_expire(struct client_call *call)
+{
+    if (!call->client) return;
+    call->deadline_ns = os_mono_ns(call->client->shard->os);
+    timer_set(call->client->shard, &call->timer, call->deadline_ns);
+}
 void call_done(struct client_call *call, int rc)
 {
     call_release(call);

@@ -98,6 +98,8 @@ static inline void client_call_forget(struct client_call *call)
 void client_send(struct client *c, struct client_call *call);
 /* done will not be called any more. What was sent may have its effect. */
 void client_cancel(struct client_call *call);
+/* A call that is under way times out in the next turn. */
+void client_expire(struct client_call *call);
 
 /* Takes over what a metadata response of this cluster says of nodes, controller and leaders. */
 struct kp_metadata_response;

@@ -179,6 +179,9 @@ void peer_break(struct client_peer *p, int rc, const char *why)
             list_push_back(&sent, &f->call->link);
     }
     list_splice(&unsent, &p->queue);
+    /* A node now asks another one. A marker that arrived after all could end the next transaction. */
+    if (stood && p->client->taught && rc == ERR_REQUEST_TIMED_OUT)
+        os_sock_discard_on_close(p->client->shard->os, &p->sock);
     close_peer(p);
     if (!stood) {
         p->again_ns = os_mono_ns(p->client->shard->os) +

@@ -133,6 +133,7 @@ def tls() -> None:
                 if name == "kafka":
                     s.warm("produce", **keys)
                 os.sync()
+                touch_memory()
                 made = s.load("produce", seconds=SECONDS, limit=2000, **keys)
                 if name == "kafka":
                     s.warm("fetch", **keys)

@@ -194,3 +194,10 @@ bool cue_upload_queued(struct peer *n, struct part *p, bool may_strike)
     const struct tiers *t = p->home->shard->broker->tiers;
     return may_strike && t && !list_empty(&t->uploaders);
 }
+
+/* ---- a leader that is about to be sent a marker ---- */
+bool cue_marker_due(struct peer *n, struct part *p, bool may_strike)
+{
+    (void)n;
+    return may_strike && part_leads(p) && part_last_stable_offset(p) < p->high_watermark;
+}

@@ -249,6 +249,8 @@ static const struct regression {
     {{"stale-producers", {{5, LEADER, FULL, 20}, {35, LEADER, APART, 20}}}, .cue = cue_replaced_leader},
     /* With tiers, a broker loses the metadata topic while its partitions wait for their turn to upload. */
     {{.name = "queued-uploads"}, cue_upload_queued, APART, 20},
+    /* A leader is cut off between a transaction's records and its marker. */
+    {{.name = "lost-markers"}, cue_marker_due, APART, 16},
 };
 static const struct regression *regression;
 static const struct scenario *scenario;

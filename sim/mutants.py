@@ -65,7 +65,6 @@ MUTANTS = [
 
 """The same for runs of whole clusters."""
 CLUSTER_MUTANTS = [
-    ("fenced-broker-awaited", "src/broker/server/wiring.c", "    nodes_image_changed(b);\n", "", 16),
     ("full-controller-stays", "src/broker/controller/kraft.c", "if (st.voters.n < 2) return false;", "if (st.voters.n) return false;", 10, "--lasting"),
     ("starved-broker-stays", "src/broker/controller/kraft.c", " || is_starved(k));", ");", 60, "--lasting"),
     ("deletion-skips-followers", "src/broker/api/delete_records.c", "rc == 0 && low < t->offset", "false", 100, "--aging"),
@@ -148,6 +147,7 @@ AGING_MUTANTS = [
 
 """Bugs that moldau once had, each with the scenario that must find it again."""
 REGRESSIONS = [
+    ("fenced-broker-awaited", "src/broker/server/wiring.c", "    nodes_image_changed(b);\n", "", 16, "--scenario=lost-markers"),
     ("epochs-left-to-the-sync", "src/broker/part/sync.c", "    sync_return_epochs(p->syncer);\n", "", 8, "--scenario=overtaken-sync"),
     ("full-follower-stays-offline", "src/broker/part/replicas.c", "err_passes(rc) ? end : -1;", "-1;", 8, "--scenario=full-follower", "--share"),
     ("claimed-after-a-cut", "src/broker/part/replicas.c", "    return p->cut_offset >= 0;\n", "    return false;\n", 16, "--scenario=synced-orphans"),

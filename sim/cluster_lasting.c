@@ -48,10 +48,9 @@ static void replaced_check(void *arg, uint64_t epoch)
         world_fail("node %d was restarted at once, and its former process still counts as alive", b->id);
 }
 
-static struct peer *victim_draw(void)
+static struct peer *victim_draw(uint64_t role)
 {
-    for (;;) {
-        uint64_t role = world_below(3);
+    for (;; role = world_below(3)) {
         struct peer *n = role == 0   ? check_controller()
                          : role == 1 ? check_replica(0)
                                      : &cluster.nodes[world_below((uint64_t)cluster.n)];
@@ -62,8 +61,10 @@ static struct peer *victim_draw(void)
 const char *lasting_begin(void)
 {
     static char text[100];
-    victim = victim_draw();
-    fault = (enum fault)world_below(FAULTS_N);
+    /* Consecutive seeds go through every fault in every role, which chance would take far longer to do. */
+    uint64_t turn = world.seed - 1;
+    victim = victim_draw(turn / FAULTS_N % 3);
+    fault = (enum fault)(turn % FAULTS_N);
     struct machine *m = victim->machine;
     int64_t *const until_ns[FAULTS_N] = {[FULL] = &m->full_until_ns,
                                          [FAILING] = &m->sick_until_ns,

@@ -7,6 +7,7 @@
  *   5. a replica knows the leader epoch of each of those records, or it could not tell where logs diverge
  *   6. a leader that was replaced some seconds ago does not consider itself confirmed
  *   7. no shard keeps waiting for the answer of a broker that it knows to be fenced
+ *   8. a replica remembers only batches that it has, or it would take their retries for duplicates
  *
  * 1, 2 and 6 are looked at after each turn of a loop, the others now and then. */
 #include "cluster_int.h"
@@ -209,6 +210,17 @@ static void check_records(const struct peer *n, struct part *part, struct replic
     }
 }
 
+static void check_producers(const struct peer *n, const struct part *part)
+{
+    MAP_FOREACH(it, const struct producer, x, &part->producers.map)
+    {
+        for (int i = 0; i < x->batches_n; i++)
+            if (x->batches[(x->batches_at + i) % PRODUCER_BATCHES].last_offset >= log_end_offset(part->log))
+                world_fail("partition %d: node %d remembers a batch of producer %lld that its log lacks",
+                           part->index, n->id, (long long)x->id);
+    }
+}
+
 static void check_part(const struct peer *n, struct part *part)
 {
     struct replica *r = &replicas[n - cluster.nodes][part->index];
@@ -222,6 +234,7 @@ static void check_part(const struct peer *n, struct part *part)
                    n->id, (long long)r->high_watermark, (long long)part->high_watermark);
     r->leader_epoch = part_leads(part) ? part->leader_epoch : -1;
     r->high_watermark = part->high_watermark;
+    check_producers(n, part);
     check_records(n, part, r, min_i64(part->high_watermark, log_flushed_offset(part->log)));
 }
 

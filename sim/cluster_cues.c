@@ -201,3 +201,53 @@ bool cue_marker_due(struct peer *n, struct part *p, bool may_strike)
     (void)n;
     return may_strike && part_leads(p) && part_last_stable_offset(p) < p->high_watermark;
 }
+
+/* ---- an election that a frozen broker applies when it is long outdated ---- */
+bool cue_election_due(struct peer *n, struct part *p, bool may_strike)
+{
+    if (!part_is_load(p)) return false;
+    if (victim.node == n && strcmp(victim.dir, log_directory(p->log)) == 0 &&
+        p->leader_epoch >= victim.number) {
+        if (part_leads(p) && other_leader(p) && part_confirmed(p))
+            world_fail("node %d takes an outdated election as confirmation for %s", n->id, victim.dir);
+        victim.node = NULL;
+    }
+    const struct image_topic *t = image_topic(&n->machine->run->brokers[0].image, slice_cstr(LOAD));
+    if (!may_strike || !t || part_leads(p) || t->parts[p->index].leader != n->id) return false;
+    victim_note(n, p, t->parts[p->index].leader_epoch);
+    return true;
+}
+
+/* ---- a stop between a crash and the recovery from it ---- */
+static void unclean_check(void *arg, uint64_t tag)
+{
+    const struct peer *n = arg;
+    (void)tag;
+    if (disk_file(n->machine->disk, "/d1", ".kafka_cleanshutdown"))
+        world_fail("node %d marks logs as clean that it has not opened since its crash", n->id);
+}
+
+static void unopened_stopping(struct machine *m)
+{
+    m->down = NULL;
+    world_at(world.now_ns, unclean_check, &cluster.nodes[victim.node - cluster.nodes], 0);
+}
+
+static void unopened_stop(void *arg, uint64_t tag)
+{
+    struct machine *m = arg;
+    (void)tag;
+    if (cluster.quiet) return;
+    m->down = unopened_stopping;
+    machine_stop(m);
+}
+
+bool cue_stop_before_recovery(struct peer *n, struct part *p, bool may_strike)
+{
+    if (!may_strike || victim.node || n->controller || !part_is_load(p)) return false;
+    victim_note(n, p, 0);
+    for (struct peer *other = cluster.nodes; other < cluster.nodes + cluster.n; other++)
+        if (other != n) machines_part(n->machine, other->machine, world.now_ns + 30 * SIM_S);
+    world_at(world.now_ns + 5 * SIM_S, unopened_stop, n->machine, 0);
+    return true;
+}

@@ -251,6 +251,10 @@ static const struct regression {
     {{.name = "queued-uploads"}, cue_upload_queued, APART, 20},
     /* A leader is cut off between a transaction's records and its marker. */
     {{.name = "lost-markers"}, cue_marker_due, APART, 16},
+    /* A broker freezes between learning of its election and taking the lead. */
+    {{"late-election", {{10, LEADER, KILL, 2}, {55, LEADER, KILL, 2}}}, cue_election_due, PAUSE, 25},
+    /* A broker crashes, starts where no controller hears it, and is stopped. */
+    {{.name = "early-stop"}, cue_stop_before_recovery, KILL, 1},
 };
 static const struct regression *regression;
 static const struct scenario *scenario;

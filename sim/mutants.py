@@ -84,11 +84,9 @@ CLUSTER_MUTANTS = [
     ("votes-for-everybody", "src/broker/raft/role.c", "if (r->election.voted.id >= 0) return raft_key_fits(&r->election.voted, &q->from);", "", 400),
     ("snapshot-too-early", "src/broker/controller/controller_snapshot.c", "(!c->kraft || kraft_applied(c->zero) == log_end_offset(c->log))", "true", 200),
     ("producers-of-no-room", "src/broker/part/replicas.c", "    for (; c->n && c->v[c->n - 1].offset >= log_end_offset(p->log); c->n--)", "    for (; false; c->n--)", 400),
-    ("clean-without-opening", "src/broker/server/life.c", "return all || !sv->conf.is_broker;", "return true;", 400),
     ("last-leader-elected", "src/broker/ctl/elect.c", "x->replicas.n == 1 || !reports_ends(x, led)", "x->replicas.n", 40, "--scenario=double-crash"),
     ("session-ignored", "src/broker/part/replicas.c", "now < p->home->session_ends_ns", "true", 40, "--scenario=deposed-alone"),
     ("late-fetch-confirms", "src/broker/part/replicas.c", "made_after_ns + p->home->confirm_ns", "made_after_ns + now", 8, "--scenario=sleepers"),
-    ("late-election-confirms", "src/broker/part/replicas.c", "min_i64(now, p->home->session_ends_ns)", "now", 400),
     ("lapse-forgotten", "src/broker/membership/lifecycle.c", "if (!l->lapsed) renew(l);", "if (l->granted_ns) renew(l);", 40, "--scenario=deposed-alone"),
     ("quota-slows-nodes", "src/broker/api/from_node.c", "api_is_node(r)) conn_set_internal(c);", "!api_is_node(r)) conn_set_internal(c);", 40),
     ("follower-outruns-its-copy", "src/broker/part/replicas.c", "records.n && p->holding", "false", 16, "--heal"),
@@ -110,7 +108,6 @@ SHARE_MUTANTS = [
     ("progress-ahead-of-the-log", "src/broker/queue/queue.c", "if (!p->isr && p->home->sync", "if (false && p->home->sync", 400),
     ("start-by-old-settings", "src/broker/queue/queue.c", "QUEUE_PLACING : QUEUE_AT_BARRIER", "QUEUE_PLACING : QUEUE_PLACING", 40, "--cluster"),
     ("lease-ignored", "src/broker/queue/queue.c", "return !p->isr || os_mono_ms", "return p || os_mono_ms", 200, "--scenario=sleepers"),
-    ("log-not-reopened", "src/broker/part/replicas.c", "err_passes(rc) ? end : -1;", "-1;", 400, "--cluster"),
 ]
 
 """The same for runs of a mirror."""
@@ -147,6 +144,8 @@ AGING_MUTANTS = [
 
 """Bugs that moldau once had, each with the scenario that must find it again."""
 REGRESSIONS = [
+    ("clean-without-opening", "src/broker/server/life.c", "return all || !sv->conf.is_broker;", "return true;", 24, "--scenario=early-stop"),
+    ("late-election-confirms", "src/broker/part/replicas.c", "min_i64(now, p->home->session_ends_ns)", "now", 24, "--scenario=late-election"),
     ("fenced-broker-awaited", "src/broker/server/wiring.c", "    nodes_image_changed(b);\n", "", 16, "--scenario=lost-markers"),
     ("epochs-left-to-the-sync", "src/broker/part/sync.c", "    sync_return_epochs(p->syncer);\n", "", 8, "--scenario=overtaken-sync"),
     ("full-follower-stays-offline", "src/broker/part/replicas.c", "err_passes(rc) ? end : -1;", "-1;", 8, "--scenario=full-follower", "--share"),

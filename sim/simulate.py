@@ -19,7 +19,7 @@
   ./simulate --scenario=NAME ...       clusters in histories in which others lost records: last-standing, two-leaders, restless,
                                        rolling, double-crash, deposed-alone, sleepers; or in which moldau once failed: overtaken-sync,
                                        full-follower, deleted-unsynced (with --share), torn-tails, synced-orphans, compacted-gap, stale-producers,
-                                       lost-markers, queued-uploads (with --tiers)
+                                       lost-markers, late-election, early-stop, queued-uploads (with --tiers)
 
 A failing seed is printed with the line that runs it again."""
 import collections

@@ -251,3 +251,32 @@ bool cue_stop_before_recovery(struct peer *n, struct part *p, bool may_strike)
     world_at(world.now_ns + 5 * SIM_S, unopened_stop, n->machine, 0);
     return true;
 }
+
+/* ---- the leader of a tiered partition that ages ---- */
+static struct tier_part *aging_led(const struct part *p)
+{
+    if (!aging_owns(p) || p->index || !part_leads(p) || !part_tiered(p)) return NULL;
+    return tier_part_find(p->home->shard->broker->tiers, p->topic_id, p->index);
+}
+
+bool cue_remote_expired(struct peer *n, struct part *p, bool may_strike)
+{
+    struct tier_part *tp = may_strike && !victim.node ? aging_led(p) : NULL;
+    if (!tp) return false;
+    const struct tier_view v = tier_view(tp, p);
+    if (v.retention_bytes < 0 || !v.start_offset || tier_start_pending(&v)) return false;
+    victim_note(n, p, 0);
+    aging_rest();
+    return true;
+}
+
+bool cue_own_epoch_uploaded(struct peer *n, struct part *p, bool may_strike)
+{
+    struct tier_part *tp = may_strike ? aging_led(p) : NULL;
+    const struct image_topic *t = tp ? image_topic_by_id(&p->home->shard->broker->image, p->topic_id) : NULL;
+    if (!t || t->parts[0].replicas_n != 2 || !tier_uploaded_since(&tp->catalog, p->leader_epoch))
+        return false;
+    int32_t other = t->parts[0].replicas[t->parts[0].replicas[0] == n->id];
+    machines_part(n->machine, cluster.nodes[other - 1].machine, world.now_ns + 50 * SIM_S);
+    return true;
+}

@@ -7,6 +7,7 @@
 #include "cluster.h"
 #include "base/logline.h"
 #include "part/part.h"
+#include "tiers.h"
 
 #include <stdio.h>
 
@@ -255,6 +256,10 @@ static const struct regression {
     {{"late-election", {{10, LEADER, KILL, 2}, {55, LEADER, KILL, 2}}}, cue_election_due, PAUSE, 25},
     /* A broker crashes, starts where no controller hears it, and is stopped. */
     {{.name = "early-stop"}, cue_stop_before_recovery, KILL, 1},
+    /* With --aging, all crash before a checkpoint has the start offset for which objects were deleted. */
+    {{.name = "forgotten-start"}, cue_remote_expired, ALL, 10},
+    /* With --aging, two replicas that cannot reach each other lead in turn, and both upload. */
+    {{.name = "rival-uploads"}, cue_own_epoch_uploaded, PAUSE, 15},
 };
 static const struct regression *regression;
 static const struct scenario *scenario;
@@ -299,7 +304,7 @@ bool doom_named(const char *name)
 void doom_turned(struct peer *n)
 {
     static int64_t again_ns;
-    if (!regression || !cluster.made) return;
+    if (!regression || !(cluster.made || tiers.alone)) return;
     bool may_strike = !cluster.quiet && world.now_ns >= again_ns && may_happen(n, regression->what);
     for (int k = 0; k < n->machine->loops_n; k++) {
         MAP_FOREACH(it, struct part, p, &n->machine->run->brokers[k].parts.map)

@@ -129,7 +129,7 @@ TIER_MUTANTS = [
 ]
 AGING_MUTANTS = [
     ("20732-bytes-counted-twice", "src/broker/tier/plan.c", "chain_next(v, &x);) bytes += x.bytes;", "chain_next(v, &x);) bytes += x.bytes + (x.end == v->local_start_offset) * v->local_bytes;", 16),
-    ("15351-start-not-recovered", "src/broker/tier/step.c", "if (current) raise_start(p, tier_recovered_start(&v),", "if (current) raise_start(p, 0 * tier_recovered_start(&v),", 64),
+    ("15351-start-not-recovered", "src/broker/tier/step.c", "if (current) raise_start(p, tier_recovered_start(&v),", "if (current) raise_start(p, 0 * tier_recovered_start(&v),", 64, "--scenario=forgotten-start"),
     ("15352-deleted-before-the-start-moves", "src/broker/tier/plan.c", "if (s->end_offset < v->start_offset) return true;", "if (s->start_offset <= v->start_offset && s->end_offset < v->local_start_offset) return true;", 8),
     ("16073-out-of-range-beside-a-deletion", "src/broker/part/read.c", "while (part_is_remote(p, r.offset)) {", "while (part_is_remote(p, r.offset) && r.offset + 1 != log_local_start_offset(p->log)) {", 8),
     ("16511-segments-of-old-epochs-stay", "src/broker/tier/plan.c", "if (s->end_offset < v->start_offset) return true;", "if (s->end_offset < v->start_offset) return !v->epochs_n || s->epoch >= v->epochs[0].epoch;", 48),
@@ -138,7 +138,7 @@ AGING_MUTANTS = [
     ("20019-fetch-too-large", "src/broker/tier/reader.c", "from.pos + min_i64(r->max_bytes, INT32_MAX));", "INT32_MAX);", 8),
     ("deleted-topic-stays", "src/broker/tier/removal.c", "return !t || !conf.remote_storage_enable;", "return t && !conf.remote_storage_enable;", 16),
     ("deleted-before-it-is-uploaded", "src/broker/tier/step.c", "if (tier_covered_to(&v, v.local_start_offset) < end || end", "if (end", 8),
-    ("foreign-records-served", "src/broker/tier/plan.c", "if (low && v->epochs[low - 1].epoch != epoch) return -1;", "if (low) return v->end_offset;", 200),
+    ("foreign-records-served", "src/broker/tier/plan.c", "if (low && v->epochs[low - 1].epoch != epoch) return -1;", "if (low) return v->end_offset;", 200, "--scenario=rival-uploads"),
     ("late-put-forgotten", "src/broker/tier/plan.c", "return s->copied_ms < now_ms - TIER_LATE_MS;", "return s->copied_ms < now_ms;", 16),
 ]
 

@@ -26,5 +26,8 @@ void aging_start(struct machine *const *brokers);
 void aging_turned(struct machine *m);
 /* After the faults: reads what is left of it. */
 void aging_finish(void);
+bool aging_owns(const struct part *p);
+/* Stops writing for so long that retention cannot hide a gap at the start of a log. */
+void aging_rest(void);
 
 #endif

@@ -39,7 +39,7 @@ struct acked {
 static struct {
     char name[24];
     int generation;
-    bool made, unclean;
+    bool made, deleted, unclean; /* deleted: that was requested */
     int16_t replicas;
     int64_t retention_ms, retention_bytes;
     int64_t latest_ms; /* that any clock has shown */
@@ -51,6 +51,7 @@ static struct {
         int64_t whole_ns;   /* when its leader last had no gap, or could not know */
     } parts[PARTS];
     bool off;             /* tiering may be switched off */
+    bool off_unanswered;  /* a frozen broker may still carry out that request */
     int64_t on_at_offset; /* it has been on again since this offset of the metadata */
 } topic;
 
@@ -86,7 +87,8 @@ void aging_turned(struct machine *m)
             const struct part *p = parts_find(&b->parts, t->id, i);
             if (!p || !p->log) continue;
             topic.parts[i].end_offset = max_i64(topic.parts[i].end_offset, log_end_offset(p->log));
-            if (behind) topic.parts[i].released = topic.parts[i].end_offset;
+            if (behind || topic.deleted || (topic.off_unanswered && !part_tiered(p)))
+                topic.parts[i].released = topic.parts[i].end_offset;
         }
     }
 }
@@ -164,6 +166,7 @@ static bool client_heard(struct client_state *c, int err, const char *what)
 static struct {
     struct client_state c;
     struct acked record;
+    int64_t rests_until_ns;
 } writer;
 static void writer_go(void *arg, uint64_t tag);
 
@@ -187,6 +190,10 @@ static void produced(struct probe *c, const void *resp)
 
 static void writer_go(void *arg, uint64_t tag)
 {
+    if (world.now_ns < writer.rests_until_ns) {
+        world_at(writer.rests_until_ns, writer_go, arg, tag);
+        return;
+    }
     struct probe *leader = cluster.quiet ? NULL : client_begin(&writer.c, writer_go, arg);
     uint8_t value[VALUE_BYTES] = {0};
     struct batch_builder b;
@@ -198,6 +205,16 @@ static void writer_go(void *arg, uint64_t tag)
     batch_add(&b, writer.record.time_ms, (struct slice){0}, slice_of(value, sizeof value), NULL, 0);
     ASSERT(batch_builder_bytes(&b) == BATCH_BYTES);
     ask_produce(leader, topic.name, writer.c.partition, -1, &b, produced);
+}
+
+void aging_rest(void)
+{
+    writer.rests_until_ns = world.now_ns + 3 * GAP_NS;
+}
+
+bool aging_owns(const struct part *p)
+{
+    return strcmp(p->topic, topic.name) == 0;
 }
 
 struct reader {
@@ -301,7 +318,7 @@ static int64_t newest_metadata(void)
 static void topic_replace(void)
 {
     snprintf(topic.name, sizeof topic.name, "aging-%d", ++topic.generation);
-    topic.made = false;
+    topic.made = topic.deleted = topic.off_unanswered = false;
     for (int i = 0; i < PARTS; i++)
         topic.parts[i].n = 0, topic.parts[i].end_offset = topic.parts[i].released = 0;
 }
@@ -311,6 +328,8 @@ static void admin_done(int err, const char *what)
     int64_t pause = (int64_t)world_below(tiers.alone ? 60 * SIM_S : 200 * SIM_S);
     if (err && !kafka_error_retriable(err) && err != KERR_INVALID_REPLICATION_FACTOR)
         world_fail("%s of %s: error %d", what, topic.name, err);
+    logline(LOG_INFO, "sim", "%.3f s: %s of %s: error %d", (double)world.now_ns / 1e9, what, topic.name, err);
+    topic.off_unanswered |= err && admin.next == SWITCH_OFF;
     if (err) pause = SIM_S;
     else if (admin.next == SWITCH_OFF) {
         admin.next = SWITCH_ON;
@@ -445,6 +464,7 @@ static void admin_go(void *arg, uint64_t tag)
     struct probe *to =
         admin.next == TRIM ? client_begin(&admin.c, admin_go, arg) : caller_any(&admin.c.caller);
     if (!to) return;
+    topic.deleted |= admin.next == DELETE;
     if (admin.next == CREATE) create(to);
     else if (admin.next == TRIM) trim(to);
     else if (admin.next != DELETE) switch_tiering(to, admin.next == SWITCH_ON);

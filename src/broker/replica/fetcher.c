@@ -11,6 +11,7 @@
 #include "part/remote.h"
 #include "part/subscription.h"
 #include "replica/align.h"
+#include "ctl/ids.h"
 
 #include <stdlib.h>
 
@@ -34,6 +35,7 @@ struct offset_ask {
 };
 
 static void ask(struct fetcher *f);
+static void ask_offset(struct follow *x, int64_t which);
 
 static void again(struct timer *t, struct shard *s)
 {
@@ -107,6 +109,10 @@ static void ask(struct fetcher *f)
         VERIFY(x->part->follow == x && x->fetcher == f);
         x->asked_epoch = -1;
         if (x->offsets || log_faulted(x->part->log)) continue;
+        if (x->unplaced && x->rests_until_ns <= now) {
+            ask_offset(x, TIME_EARLIEST);
+            continue;
+        }
         /* The next fetch says that all before it is here, and may be what an acknowledgement waits for. */
         if (x->rests_until_ns <= now && !part_copied(x->part)) rest(x, SYNC_MS);
         calm &= x->part->high_watermark >= log_end_offset(x->part->log);
@@ -164,6 +170,24 @@ static void skip_uploaded(struct follow *x, const struct kp_list_offsets_respons
     }
 }
 
+/* A blank log that starts later than the leader's comes here only if it is unplaced, or beyond the leader's
+ * end. */
+static void start_heard(struct follow *x, int64_t start)
+{
+    struct part *p = x->part;
+    int rc = 0;
+    if (align_restarts(p, start) || (align_is_blank(p) && start < log_start_offset(p->log)))
+        rc = part_restart_at(p, start);
+    else if (!x->unplaced) rest(x, BUSY_MS); /* its log has moved meanwhile */
+    if (p->cut_offset >= 0) broker_ask_checkpoints(x->fetcher->b);
+    if (rc == 0) x->unplaced = false;
+    else if (rc == ERR_BUSY) rest(x, BUSY_MS);
+    else {
+        (void)part_failed(p, rc, "restarting the log");
+        rest_after(x, rc, NULL);
+    }
+}
+
 static void begins(struct client_call *call, int rc)
 {
     struct offset_ask *a = call->arg;
@@ -172,17 +196,11 @@ static void begins(struct client_call *call, int rc)
     const struct kp_list_offsets_response_partition *o =
         rc == 0 && a->resp.topics_n == 1 && a->resp.topics[0].partitions_n == 1 ? a->resp.topics[0].partitions
                                                                                 : NULL;
-    if (o && !o->error_code && a->partition.timestamp == TIME_LATEST_TIERED) {
-        if (a->partition.current_leader_epoch == p->leader_epoch && !log_faulted(p->log)) skip_uploaded(x, o);
-    } else if (!o || o->error_code || o->offset < 0) rest_after(x, rc, rc ? strbuf_cstr(&call->why) : NULL);
-    else if (align_restarts(p, o->offset)) {
-        rc = part_restart_at(p, o->offset);
-        if (rc == ERR_BUSY) rest(x, BUSY_MS);
-        else if (rc) {
-            (void)part_failed(p, rc, "restarting the log");
-            rest_after(x, rc, NULL);
-        }
-    } else rest(x, BUSY_MS); /* its log has moved meanwhile */
+    bool outdated = a->partition.current_leader_epoch != p->leader_epoch || log_faulted(p->log);
+    if (outdated || (o && align_step(o->error_code, -1) == ALIGN_RETRY)) rest(x, BUSY_MS);
+    else if (o && !o->error_code && a->partition.timestamp == TIME_LATEST_TIERED) skip_uploaded(x, o);
+    else if (!o || o->error_code || o->offset < 0) rest_after(x, rc, rc ? strbuf_cstr(&call->why) : NULL);
+    else start_heard(x, o->offset);
     struct fetcher *f = x->fetcher;
     offsets_free(x);
     ask(f);
@@ -340,13 +358,28 @@ void fetcher_adopt(struct fetcher *f, struct follow *x)
     x->asked_epoch = -1;
 }
 
+/* A log whose records are all deleted has no epoch by which the leader could notice that an unclean election
+ * has reused its offsets. A replica that may be elected has missed no such election, and must keep its end.
+ */
+static bool is_unplaced(const struct broker *b, const struct part *p)
+{
+    if (!align_is_blank(p) || log_start_offset(p->log) == 0) return false;
+    const struct image_topic *t = image_topic_by_id(&b->image, p->topic_id);
+    const struct image_part *ip = t && p->index < t->parts_n ? &t->parts[p->index] : NULL;
+    return ip && !ids_have(ids_of(ip->isr, ip->isr_n), b->node->id) &&
+           !ids_have(ids_of(ip->elr, ip->elr_n), b->node->id);
+}
+
 void fetcher_follow(struct fetcher *f, struct part *p)
 {
     if (!p->follow) {
         p->follow = xcalloc(1, sizeof *p->follow);
         p->follow->part = p;
+        p->follow->epoch = -1;
         list_init(&p->follow->link);
     }
+    if (p->follow->epoch != p->leader_epoch) p->follow->unplaced = is_unplaced(f->b, p);
+    p->follow->epoch = p->leader_epoch;
     if (p->follow->fetcher != f) fetcher_adopt(f, p->follow);
     p->follow->changed_ns = os_mono_ns(f->b->shard->os);
     p->follow->rests_until_ns = 0;

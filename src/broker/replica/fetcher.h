@@ -59,6 +59,8 @@ struct follow {
     int32_t asked_epoch; /* of the request under way; -1 if the partition is not in it */
     bool caught_up;      /* the last response reported no committed records beyond the local log */
     bool behind;         /* the last response showed that the leader has more */
+    int32_t epoch;       /* of the last fetcher_follow */
+    bool unplaced;       /* the leader's start offset must be known before the first fetch */
     struct offset_ask *offsets;
     bool told; /* the reason for backing off has been logged */
 };

@@ -77,11 +77,14 @@ static const struct conf_def defs[CONF_COUNT] = {
 #undef X
 };
 
-static const struct {
-    enum conf_id from, to;
-    int64_t factor;
-} synonyms[] = {
-#define Y(a, b, f) {CONF_##a, CONF_##b, f},
+#define SYNONYM_RANKS 3
+
+/* Indexed by setting, because every heartbeat of a group looks up several. */
+static const struct synonym {
+    enum conf_id to;
+    int32_t factor; /* 0 if the setting has no synonym of this rank */
+} synonyms[CONF_COUNT - CONF_BROKER_COUNT][SYNONYM_RANKS] = {
+#define Y(from, rank, to, factor) [CONF_##from - CONF_BROKER_COUNT][rank] = {CONF_##to, factor},
     CONF_SYNONYMS(Y)
 #undef Y
 };
@@ -167,12 +170,12 @@ const struct conf_def *conf_def_nearest(struct slice name)
 
 const struct conf_def *conf_def_synonym(const struct conf_def *d, int i, int64_t *factor)
 {
-    for (size_t k = 0; k < NELEMS(synonyms); k++)
-        if (synonyms[k].from == d->id && i-- == 0) {
-            if (factor) *factor = synonyms[k].factor;
-            return &defs[synonyms[k].to];
-        }
-    return NULL;
+    int row = (int)d->id - CONF_BROKER_COUNT;
+    if (row < 0 || i >= SYNONYM_RANKS) return NULL;
+    const struct synonym *s = &synonyms[row][i];
+    if (!s->factor) return NULL;
+    if (factor) *factor = s->factor;
+    return &defs[s->to];
 }
 
 const enum conf_id *conf_family(enum conf_id id, int *n)

@@ -120,9 +120,9 @@ all: server $(B)/moldau-tools $(B)/moldau-experiment
 server: $(B)/moldau
 codecs: $(GEN_STAMP)
 
-$(GEN_STAMP): tools/kpgen.py $(SCHEMAS) | $(SYSROOT_STAMP)
+$(GEN_STAMP): $(wildcard tools/kpgen*.py) $(SCHEMAS) | $(SYSROOT_STAMP)
 	@mkdir -p $(B)/gen/kp
-	@python3 tools/kpgen.py proto $(B)/gen/kp
+	@python3 -B tools/kpgen.py proto $(B)/gen/kp
 	@echo GEN_C := $(B)/gen/kp/*.c > $@
 
 # Objects of test programs stay, or every run would compile them again. As secondary files, missing objects of

@@ -10,7 +10,7 @@ from broker import ROOT
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(ROOT, "tools"))
-import kpgen
+import kpgen_schema
 
 FORMS = {"bool": ">b", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": ">I", "int64": ">q", "float64": ">d"}
 
@@ -28,7 +28,7 @@ def schemas(folder="api"):
     """{API key: its schema}"""
     out = {}
     for path in sorted(glob.glob("%s/proto/%s/*.kp" % (ROOT, folder))):
-        s = kpgen.Schema(path)
+        s = kpgen_schema.Schema(path)
         out[s.key] = s
     return out
 

@@ -9,7 +9,7 @@
 #include "base/props.h"
 #include "base/text.h"
 #include "metrics/otlp.h"
-#include "access/pattern.h"
+#include "libs/pattern.h"
 #include "metrics/telemetry.h"
 #include "kp/compress.h"
 #include "kp/get_telemetry_subscriptions.h"

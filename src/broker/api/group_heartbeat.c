@@ -2,7 +2,7 @@
  * topics are held against it here, where it is known what the client may see, before the heartbeat is
  * answered. */
 #include "api/group_request.h"
-#include "access/pattern.h"
+#include "libs/pattern.h"
 
 struct beat {
     struct group_request g;

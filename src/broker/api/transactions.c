@@ -3,7 +3,7 @@
 #include "api/pieces.h"
 #include "api/seen.h"
 #include "api/turns.h"
-#include "access/pattern.h"
+#include "libs/pattern.h"
 #include "coord/txns.h"
 #include "kp/describe_transactions.h"
 #include "kp/list_transactions.h"

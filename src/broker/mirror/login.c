@@ -2,7 +2,7 @@
  * files: each file comes with the settings, and is written beside the metadata log for the libraries to read.
  */
 #include "mirror/mirror_int.h"
-#include "access/pattern.h"
+#include "libs/pattern.h"
 #include "auth/jaas.h"
 #include "base/text.h"
 #include "client/security.h"

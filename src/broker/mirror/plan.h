@@ -3,7 +3,7 @@
 #ifndef MOLDAU_MIRROR_PLAN_H
 #define MOLDAU_MIRROR_PLAN_H
 
-#include "access/pattern.h"
+#include "libs/pattern.h"
 #include "auth/acl.h"
 #include "ctl/mirrors.h"
 #include "kp/describe_acls.h"

@@ -1,4 +1,4 @@
-#include "access/pattern.h"
+#include "libs/pattern.h"
 #include "base/logline.h"
 #include "os/library.h"
 

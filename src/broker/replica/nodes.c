@@ -73,6 +73,12 @@ static void answered(struct client_call *c, int rc)
     n->done(n, rc);
 }
 
+static void expire_if_fenced(const struct broker *b, struct client_call *call)
+{
+    const struct image_broker *to = image_broker(&b->image, call->node);
+    if (!to || to->fenced) client_expire(call);
+}
+
 void node_call(struct broker *b, int32_t node, struct node_call *n)
 {
     struct nodes *nodes = nodes_of(b);
@@ -88,6 +94,7 @@ void node_call(struct broker *b, int32_t node, struct node_call *n)
     n->call.timeout_ms = c.timeout_ms ? c.timeout_ms : conf_i64(&b->conf, CONF_REQUEST_TIMEOUT_MS);
     list_push_back(&nodes->calls, &n->link);
     client_send(nodes->asks, &n->call);
+    expire_if_fenced(b, &n->call); /* the caller may have chosen the node before it was fenced */
 }
 
 void node_call_free(struct node_call *n)
@@ -101,12 +108,7 @@ void node_call_free(struct node_call *n)
 void nodes_image_changed(struct broker *b)
 {
     if (!b->nodes) return;
-    LIST_FOREACH(l, &b->nodes->calls)
-    {
-        struct client_call *call = &LIST_ENTRY(l, struct node_call, link)->call;
-        const struct image_broker *to = image_broker(&b->image, call->node);
-        if (!to || to->fenced) client_expire(call);
-    }
+    LIST_FOREACH(l, &b->nodes->calls) expire_if_fenced(b, &LIST_ENTRY(l, struct node_call, link)->call);
 }
 
 bool nodes_awaits(const struct broker *b, int32_t node)

@@ -8,6 +8,7 @@
 #include "ctl/imports.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "conf/protect.h"
 #include "ctl/feature.h"
 #include "ctl/mirrors.h"
 #include "kp/partition_record.h"
@@ -409,6 +410,9 @@ static int check_take_over(struct deciding *d, const struct image_topic *t, chan
 {
     if (!uuid_eq(c->topic_id, t->id))
         return refuse(d, ERR_INCONSISTENT_TOPIC_ID, "The source's topic is not a copy of this one.");
+    if (protect_has(d->now->conf, c->name))
+        return refuse(d, ERR_POLICY_VIOLATION,
+                      "It is in " PROTECTED_TOPICS ", and a failback can drop records.");
     if (highest_epoch(t) >= c->take_over_below || t->parts_n > c->num_partitions)
         return refuse(
             d, ERR_POLICY_VIOLATION,

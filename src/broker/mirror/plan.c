@@ -1,6 +1,7 @@
 #include "mirror/plan.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "conf/protect.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -89,8 +90,8 @@ static bool owns(const struct plan *p, const struct image_topic *t, struct impor
 
 static bool is_wanted(struct slice name, bool is_internal, const struct pattern *wanted)
 {
-    return state_topic_is_copied(name, is_internal, wanted != NULL) &&
-           (wanted ? pattern_fits(wanted, name) : !mirror_take_prefix(&name, "__"));
+    return state_topic_is_mirrored(name, is_internal, wanted != NULL) &&
+           (!wanted || pattern_fits(wanted, name));
 }
 
 static bool is_this_cluster(const struct plan *p, const struct kp_metadata_response *m)
@@ -124,6 +125,7 @@ bool plan_select(struct plan *p, const struct kp_metadata_response *m, const str
     }
     qsort(p->topics, (size_t)p->topics_n, sizeof *p->topics, by_name);
     int n = p->topics_n;
+    if (wanted && !n) plan_say(&p->notes, "The source lists no topic that matches --topic.");
     MAP_FOREACH(it, struct image_topic, t, &p->im->by_id)
     {
         if (!owns(p, t, &x)) {
@@ -257,7 +259,8 @@ static bool plan_take_over(struct plan *p, const struct plan_topic *t, const str
         return true;
     }
     plan_say(&p->problems, "Topic %.*s exists here already, and is not mirrored. %s", TEXT(t->name),
-             related ? "The source has a later version of it, which --failback follows."
+             related ? "The source has a copy of it, which --failback follows. That drops the records here "
+                       "that the copy lacks."
                      : "Delete it here, or leave it out with --topic.");
     return false;
 }
@@ -449,6 +452,9 @@ static void topic_notes(struct plan *p, const struct plan_topic *t)
         plan_say(&p->notes,
                  "Topic %.*s: the source compacted records before they were copied. --verify shows whether a "
                  "deletion is missing.",
+                 TEXT(t->name));
+    if (protect_has(p->conf, t->name))
+        plan_say(&p->notes, "Topic %.*s is in " PROTECTED_TOPICS ", but a copy drops what its source drops.",
                  TEXT(t->name));
     if (lacks_first)
         plan_say(&p->notes,

@@ -4,6 +4,7 @@
 #include "auth/acl.h"
 #include "base/grow.h"
 #include "copies/state.h"
+#include "libs/pattern.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -187,19 +188,31 @@ static void mirror_state_compare_cb(void *arg, const struct state_difference *d)
     x->differences++;
 }
 
-/* Returns whether the copies have all of the source's partitions. */
-static bool partitions_compare(struct admin *from, struct kp_backup_point *source)
+/* Returns whether every selected topic has a copy, with all of the source's partitions. */
+static bool partitions_compare(struct admin *from, struct slice selection, struct kp_backup_point *copies)
 {
     struct kp_metadata_response m;
+    struct pattern *wanted = NULL;
     bool equal = true;
     if (cluster_metadata(from, true, &m)) cli_die("Cannot read the source: %s", strbuf_cstr(&from->why));
+    if (selection.p && pattern_new(selection, &wanted)) cli_die("Cannot use the mirror's --topic.");
     for (int32_t i = 0; i < m.topics_n; i++) {
-        const struct kp_backup_point_topic *t = state_topic(source, m.topics[i].name);
-        if (!t || m.topics[i].partitions_n <= t->partitions_n) continue;
-        printf("Topic %.*s has %d of the source's %d partitions.\n", MIRROR_TEXT(t->name), t->partitions_n,
-               m.topics[i].partitions_n);
+        const struct kp_metadata_response_topic *there = &m.topics[i];
+        const struct kp_backup_point_topic *t = state_topic(copies, there->name);
+        bool selected = state_topic_is_mirrored(there->name, there->is_internal, wanted != NULL) &&
+                        (!wanted || pattern_fits(wanted, there->name));
+        if (t ? there->partitions_n <= t->partitions_n : !selected) continue;
+        if (t)
+            printf("Topic %.*s has %d of the source's %d partitions.\n", MIRROR_TEXT(t->name),
+                   t->partitions_n, there->partitions_n);
+        else printf("Topic %.*s has no copy here.\n", MIRROR_TEXT(there->name));
         equal = false;
     }
+    if (wanted && !copies->topics_n) {
+        puts("Nothing that matches the mirror's --topic has been copied.");
+        equal = false;
+    }
+    if (wanted) pattern_free(wanted);
     return equal;
 }
 
@@ -208,7 +221,7 @@ bool mirror_state_compare(struct admin *a, struct admin *from, const struct mirr
     struct arena arena = {0};
     struct comparing x = {.all_topics = !s->mirror->topics.p};
     for (size_t i = 0; i < NELEMS(x.sides); i++) x.sides[i] = topics_of(s, &arena);
-    bool whole = partitions_compare(from, &x.sides[0]);
+    bool whole = partitions_compare(from, s->mirror->topics, &x.sides[0]);
     bool read = side_read(from, "at the source", &x.sides[0], &x, &arena) &&
                 side_read(a, "here", &x.sides[1], &x, &arena);
     if (read) {

@@ -20,6 +20,11 @@ bool state_topic_is_copied(struct slice name, bool is_internal, bool named)
     return named || !starts_with(name, "__amazon_msk_canary");
 }
 
+bool state_topic_is_mirrored(struct slice name, bool is_internal, bool named)
+{
+    return state_topic_is_copied(name, is_internal, named) && (named || !starts_with(name, "__"));
+}
+
 enum state_setting_kind state_setting_kind(struct slice name)
 {
     static const struct {

@@ -15,6 +15,8 @@ enum { STATE_RESOURCE_TOPIC = 2, STATE_RESOURCE_GROUP = 32 };
 /* ---- what a copy has ---- */
 /* False for the topics that a cluster keeps for itself. `named` says that the user's pattern selects it. */
 bool state_topic_is_copied(struct slice name, bool is_internal, bool named);
+/* A mirror without a pattern also leaves out all names that start with "__". */
+bool state_topic_is_mirrored(struct slice name, bool is_internal, bool named);
 
 enum state_setting_kind {
     STATE_SETTING_PLAIN,   /* copied if the topic or group has it as its own */

@@ -1,4 +1,5 @@
 /* Small backups in memory. `./simulate --backup` tries random ones, with faults. */
+#include "backup/audit.h"
 #include "backup/plan.h"
 #include "backup/upkeep.h"
 #include "backup/writer.h"
@@ -306,6 +307,59 @@ TEST(damage_is_named)
     CHECK_STR(restored(&x, 0), "memory is damaged: no index has offsets 0 to 1 of t-1");
     CHECK_STR(verified(&x), "point 2 lacks records of t-1;");
     strbuf_fini(&bytes);
+    source_finish(&x);
+}
+
+TEST(verifying_names_exactly_the_partitions_that_a_pack_has_lost)
+{
+    struct source x;
+    struct strbuf bytes = {0};
+    source_open(&x, store_memory_open(NULL, NULL));
+    struct store *s = x.writer.store;
+    piece_add(&x, A, 100);
+    piece_add(&x, B, 100);
+    CHECK_INT(source_commit(&x, 100), 0);
+    struct backup_key pack = backup_key_of_pack(1, x.writer.index.run, 0);
+    CHECK_INT(store_get(s, pack.text, 1000, &bytes, &x.why), 0);
+    CHECK_INT(store_put(s, pack.text, slice_of(bytes.s, bytes.n - 1), &x.why), 0);
+    CHECK(strstr(verified(&x), "lacks records of t-1;"));
+    bytes.s[0] ^= 1;
+    CHECK_INT(store_put(s, pack.text, strbuf_slice(&bytes), &x.why), 0);
+    CHECK(strstr(verified(&x), "lacks records of t-0;"));
+    CHECK_INT(store_delete(s, pack.text, &x.why), 0);
+    CHECK(strstr(verified(&x), "lacks records of t-0, t-1;"));
+    strbuf_fini(&bytes);
+    source_finish(&x);
+}
+
+TEST(an_audit_in_parts_tells_a_loss_from_what_expires_meanwhile)
+{
+    struct source x;
+    struct backup_audit audit = {0};
+    struct kp_backup_point_topic t = {.partitions = x.parts, .partitions_n = PARTITIONS};
+    int calls = 0;
+    source_open(&x, store_memory_open(NULL, NULL));
+    struct store *s = x.writer.store;
+    for (int64_t step = 1; step <= 5; step++) {
+        piece_add(&x, step <= 3 ? A : B, step);
+        CHECK_INT(source_commit(&x, step), 0);
+    }
+    CHECK_INT(store_delete(s, backup_key_of_pack(4, x.writer.index.run, 0).text, &x.why), 0);
+    CHECK_INT(backup_audit_begin(&audit, s, &(struct kp_backup_point){.topics = &t, .topics_n = 1}, &x.why),
+              0);
+    backup_stream_trim(&x.parts[A], 4);
+    for (; audit.running && calls < 10; calls++) {
+        piece_add(&x, A, 100 + calls);
+        CHECK_INT(source_commit(&x, 100 + calls), 0);
+        CHECK_INT(source_expire(&x, INT64_MAX), 0);
+        CHECK_INT(backup_audit_continue(&audit, 1, &x.why), 0);
+    }
+    CHECK_INT(calls, 5);
+    CHECK(backup_audit_loss(&audit, x.parts[A].stream, 3));
+    CHECK(!backup_audit_loss(&audit, x.parts[A].stream, 4));
+    CHECK(backup_audit_loss(&audit, x.parts[B].stream, 1));
+    CHECK(!backup_audit_loss(&audit, x.parts[B].stream, 2));
+    backup_audit_fini(&audit);
     source_finish(&x);
 }
 

@@ -288,6 +288,38 @@ int backup_chunks_read(struct store *s, const struct backup_pack *pack, int32_t 
     return rc;
 }
 
+bool backup_error_is_damage(int rc)
+{
+    return rc == ERR_FORMAT || rc == ERR_NOENT || rc == ERR_EOF || rc == ERR_MESSAGE_TOO_LARGE;
+}
+
+/* ---- lost packs ---- */
+int backup_packs_list(struct store *s, struct store_listing *out, struct strbuf *why)
+{
+    return store_list(s, "data/", out, why);
+}
+
+int backup_pack_presence(struct store *s, const struct store_listing *packs, const struct backup_pack *pack,
+                         struct arena *a, struct backup_presence *out, struct strbuf *why)
+{
+    struct backup_key key = backup_key_of_pack(pack->step, pack->run, pack->number);
+    const struct store_entry *stored = store_listing_find(packs, key.text);
+    struct strbuf bytes = {0}, cause = {0};
+    int64_t left = stored ? stored->bytes : 0;
+    int32_t n = 0;
+    while (n < pack->chunks_n && pack->chunks[n].bytes <= left) left -= pack->chunks[n++].bytes;
+    int rc = n && n == pack->chunks_n && left ? backup_chunks_read(s, pack, 0, n - 1, &bytes, &cause) : 0;
+    if (backup_error_is_damage(rc)) rc = n = 0;
+    if (rc) strbuf_add_slice(why, strbuf_slice(&cause));
+    strbuf_fini(&bytes);
+    strbuf_fini(&cause);
+    if (rc) return rc;
+    *out = (struct backup_presence){.chunks_n = n};
+    if (n < pack->chunks_n)
+        out->loss = arena_printf(a, "%s %s", key.text, stored ? "has the wrong size" : "is missing");
+    return 0;
+}
+
 /* ---- streams ---- */
 static bool stream_eq(const void *value, const void *key)
 {

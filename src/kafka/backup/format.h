@@ -75,6 +75,20 @@ int backup_packs_visit(struct store *s, const struct backup_catalog *c, int64_t 
 int backup_chunks_read(struct store *s, const struct backup_pack *pack, int32_t first, int32_t last,
                        struct strbuf *out, struct strbuf *why) MUST_USE;
 
+/* Whether an error of these functions means damage. Others, such as an unreachable store, say nothing about
+ * the backup. */
+bool backup_error_is_damage(int rc);
+
+struct backup_presence {
+    int32_t chunks_n; /* the store has this many of the pack's first chunks */
+    const char *loss; /* a clause that says why it lacks the others; NULL: it has all */
+};
+/* Call it after reading the catalog, so that the packs of all its indexes are listed. */
+int backup_packs_list(struct store *s, struct store_listing *out, struct strbuf *why) MUST_USE;
+/* Compares a pack with that listing. It reads only a pack that is too long, whose chunks may be intact. */
+int backup_pack_presence(struct store *s, const struct store_listing *packs, const struct backup_pack *pack,
+                         struct arena *a, struct backup_presence *out, struct strbuf *why) MUST_USE;
+
 /* Whether compaction has removed records between this offset and the end of the batch. */
 static inline bool backup_batch_has_holes(const struct batch_head *h, int64_t from_offset)
 {

@@ -154,6 +154,8 @@ struct pass {
     struct backup_plan *plan;
     const struct backup_visitor *visitor;
     struct strbuf bytes;
+    struct store_listing packs;
+    bool visitor_failed;
 };
 
 static bool batch_take(struct slice *in, struct batch_head *h, struct slice *batch)
@@ -206,7 +208,8 @@ static int pack_survey(void *arg, const struct backup_pack *pack, struct strbuf 
 {
     struct pass *x = arg;
     struct backup_plan *p = x->plan;
-    int rc = 0;
+    struct backup_presence presence = {.chunks_n = pack->chunks_n};
+    int rc = p->lists_packs ? backup_pack_presence(p->store, &x->packs, pack, &p->arena, &presence, why) : 0;
     for (int32_t i = 0; rc == 0 && i < pack->chunks_n; i++) {
         const struct kp_backup_index_chunk *c = &pack->chunks[i];
         struct backup_part *part = backup_part_of(p, c->stream);
@@ -227,6 +230,7 @@ static int pack_survey(void *arg, const struct backup_pack *pack, struct strbuf 
         if (p->by_time && c->to_offset > part->certain_end && (c->max_time_ms > p->time_ms || seeks_holes))
             rc = part_cut(x, part, pack, i, why);
         if (part->next >= part->end) continue;
+        if (!part->loss && i >= presence.chunks_n) part->loss = presence.loss;
         if (!part->bytes) part->oldest_ms = c->max_time_ms;
         part->newest_ms = max_i64(part->newest_ms, c->max_time_ms);
         part->batch_bytes = (int32_t)max_i64(part->batch_bytes, c->batch_bytes ? c->batch_bytes : c->bytes);
@@ -276,12 +280,15 @@ static void commits_apply(struct backup_plan *p)
 int backup_plan_make(struct backup_plan *p, struct strbuf *why)
 {
     struct pass x = {.plan = p};
-    int rc = backup_packs_visit(p->store, &p->catalog, 0, p->last_step, pack_survey, &x, why);
+    int rc = p->lists_packs ? backup_packs_list(p->store, &x.packs, why) : 0;
+    if (rc == 0) rc = backup_packs_visit(p->store, &p->catalog, 0, p->last_step, pack_survey, &x, why);
+    store_listing_fini(&x.packs);
     strbuf_fini(&x.bytes);
     if (rc == 0) rc = parts_check_covered(p, why);
     MAP_FOREACH(it, struct backup_part, part, &p->streams) part->next = part->start;
     rc = rc == 0 && p->transactional ? backup_settle(p, why) : rc;
     if (rc == 0) commits_apply(p);
+    p->damaged = backup_error_is_damage(rc);
     return rc;
 }
 
@@ -314,6 +321,12 @@ static bool chunk_is_sound(const struct kp_backup_index_chunk *c, struct slice i
     return in.n == 0 && next == c->to_offset;
 }
 
+static int visitor_result(struct pass *x, int rc)
+{
+    x->visitor_failed = rc != 0;
+    return rc;
+}
+
 static int chunk_replay(struct pass *x, const struct kp_backup_index_chunk *c, struct slice in,
                         struct strbuf *why)
 {
@@ -335,7 +348,7 @@ static int chunk_replay(struct pass *x, const struct kp_backup_index_chunk *c, s
         run = slice_of(run.p ? run.p : batch.p, run.n + batch.n);
     }
     part->next = c->to_offset;
-    return run.n ? x->visitor->batches(x->visitor->arg, part, run, why) : 0;
+    return run.n ? visitor_result(x, x->visitor->batches(x->visitor->arg, part, run, why)) : 0;
 }
 
 static int chunks_replay(struct pass *x, const struct backup_pack *pack, int32_t first, int32_t last,
@@ -346,7 +359,7 @@ static int chunks_replay(struct pass *x, const struct backup_pack *pack, int32_t
     const char *at = x->bytes.s;
     for (int32_t i = first; rc == 0 && i <= last; at += pack->chunks[i++].bytes)
         rc = chunk_replay(x, &pack->chunks[i], slice_of(at, (size_t)pack->chunks[i].bytes), why);
-    return rc == 0 && v->release ? v->release(v->arg, why) : rc;
+    return rc == 0 && v->release ? visitor_result(x, v->release(v->arg, why)) : rc;
 }
 
 static int pack_replay(void *arg, const struct backup_pack *pack, struct strbuf *why)
@@ -378,5 +391,7 @@ int backup_plan_replay(struct backup_plan *p, const struct backup_visitor *v, st
     struct pass x = {.plan = p, .visitor = v};
     int rc = backup_packs_visit(p->store, &p->catalog, 0, p->last_step, pack_replay, &x, why);
     strbuf_fini(&x.bytes);
-    return rc ? rc : parts_check_covered(p, why);
+    if (rc == 0) rc = parts_check_covered(p, why);
+    p->damaged = !x.visitor_failed && backup_error_is_damage(rc);
+    return rc;
 }

@@ -21,18 +21,19 @@ struct backup_moment {
 struct backup_part {
     struct backup_topic *topic;
     int32_t index;
-    int64_t start, end; /* the offsets to restore; backup_plan_make may lower the end */
-    int64_t next;       /* where a replay goes on. It begins at `start`, and the caller may change it */
-    int64_t bytes;      /* of the chunks that hold those offsets */
-    int64_t oldest_ms;  /* the newest timestamp in the first of them; -1: there is none */
-    int64_t newest_ms;  /* in any of them */
+    int64_t start, end;  /* the offsets to restore; backup_plan_make may lower the end */
+    int64_t next;        /* where a replay goes on. It begins at `start`, and the caller may change it */
+    int64_t bytes;       /* of the chunks that hold those offsets */
+    int64_t oldest_ms;   /* the newest timestamp in the first of them; -1: there is none */
+    int64_t newest_ms;   /* in any of them */
     int32_t batch_bytes; /* none of their batches is larger */
-    void *arg;          /* the caller's */
+    void *arg;           /* the caller's */
+    const char *loss; /* with lists_packs: names the first pack that lacks one of those chunks, or is NULL */
     /* ---- why it may differ from the source at the moment ---- */
-    int64_t read_ms;  /* not 0: the point could not read it; see kp_backup_point_partition */
-    bool ends_early;  /* the moment lies before a point that does not continue it */
-    bool has_holes;   /* records that the moment may have had were removed before they were copied */
-    bool hides_older; /* the batch at which it is cut has older ones behind it */
+    int64_t read_ms;     /* not 0: the point could not read it; see kp_backup_point_partition */
+    bool ends_early;     /* the moment lies before a point that does not continue it */
+    bool has_holes;      /* records that the moment may have had were removed before they were copied */
+    bool hides_older;    /* the batch at which it is cut has older ones behind it */
     int64_t undone_from; /* the first record that the source has committed, and a restore does not */
     bool transactional;
     /* ---- private ---- */
@@ -53,8 +54,8 @@ struct backup_topic {
     struct backup_part *parts;
     int32_t parts_n;
     bool compacted, mirrored; /* in either point around the moment */
-    bool wanted; /* set by the caller */
-    void *arg;   /* the caller's */
+    bool wanted;              /* set by the caller */
+    void *arg;                /* the caller's */
 };
 
 struct backup_plan {
@@ -68,12 +69,14 @@ struct backup_plan {
     struct backup_topic *topics;  /* sorted by name */
     int32_t topics_n;
     bool tells_committed; /* set by the caller before backup_plan_make, to use backup_batch_is_committed */
+    bool lists_packs;     /* likewise, to find each partition's `loss` */
+    bool damaged;         /* making or replaying the plan has failed because of the backup itself */
     /* ---- results of backup_plan_make ---- */
-    int64_t aborted;   /* commit markers that become abort markers */
-    int64_t estimated; /* producers whose transactions only a pause between their markers tells apart */
+    int64_t aborted;      /* commit markers that become abort markers */
+    int64_t estimated;    /* producers whose transactions only a pause between their markers tells apart */
     struct i64s doubtful; /* the ids of all producers whose transactions only clocks tell apart */
     bool transactional;
-    bool held_back;    /* the transactions are those of the point, because a wanted partition ends there */
+    bool held_back; /* the transactions are those of the point, because a wanted partition ends there */
     /* ---- private ---- */
     struct arena arena;
     struct map streams;

@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#define PARTITIONS_NAMED_MAX 20 /* for each point */
+
 struct oldest {
     struct arena arena;
     struct map streams, next_streams;
@@ -124,10 +126,9 @@ struct verifying {
     int64_t findings;
 };
 
-/* Damage is a finding. Any other error, such as an unreachable store, says nothing about the backup. */
 static int finding_note(struct verifying *v, int rc)
 {
-    if (rc != ERR_FORMAT && rc != ERR_NOENT && rc != ERR_EOF && rc != ERR_MESSAGE_TOO_LARGE) return rc;
+    if (!backup_error_is_damage(rc)) return rc;
     v->report(v->arg, strbuf_cstr(&v->finding));
     v->findings++;
     strbuf_reset(&v->finding);
@@ -149,19 +150,35 @@ static struct covered *covered_of(struct verifying *v, int64_t stream)
     return x;
 }
 
+static void chunk_cover(struct verifying *v, const struct kp_backup_index_chunk *c)
+{
+    struct covered *x = covered_of(v, c->stream);
+    if (c->from_offset > x->to) x->from = c->from_offset;
+    x->to = max_i64(x->to, c->to_offset);
+}
+
+/* Finds the sound chunks of a damaged pack, whose partitions must not be named. */
+static int chunks_verify(struct verifying *v, const struct backup_pack *pack)
+{
+    for (int32_t i = 0; i < pack->chunks_n; i++) {
+        int rc = backup_chunks_read(v->store, pack, i, i, &v->bytes, &v->finding);
+        if (rc && !backup_error_is_damage(rc)) return rc;
+        strbuf_reset(&v->finding);
+        if (rc == 0) chunk_cover(v, &pack->chunks[i]);
+        else if (rc != ERR_FORMAT) break; /* the rest is missing too */
+    }
+    return 0;
+}
+
 static int pack_verify(void *arg, const struct backup_pack *pack, struct strbuf *why)
 {
     struct verifying *v = arg;
     if (!pack_is_live(&v->oldest, pack->step, pack->chunks, pack->chunks_n)) return 0;
     int rc = backup_chunks_read(v->store, pack, 0, pack->chunks_n - 1, &v->bytes, why);
-    if (rc) return finding_note(v, rc);
+    if (rc) return finding_note(v, rc) ? rc : chunks_verify(v, pack);
     v->read->packs++;
     v->read->bytes += (int64_t)v->bytes.n;
-    for (const struct kp_backup_index_chunk *c = pack->chunks; c < pack->chunks + pack->chunks_n; c++) {
-        struct covered *x = covered_of(v, c->stream);
-        if (c->from_offset > x->to) x->from = c->from_offset;
-        x->to = max_i64(x->to, c->to_offset);
-    }
+    for (int32_t i = 0; i < pack->chunks_n; i++) chunk_cover(v, &pack->chunks[i]);
     return 0;
 }
 
@@ -169,18 +186,23 @@ static int point_verify(struct verifying *v, struct backup_entry e)
 {
     struct arena a = {0};
     struct kp_backup_point point;
+    int64_t lacking = 0;
     int rc = backup_point_read(v->store, backup_key_of_point(e), &a, &point, &v->finding);
     for (int32_t i = 0; rc == 0 && i < point.topics_n; i++)
-        for (int32_t k = 0; rc == 0 && k < point.topics[i].partitions_n; k++) {
+        for (int32_t k = 0; k < point.topics[i].partitions_n; k++) {
             const struct kp_backup_point_partition *p = &point.topics[i].partitions[k];
             const struct covered *x = covered_of(v, p->stream);
             if (p->start_offset == p->copied_offset ||
                 (x->from <= p->start_offset && x->to >= p->copied_offset))
                 continue;
-            strbuf_printf(&v->finding, "point %lld lacks records of %.*s-%d", (long long)e.step,
-                          (int)point.topics[i].name.n, (const char *)point.topics[i].name.p, k);
-            rc = ERR_FORMAT;
+            if (++lacking > PARTITIONS_NAMED_MAX) continue;
+            if (lacking == 1) strbuf_printf(&v->finding, "point %lld lacks records of", (long long)e.step);
+            strbuf_printf(&v->finding, "%s %.*s-%d", lacking > 1 ? "," : "", (int)point.topics[i].name.n,
+                          (const char *)point.topics[i].name.p, k);
         }
+    if (lacking > PARTITIONS_NAMED_MAX)
+        strbuf_printf(&v->finding, " and %lld more", (long long)lacking - PARTITIONS_NAMED_MAX);
+    if (lacking) rc = ERR_FORMAT;
     v->read->points++;
     arena_fini(&a);
     return finding_note(v, rc);
@@ -202,7 +224,11 @@ int backup_verify(struct store *s, void (*report)(void *arg, const char *finding
         if (rc == 0) rc = point_verify(&v, c.points[i]);
     }
     if (rc) strbuf_add_slice(why, strbuf_slice(&v.finding));
-    else if (v.findings) strbuf_printf(why, "%s is damaged", store_url(s));
+    else if (v.findings)
+        strbuf_printf(why,
+                      "%s is damaged. Put back sound copies of its objects, or start a new backup in another "
+                      "directory or prefix. Keep this one for the points and topics that are not named",
+                      store_url(s));
     MAP_FOREACH(it, struct covered, x, &v.covered) free(x);
     map_fini(&v.covered);
     strbuf_fini(&v.bytes);

@@ -220,6 +220,36 @@ static int cluster_open(struct restore_tool *t)
 }
 
 /* ---- the steps ---- */
+/* An import that is under way may already have the lost records, which only continuing it shows. */
+static int packs_check(struct restore *r)
+{
+    int64_t lacking = 0;
+    for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++) {
+        const char *loss = NULL;
+        int32_t n = 0;
+        for (int32_t i = 0; !t->finished && i < t->from->parts_n; i++) {
+            if (!loss) loss = t->from->parts[i].loss;
+            n += t->from->parts[i].loss != NULL;
+        }
+        if (!loss) continue;
+        const char *text =
+            arena_printf(&r->arena, "the backup lacks records in %s of %.*s: %s",
+                         text_of_count(n, "partition").text, SLICE_ARGS(t->from->stored->name), loss);
+        if (t->existing_partitions && !r->produces)
+            restore_warn(r, "%s. This restore fails unless an earlier one has written them", text);
+        else {
+            say_as("restore", "%s", text);
+            lacking++;
+        }
+    }
+    if (!lacking) return 0;
+    strbuf_reset(&r->admin->why);
+    strbuf_printf(&r->admin->why, "%s is damaged, so %s cannot be restored", store_url(r->plan.store),
+                  text_of_count(lacking, "topic").text);
+    r->plan.damaged = true;
+    return ERR_FORMAT;
+}
+
 /* Everything that could make the restore fail halfway is asked first. */
 static int plan_check(struct restore_tool *t)
 {
@@ -232,6 +262,7 @@ static int plan_check(struct restore_tool *t)
     if (!r->produces && (rc == ERR_CLUSTER_AUTHORIZATION_FAILED || rc == ERR_UNSUPPORTED_VERSION))
         say_as("restore", "keeping offsets needs ALTER on the cluster, and today's moldau on every broker; "
                           "--produce works without");
+    if (rc == 0) rc = packs_check(r);
     if (rc == 0) rc = restore_settings_plan(r);
     if (rc == 0 && !r->tiers) rc = restore_state_plan(r);
     return rc == 0 && r->produces ? restore_produce_check_records(r) : rc;
@@ -249,6 +280,7 @@ static int plan_make(struct restore_tool *t, struct store *store, struct backup_
     if (rc == 0 && r->connected) rc = cluster_open(t);
     if (rc) return rc;
     r->plan.tells_committed = r->produces = t->method == &restore_by_producing;
+    r->plan.lists_packs = !cli_given(t->o, "group");
     if (r->tiers && r->produces) {
         strbuf_add_cstr(&t->admin.why, "--from-tiers needs a moldau cluster, because it keeps the offsets");
         return ERR_UNSUPPORTED_VERSION;
@@ -269,7 +301,7 @@ static int execute(struct restore_tool *t)
     if (rc == 0) rc = t->method->run(r);
     if (rc == 0) rc = state_write_quotas(&t->admin, &r->changes);
     if (rc == 0) rc = restore_confirm(r);
-    if (rc && !r->tiers && !r->plan.by_time)
+    if (rc && !r->tiers && !r->plan.by_time && !r->plan.damaged)
         strbuf_printf(&t->admin.why, " (to go on, run this again with --point %lld)",
                       (long long)r->plan.step);
     return rc;
@@ -280,6 +312,14 @@ static int check_and_run(struct restore_tool *t)
     int rc = plan_check(t);
     if (rc == 0) restore_plan_print(&t->restore);
     return rc == 0 && cli_given(t->o, "execute") ? execute(t) : rc;
+}
+
+static void damage_advise(struct restore *r)
+{
+    strbuf_add_cstr(&r->admin->why, ". `moldau backup --verify` names what is affected. Put back sound "
+                                    "copies, or leave those topics out with --exclude, and run this again");
+    if (!r->plan.by_time) strbuf_printf(&r->admin->why, " with --point %lld", (long long)r->plan.step);
+    strbuf_add_cstr(&r->admin->why, "; or delete any unfinished topics, and restore another point");
 }
 
 static void result_print(const struct restore *r)
@@ -339,6 +379,7 @@ int restore_main(int argc, char **argv)
     if (rc == 0)
         rc = group ? restore_positions(&t.restore, slice_cstr(group), cli_given(o, "execute"))
                    : check_and_run(&t);
+    if (rc && t.restore.plan.damaged) damage_advise(&t.restore);
     int stopped = restore_broker_stop(&t.broker, rc ? NULL : &t.admin.why);
     if (rc == 0) rc = stopped;
     if (rc) say_as("restore", "%s", strbuf_cstr(&t.admin.why));

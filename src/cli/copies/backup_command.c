@@ -246,13 +246,26 @@ static void publish(struct backup_tool *t)
     strbuf_reset(&t->admin.why);
 }
 
+/* Returns why a run that has added a point has not succeeded, as the rest of a sentence about it, or NULL. */
+static const char *point_problem(const struct copy *c)
+{
+    if (c->incomplete)
+        return "is incomplete, so nothing has expired. To go on without a topic, use --exclude";
+    if (c->unchecked) return "may not be restorable, so nothing has expired";
+    if (c->recopied)
+        return "is complete, but earlier points have lost records, so nothing has expired. Stop whatever "
+               "removes or changes the backup's objects, such as a lifecycle rule, and use --keep instead. "
+               "--verify names the damaged points";
+    return NULL;
+}
+
 static int run_once(struct backup_tool *t)
 {
     struct backup_metrics *m = &t->metrics;
     const struct copy *c = &t->copy;
     int rc = copy_run(&t->copy);
     if (rc == 0) {
-        if (!c->incomplete) publish(t);
+        if (!point_problem(c)) publish(t);
         contents_print(&c->point, c->step);
         printf(" Copied %s.\n", text_of_bytes(c->bytes).text);
         if (!m->runs) omissions_print(&c->point);
@@ -262,11 +275,8 @@ static int run_once(struct backup_tool *t)
         m->partitions = c->partitions;
     }
     /* Alerts on the age must fire, and the last complete point must not expire. */
-    if (rc == 0 && c->incomplete) {
-        strbuf_printf(
-            &t->admin.why,
-            "point %lld is incomplete, so nothing has expired. To go on without a topic, use --exclude",
-            (long long)c->step);
+    if (rc == 0 && point_problem(c)) {
+        strbuf_printf(&t->admin.why, "point %lld %s", (long long)c->step, point_problem(c));
         rc = ERR_IO;
     } else if (rc == 0) {
         m->point_ms = c->point.time_ms;
@@ -290,8 +300,8 @@ static int follow(struct backup_tool *t, int64_t interval_ms)
             return rc;
         if (rc) say_as("backup", "%s; trying again", strbuf_cstr(&t->admin.why));
         os_trim_heap();
-        os_sleep_ms(rc && !t->copy.incomplete ? min_i64(max_i64(interval_ms, 1000), RETRY_MS_MAX)
-                                              : max_i64(began_ms + interval_ms - os_now_mono_ms(), 0));
+        os_sleep_ms(rc && !point_problem(&t->copy) ? min_i64(max_i64(interval_ms, 1000), RETRY_MS_MAX)
+                                                   : max_i64(began_ms + interval_ms - os_now_mono_ms(), 0));
     }
 }
 

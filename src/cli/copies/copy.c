@@ -11,6 +11,7 @@
 #include "copies/copy_int.h"
 #include "os/blocking.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -19,6 +20,8 @@
 #define DELETE_RETENTION_MS 86400000 /* Kafka's default */
 #define LONG_RUN_MS 2000
 #define CUTS_MAX 6
+#define AUDIT_EVERY_MS_MAX 600000
+#define AUDIT_INDEXES_MAX 200 /* in one run */
 
 static struct kp_backup_point_partition *stored_of(const struct pull_part *part)
 {
@@ -173,6 +176,17 @@ static void truncation_say(const struct pull_part *part)
            SLICE_ARGS(part->topic), part->index);
 }
 
+/* A point starts where the source's log does, so the source still has every lost record that it needs. */
+static bool stream_loss_report(struct run *r, const struct pull_part *part)
+{
+    const struct kp_backup_point_partition *p = stored_of(part);
+    const char *loss = backup_audit_loss(&r->copy->audit, p->stream, max_i64(p->start_offset, part->listed));
+    if (!loss || part->gone) return false;
+    say_as("backup", "%.*s-%d is copied anew, because %s.", SLICE_ARGS(part->topic), part->index, loss);
+    r->copy->recopied = true;
+    return true;
+}
+
 /* Each partition's limit is its end, and `listed` its start. */
 static int streams_prepare(struct run *r)
 {
@@ -189,7 +203,8 @@ static int streams_prepare(struct run *r)
         bool truncated = p->stream && !part->gone && (part->diverged || part->limit < p->copied_offset);
         r->transactional |= p->end_offset < p->copied_offset;
         if (truncated) truncation_say(part);
-        if (!p->stream || truncated || stream_is_stale(r, part->arg))
+        bool damaged = stream_loss_report(r, part);
+        if (!p->stream || truncated || damaged || stream_is_stale(r, part->arg))
             stream_replace(r, part->arg, max_i64(part->listed, 0));
         backup_stream_trim(p, part->listed);
         bool overlaps = p->copied_offset > p->start_offset && p->copied_offset < part->limit;
@@ -489,13 +504,32 @@ static int cut_and_copy(struct copy *c, int cut, bool *finished)
     return rc;
 }
 
+/* The first audit is done at once. Later ones are spread over runs, which would otherwise take longer as the
+ * backup ages. If one fails, the run goes on, since the source may not keep its new records for long. */
+static void audit_advance(struct copy *c)
+{
+    struct strbuf why = {0};
+    int64_t every_ms = c->keep_ms < 0 ? AUDIT_EVERY_MS_MAX : min_i64(c->keep_ms / 10, AUDIT_EVERY_MS_MAX);
+    if (c->audited_ms && os_now_mono_ms() - c->audited_ms < every_ms) return;
+    int rc = c->audit.running ? 0 : backup_audit_begin(&c->audit, c->writer.store, &c->point, &why);
+    if (rc == 0) rc = backup_audit_continue(&c->audit, c->audited_ms ? AUDIT_INDEXES_MAX : INT_MAX, &why);
+    if (rc == 0 && !c->audit.running) c->audited_ms = os_now_mono_ms();
+    if (rc)
+        say_as("backup", "%s%s", strbuf_cstr(&why),
+               backup_error_is_damage(rc)
+                   ? ". Put back a sound copy, or remove it to have its partitions copied anew."
+                   : "");
+    c->unchecked = rc != 0;
+    strbuf_fini(&why);
+}
+
 int copy_run(struct copy *c)
 {
     bool finished = false;
     int rc = 0;
     strbuf_reset(&c->admin->why);
     c->bytes = 0;
-    c->incomplete = false;
+    c->incomplete = c->unchecked = c->recopied = false;
     if (c->open)
         for (int32_t i = 0; i < c->point.topics_n; i++)
             for (int32_t k = 0; k < c->point.topics[i].partitions_n; k++)
@@ -504,9 +538,13 @@ int copy_run(struct copy *c)
         arena_fini(&c->arena);
         rc = backup_writer_open(&c->writer, &c->arena, &c->point, &c->admin->why);
     }
+    if (rc == 0) audit_advance(c);
     for (int cut = 1; rc == 0 && !finished; cut++) rc = cut_and_copy(c, cut, &finished);
     c->open = rc == 0;
-    if (rc) backup_writer_close(&c->writer);
+    if (rc) {
+        c->unchecked = c->recopied = false;
+        backup_writer_close(&c->writer);
+    }
     return rc;
 }
 
@@ -536,6 +574,7 @@ int copy_publish(struct copy *c, const char *group)
 
 void copy_fini(struct copy *c)
 {
+    backup_audit_fini(&c->audit);
     backup_writer_close(&c->writer);
     arena_fini(&c->arena);
 }

@@ -3,6 +3,7 @@
 #define MOLDAU_COPIES_COPY_H
 
 #include "copies/shared.h"
+#include "backup/audit.h"
 #include "backup/writer.h"
 
 struct copy {
@@ -15,7 +16,11 @@ struct copy {
     struct kp_backup_point point;
     int64_t step, bytes, partitions, lost;
     bool incomplete; /* something could not be read, and was named */
+    bool unchecked;  /* the audit has failed, and that was named */
+    bool recopied;   /* the store had lost records of partitions, which were named and copied anew */
     /* ---- private ---- */
+    struct backup_audit audit;
+    int64_t audited_ms; /* when the last audit finished, on the monotonic clock; 0: never */
     bool open;
     bool pauses;        /* transactions were under way at the last cut */
     struct arena arena; /* holds the point */

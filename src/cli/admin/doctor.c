@@ -253,6 +253,7 @@ int doctor_main(int argc, char **argv)
     doctor_builds(&x, &f);
     doctor_groups(&a, &x, &f);
     doctor_mirrors(&a, &x, &f);
+    int32_t locked_n = doctor_restores(&a, &x, &f);
     doctor_tiers(&a, &x, &f);
     if (store) doctor_store(&a, &x, store, &f);
     store_close(store);
@@ -264,6 +265,9 @@ int doctor_main(int argc, char **argv)
                      report_number(partitions), "problems", report_lines(strbuf_cstr(&f.text)), "notes",
                      report_lines(strbuf_cstr(&f.notes)), "backups", backups_report(backups, backups_n));
     else if (findings_count(&f)) printf("%s", strbuf_cstr(&f.text));
+    else if (locked_n)
+        printf("No problem was found in cluster %.*s, but a restore has not finished.\n",
+               TEXT(x.cluster->cluster_id));
     else
         printf("All is well with cluster %.*s: brokers %d, topics %d, partitions %lld.\n",
                TEXT(x.cluster->cluster_id), x.brokers_n, x.meta->topics_n, (long long)partitions);

@@ -83,6 +83,8 @@ void doctor_builds(const struct exam *x, struct findings *out);
 struct admin;
 void doctor_groups(struct admin *a, const struct exam *x, struct findings *out);
 void doctor_mirrors(struct admin *a, const struct exam *x, struct findings *out);
+/* Returns the number of topics that unfinished restores have locked. */
+int32_t doctor_restores(struct admin *a, const struct exam *x, struct findings *out);
 void doctor_tiers(struct admin *a, const struct exam *x, struct findings *out);
 /* Compares the objects in the store of tiered storage with the metadata topic. */
 struct store;

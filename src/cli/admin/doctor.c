@@ -1,5 +1,5 @@
 /* moldau doctor: asks a cluster how it is and says what is wrong, one sentence each, with what helps. Exit
- * code 0: all is well. Any Kafka cluster will do; what an older one does not tell is not judged. */
+ * code 0: no problem was found. Any Kafka cluster will do; what an older one does not tell is not judged. */
 #include "admin/doctor_int.h"
 #include "base/text.h"
 #include "output/report.h"
@@ -74,7 +74,7 @@ static struct slice *topic_keys(struct admin *a, int32_t *n)
     return keys;
 }
 
-static void ask_topic_settings(struct admin *a, struct exam *x)
+static void ask_topic_settings(struct admin *a, struct exam *x, struct findings *f)
 {
     const struct kp_metadata_response *m = x->meta;
     struct kp_describe_configs_request q = {.resources_n = m->topics_n};
@@ -86,12 +86,15 @@ static void ask_topic_settings(struct admin *a, struct exam *x)
     for (int32_t i = 0; i < m->topics_n; i++)
         q.resources[i] =
             (struct kp_describe_configs_request_resource){RESOURCE_TOPIC, m->topics[i].name, keys, keys_n};
-    if (!m->topics_n || admin_call(a, KP_API_DESCRIBE_CONFIGS, -1, &q, &r)) return;
+    if (!m->topics_n || findings_described_configs(f, EXAM_TOPIC_SETTINGS,
+                                                   admin_call(a, KP_API_DESCRIBE_CONFIGS, -1, &q, &r)))
+        return;
     x->topic_settings = r.results, x->topic_settings_n = r.results_n;
     for (int32_t i = 0; i < r.results_n; i++)
         for (int32_t k = 0; k < m->topics_n; k++) {
             int32_t t = (i + k) % m->topics_n; /* results usually come in the order of the request */
             if (!slice_eq(m->topics[t].name, r.results[i].resource_name)) continue;
+            findings_described_configs(f, EXAM_TOPIC_SETTINGS, err_of_kafka(r.results[i].error_code));
             min_isr[t] = min_isr_in(&r.results[i]);
             break;
         }
@@ -104,24 +107,24 @@ static int16_t moves_code(const void *resp)
 
 /* What only the controller tells. Without a leader the answer does not come; a refusal is no answer either.
  */
-static void ask_controller(struct admin *a, struct exam *x)
+static void ask_controller(struct admin *a, struct exam *x, struct findings *f)
 {
     struct kp_list_partition_reassignments_request q;
     struct kp_list_partition_reassignments_response *moves = room(a, 1, sizeof *moves);
     struct kp_describe_quorum_response *quorum = room(a, 1, sizeof *quorum);
     x->asked_ms = os_now_wall_ms();
-    int rc = admin_quorum(a, quorum);
+    int rc = findings_described(f, EXAM_QUORUM, admin_quorum(a, quorum));
     x->answered_ms = os_now_wall_ms();
     x->has_quorum = rc == 0 || rc == ERR_REQUEST_TIMED_OUT || rc == -1000 - KERR_NOT_LEADER_OR_FOLLOWER;
     if (rc == 0) x->quorum = quorum;
     kp_list_partition_reassignments_request_init(&q);
     q.topics_n = -1;
     if (!rc && !admin_decide(a, KP_API_LIST_PARTITION_REASSIGNMENTS, &q, moves, moves_code) &&
-        !moves->error_code)
+        !findings_described(f, EXAM_REASSIGNMENTS, err_of_kafka(moves->error_code)))
         x->moves = moves;
 }
 
-static void ask_broker(struct admin *a, struct exam_broker *b)
+static void ask_broker(struct admin *a, struct exam_broker *b, struct findings *f)
 {
     struct kp_describe_log_dirs_request q;
     struct kp_describe_log_dirs_response *dirs = room(a, 1, sizeof *dirs);
@@ -129,39 +132,43 @@ static void ask_broker(struct admin *a, struct exam_broker *b)
     if (caller_api_versions(&a->c, b->id, &b->versions, &a->why)) {
         b->silent = arena_strndup(&a->c.arena, strbuf_cstr(&a->why), a->why.n);
         b->versions = NULL;
+        f->failed[EXAM_DISKS] = f->failed[EXAM_BROKER_SETTINGS] = true;
         return;
     }
     kp_describe_log_dirs_request_init(&q);
     q.topics_n = 0; /* only the directories themselves */
     q.with_warnings = q.with_tiers = true;
     strbuf_reset(&a->why);
-    if (!caller_call(&a->c, b->id, KP_API_DESCRIBE_LOG_DIRS, -1, &q, dirs, &a->why) && !dirs->error_code)
-        b->dirs = dirs;
+    int rc = caller_call(&a->c, b->id, KP_API_DESCRIBE_LOG_DIRS, -1, &q, dirs, &a->why);
+    /* Before version 3, an empty response stands for a missing right. */
+    if (rc == 0 && a->c.version < 3 && !dirs->results_n) rc = ERR_CLUSTER_AUTHORIZATION_FAILED;
+    if (findings_described(f, EXAM_DISKS, rc ? rc : err_of_kafka(dirs->error_code)) == 0) b->dirs = dirs;
     struct kp_describe_configs_request_resource self = {
         RESOURCE_BROKER, slice_cstr(arena_printf(&a->c.arena, "%d", b->id)), NULL, -1};
     const struct kp_describe_configs_request all = {.resources = &self, .resources_n = 1};
     struct kp_describe_configs_response settings;
-    if (!caller_call(&a->c, b->id, KP_API_DESCRIBE_CONFIGS, -1, &all, &settings, &a->why) &&
-        settings.results_n == 1)
-        b->settings = settings.results;
+    rc = caller_call(&a->c, b->id, KP_API_DESCRIBE_CONFIGS, -1, &all, &settings, &a->why);
+    if (rc == 0 && settings.results_n == 1) b->settings = settings.results;
+    findings_described_configs(f, EXAM_BROKER_SETTINGS,
+                               b->settings ? err_of_kafka(b->settings->error_code) : rc);
 }
 
-static void examine(struct admin *a, struct exam *x)
+static void examine(struct admin *a, struct exam *x, struct findings *f)
 {
     x->cluster = cluster_of(a);
     x->lists_fenced = a->c.version >= 2;
     int32_t timeout_ms = a->timeout_ms, patience_ms = timeout_ms < PATIENCE_MS ? timeout_ms : PATIENCE_MS;
     a->c.timeout_ms = a->timeout_ms = patience_ms;
-    ask_controller(a, x); /* first, or a move that ends meanwhile would look like a lagging replica */
+    ask_controller(a, x, f); /* first, or a move that ends meanwhile would look like a lagging replica */
     a->c.timeout_ms = a->timeout_ms = timeout_ms;
     x->meta = topics_of(a);
-    ask_topic_settings(a, x);
+    ask_topic_settings(a, x, f);
     a->c.timeout_ms = a->timeout_ms = patience_ms;
     struct exam_broker *b = room(a, (size_t)x->cluster->brokers_n, sizeof *b);
     for (int32_t i = 0; i < x->cluster->brokers_n; i++) {
         if (x->cluster->brokers[i].is_fenced) continue;
         b[x->brokers_n].id = x->cluster->brokers[i].broker_id;
-        ask_broker(a, &b[x->brokers_n++]);
+        ask_broker(a, &b[x->brokers_n++], f);
     }
     x->brokers = b;
 }
@@ -193,7 +200,7 @@ static json_t *backups_report(const struct exam_backup *v, int32_t n)
 {
     json_t *rows = n < 0 ? json_null() : json_array();
     for (int32_t i = 0; i < n; i++)
-        report_add(rows, "{s:o, s:o, s:o, s:o, s:s}", "group", report_text(v[i].group), "location",
+        report_add(rows, "{s:o, s:o, s:o, s:o, s:s?}", "group", report_text(v[i].group), "location",
                    report_text(slice_cstr(v[i].location)), "time_ms", report_number(v[i].time_ms), "age_ms",
                    report_number(v[i].age_ms), "state", v[i].state);
     return rows;
@@ -208,6 +215,23 @@ static void backups_print(const struct exam_backup *v, int32_t n)
                age.s);
         strbuf_fini(&age);
     }
+}
+
+static json_t *refusals_report(const struct findings *f)
+{
+    json_t *rows = json_array();
+    for (enum exam_check check = 0; check < EXAM_CHECKS_N; check++)
+        for (enum exam_right right = 0; right < EXAM_RIGHTS_N; right++)
+            if (f->lacks[check][right])
+                report_add(rows, "{s:s, s:s}", "check", doctor_check_name(check), "needs",
+                           doctor_right_name(right));
+    return rows;
+}
+
+/* A login that sees no topics does not know that there are none. */
+static json_t *visible_count_report(const struct findings *f, int64_t n)
+{
+    return !n && findings_incomplete(f, EXAM_PARTITIONS) ? json_null() : report_number(n);
 }
 
 /* Returns NULL without --tiers. */
@@ -246,7 +270,7 @@ int doctor_main(int argc, char **argv)
     struct store *store = store_of(o);
     if (admin_open(&a, o, bootstrap, NULL)) die(&a);
     x.bootstrap = address_to_type(&a, o);
-    examine(&a, &x);
+    examine(&a, &x, &f);
     strbuf_init(&f.text);
     doctor_judge(&x, &f);
     doctor_settings(&x, &f);
@@ -256,15 +280,24 @@ int doctor_main(int argc, char **argv)
     int32_t locked_n = doctor_restores(&a, &x, &f);
     doctor_tiers(&a, &x, &f);
     if (store) doctor_store(&a, &x, store, &f);
+    else f.failed[EXAM_TIER_OBJECTS] = true;
     store_close(store);
     for (int32_t i = 0; i < x.meta->topics_n; i++) partitions += x.meta->topics[i].partitions_n;
     int32_t backups_n = doctor_backups(&a, &x, &f, &backups);
+    doctor_rights(&a, &x, &f);
+    if (!backups_n && findings_incomplete(&f, EXAM_BACKUPS)) backups_n = -1;
     if (json)
-        report_print("{s:o, s:i, s:i, s:o, s:o, s:o, s:o}", "cluster_id", report_text(x.cluster->cluster_id),
-                     "broker_count", x.brokers_n, "topic_count", x.meta->topics_n, "partition_count",
-                     report_number(partitions), "problems", report_lines(strbuf_cstr(&f.text)), "notes",
-                     report_lines(strbuf_cstr(&f.notes)), "backups", backups_report(backups, backups_n));
+        report_print("{s:o, s:i, s:o, s:o, s:o, s:o, s:o, s:o}", "cluster_id",
+                     report_text(x.cluster->cluster_id), "broker_count", x.brokers_n, "topic_count",
+                     visible_count_report(&f, x.meta->topics_n), "partition_count",
+                     visible_count_report(&f, partitions), "problems", report_lines(strbuf_cstr(&f.text)),
+                     "notes", report_lines(strbuf_cstr(&f.notes)), "backups",
+                     backups_report(backups, backups_n), "unexamined", refusals_report(&f));
     else if (findings_count(&f)) printf("%s", strbuf_cstr(&f.text));
+    else if (findings_refused_count(&f))
+        printf(
+            "No problem was found in cluster %.*s, but this login lacks the rights for %d of the checks.\n",
+            TEXT(x.cluster->cluster_id), findings_refused_count(&f));
     else if (locked_n)
         printf("No problem was found in cluster %.*s, but a restore has not finished.\n",
                TEXT(x.cluster->cluster_id));

@@ -49,12 +49,13 @@ static const char *location_shown(struct admin *a, struct slice location)
 }
 
 /* Leaves in `copied` the partitions of the newest point. Earlier ones may have had other topics. */
-static bool point_find(struct admin *a, struct exam_backup *b, struct group_offsets *copied)
+static bool point_find(struct admin *a, struct exam_backup *b, struct group_offsets *copied,
+                       struct findings *f)
 {
     struct slice location = {0}, other;
     int32_t node, kept = 0;
-    if (caller_group_coordinator(&a->c, b->group, &node, &a->why) ||
-        group_committed(a, b->group, node, copied))
+    if (findings_described(f, EXAM_BACKUPS, caller_group_coordinator(&a->c, b->group, &node, &a->why)) ||
+        findings_described(f, EXAM_BACKUPS, group_committed(a, b->group, node, copied)))
         return false;
     b->time_ms = -1;
     for (int32_t i = 0; i < copied->n; i++) {
@@ -104,13 +105,14 @@ static bool is_purged(struct slice topic)
 }
 
 /* Returns their number. */
-static int32_t exposures_find(struct admin *a, struct group_offsets *copied, struct exposure *out)
+static int32_t exposures_find(struct admin *a, struct group_offsets *copied, struct exposure *out,
+                              struct findings *f)
 {
     int64_t *starts = arena_zalloc(&a->c.arena, (size_t)copied->n, sizeof *starts);
     int32_t n = 0;
-    if (offsets_of_partitions(a, copied, TIME_EARLIEST)) return 0;
+    if (findings_described(f, EXAM_BACKUPS, offsets_of_partitions(a, copied, TIME_EARLIEST))) return 0;
     for (int32_t i = 0; i < copied->n; i++) starts[i] = copied->v[i].error ? -1 : copied->v[i].answer;
-    if (offsets_of_partitions(a, copied, TIME_LATEST)) return 0;
+    if (findings_described(f, EXAM_BACKUPS, offsets_of_partitions(a, copied, TIME_LATEST))) return 0;
     for (int32_t i = 0; i < copied->n; i++) {
         const struct group_offset *p = &copied->v[i];
         if (starts[i] < 0 || p->error || p->answer <= p->committed || is_purged(p->tp.topic)) continue;
@@ -131,12 +133,13 @@ static void topic_note(struct backup_topics *t, struct slice name)
     if (!t->n++) t->first = name;
 }
 
-static void retention_examine(struct admin *a, struct exam_backup *b, struct group_offsets *copied)
+static void retention_examine(struct admin *a, struct exam_backup *b, struct group_offsets *copied,
+                              struct findings *f)
 {
     struct slice keys[] = {slice_cstr("cleanup.policy"), slice_cstr("retention.ms"),
                            slice_cstr("retention.bytes")};
     struct exposure *v = arena_zalloc(&a->c.arena, (size_t)copied->n, sizeof *v);
-    int32_t n = exposures_find(a, copied, v);
+    int32_t n = exposures_find(a, copied, v, f);
     struct kp_describe_configs_request q = {
         .resources = arena_zalloc(&a->c.arena, (size_t)n, sizeof *q.resources), .resources_n = n};
     struct kp_describe_configs_response r;
@@ -146,12 +149,15 @@ static void retention_examine(struct admin *a, struct exam_backup *b, struct gro
         q.resources[i] =
             (struct kp_describe_configs_request_resource){RESOURCE_TOPIC, v[i].topic, keys, NELEMS(keys)};
     }
-    if (!n || admin_call(a, KP_API_DESCRIBE_CONFIGS, -1, &q, &r)) return;
+    if (!n || findings_described_configs(f, EXAM_BACKUPS, admin_call(a, KP_API_DESCRIBE_CONFIGS, -1, &q, &r)))
+        return;
     for (int32_t i = 0; i < r.results_n; i++) {
         const struct exposure key = {.topic = r.results[i].resource_name},
                               *e = bsearch(&key, v, (size_t)n, sizeof key, exposure_order);
         struct retention limits = retention_of(&r.results[i]);
         if (!e || e->lost) continue;
+        if (findings_described_configs(f, EXAM_BACKUPS, err_of_kafka(r.results[i].error_code)))
+            b->retention_unknown = true;
         if ((limits.ms >= 0 && b->age_ms >= limits.ms / 4 * 3) || (limits.bytes >= 0 && e->near_start))
             topic_note(&b->endangered, e->topic);
     }
@@ -182,6 +188,7 @@ static void backup_judge(const struct exam *x, struct exam_backup *b, struct fin
     b->state = b->overtaken.n           ? "overtaken"
                : b->endangered.n        ? "endangered"
                : b->age_ms > OVERDUE_MS ? "overdue"
+               : b->retention_unknown   ? NULL
                                         : "ok";
     if (b->overtaken.n || b->endangered.n) {
         strbuf_add_cstr(to, b->overtaken.n ? "Records of " : "Retention will soon delete records of ");
@@ -211,16 +218,16 @@ int32_t doctor_backups(struct admin *a, const struct exam *x, struct findings *o
 {
     struct group_listed *groups;
     int32_t groups_n, n = 0;
-    for (int32_t i = 0; i < x->brokers_n; i++)
-        if (x->brokers[i].silent) return -1; /* listing the groups would only time out */
-    if (!x->brokers_n || group_list(a, NULL, 0, NULL, 0, &groups, &groups_n)) return -1;
+    if (findings_described(out, EXAM_BACKUPS, doctor_groups_reachable(x)) ||
+        findings_described(out, EXAM_BACKUPS, group_list(a, NULL, 0, NULL, 0, &groups, &groups_n)))
+        return -1;
     struct exam_backup *v = arena_zalloc(&a->c.arena, (size_t)groups_n, sizeof *v);
     for (int32_t i = 0; i < groups_n; i++) {
         struct group_offsets copied;
         v[n].group = groups[i].id;
-        if (!is_backup_group(groups[i].id) || !point_find(a, &v[n], &copied)) continue;
+        if (!is_backup_group(groups[i].id) || !point_find(a, &v[n], &copied, out)) continue;
         v[n].age_ms = max_i64(os_now_wall_ms() - v[n].time_ms, 0);
-        retention_examine(a, &v[n++], &copied);
+        retention_examine(a, &v[n++], &copied, out);
     }
     qsort(v, (size_t)n, sizeof *v, backup_order);
     for (int32_t i = 0; i < n; i++) backup_judge(x, &v[i], out);

@@ -1,4 +1,4 @@
-/* Problems of share groups and streams groups. A question that the cluster refuses leads to no finding. */
+/* Problems of share groups and streams groups. */
 #include "admin/doctor_int.h"
 #include "admin/streams_state.h"
 #include "base/text.h"
@@ -47,9 +47,9 @@ static const char *visit_setting(const struct visit *v, int8_t type, struct slic
     struct kp_describe_configs_request_resource resource = {type, owner, &key, 1};
     const struct kp_describe_configs_request q = {.resources = &resource, .resources_n = 1};
     struct kp_describe_configs_response r;
-    if (group_call(v->a, v->x->brokers[0].id, KP_API_DESCRIBE_CONFIGS, -1, &q, &r) || r.results_n != 1 ||
-        r.results[0].configs_n != 1)
-        return "";
+    int rc = group_call(v->a, v->x->brokers[0].id, KP_API_DESCRIBE_CONFIGS, -1, &q, &r);
+    if (rc == 0) rc = r.results_n == 1 ? err_of_kafka(r.results[0].error_code) : ERR_FORMAT;
+    if (findings_described_configs(v->out, EXAM_GROUPS, rc) || r.results[0].configs_n != 1) return "";
     struct slice value = r.results[0].configs[0].value;
     return value.n ? arena_strndup(&v->a->c.arena, (const char *)value.p, value.n) : "";
 }
@@ -59,8 +59,9 @@ static bool topic_missing(const struct visit *v, struct slice name)
 {
     struct kp_metadata_response m;
     if (topic_name_check(name, &v->a->why)) return false; /* it would go into a command to paste */
-    return caller_metadata(&v->a->c, &name, 1, &m, &v->a->why) == 0 && m.topics_n == 1 &&
-           m.topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    int rc = caller_metadata(&v->a->c, &name, 1, &m, &v->a->why);
+    if (rc == 0) rc = m.topics_n == 1 ? err_of_kafka(m.topics[0].error_code) : ERR_FORMAT;
+    return findings_described(v->out, EXAM_GROUPS, rc) == ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 /* ---- share groups ---- */
@@ -88,9 +89,11 @@ static void judge_share_members(struct visit *v)
     const struct kp_share_group_describe_request q = {.group_ids = &v->group, .group_ids_n = 1};
     struct kp_share_group_describe_response r;
     int32_t node;
-    if (caller_group_coordinator(&v->a->c, v->group, &node, &v->a->why) ||
-        group_call(v->a, node, KP_API_SHARE_GROUP_DESCRIBE, -1, &q, &r) || r.groups_n != 1)
-        return;
+    int rc = caller_group_coordinator(&v->a->c, v->group, &node, &v->a->why);
+    if (rc == 0) rc = group_call(v->a, node, KP_API_SHARE_GROUP_DESCRIBE, -1, &q, &r);
+    if (rc == 0) rc = r.groups_n == 1 ? err_of_kafka(r.groups[0].error_code) : ERR_FORMAT;
+    findings_described(v->out, EXAM_GROUPS, rc);
+    if (rc) return;
     for (int32_t i = 0; i < r.groups[0].members_n; i++) {
         const struct kp_share_group_describe_response_member *m = &r.groups[0].members[i];
         if (m->assignment.topic_partitions_n || !m->subscribed_topic_names_n) continue;
@@ -149,7 +152,7 @@ static void judge_dead_letters(const struct visit *v)
 static void judge_not_ready(const struct visit *v)
 {
     struct streams_state s;
-    if (streams_state_get(v->a, v->group, false, &s)) return;
+    if (findings_described(v->out, EXAM_GROUPS, streams_state_get(v->a, v->group, false, &s))) return;
     for (int32_t i = 0; i < s.described.topology->subtopologies_n; i++)
         for (int32_t k = 0; k < s.described.topology->subtopologies[i].source_topics_n; k++) {
             struct slice name = s.described.topology->subtopologies[i].source_topics[k];
@@ -170,17 +173,23 @@ static int32_t visit_list(struct visit *v, const char *type, const char *title, 
     const struct slice wanted = slice_cstr(type);
     int32_t n;
     v->type = title;
+    int rc = findings_described(v->out, EXAM_GROUPS, group_list(v->a, NULL, 0, &wanted, 1, out, &n));
     /* An old broker lists its groups without types. */
-    return group_list(v->a, NULL, 0, &wanted, 1, out, &n) == 0 && n && (*out)->type.n ? n : 0;
+    return rc == 0 && n && (*out)->type.n ? n : 0;
+}
+
+int doctor_groups_reachable(const struct exam *x)
+{
+    for (int32_t i = 0; i < x->brokers_n; i++)
+        if (x->brokers[i].silent) return ERR_BROKER_NOT_AVAILABLE;
+    return x->brokers_n ? 0 : ERR_BROKER_NOT_AVAILABLE;
 }
 
 void doctor_groups(struct admin *a, const struct exam *x, struct findings *out)
 {
     struct group_listed *groups = NULL;
     char broker[16];
-    if (!x->brokers_n) return;
-    for (int32_t i = 0; i < x->brokers_n; i++)
-        if (x->brokers[i].silent) return; /* listing the groups would only time out */
+    if (findings_described(out, EXAM_GROUPS, doctor_groups_reachable(x))) return;
     snprintf(broker, sizeof broker, "%d", x->brokers[0].id);
     struct visit v = {.a = a, .x = x, .out = out, .broker = slice_cstr(broker)};
     for (int32_t i = 0, n = visit_list(&v, "share", "Share", &groups); i < n; i++) {

@@ -112,14 +112,19 @@ static bool is_unregistered(const struct exam *x, int32_t id)
     return x->lists_fenced;
 }
 
+bool doctor_has_api(const struct exam *x, int16_t key)
+{
+    for (int32_t i = 0; i < x->brokers_n; i++)
+        for (int32_t k = 0; x->brokers[i].versions && k < x->brokers[i].versions->api_keys_n; k++)
+            if (x->brokers[i].versions->api_keys[k].api_key == key) return true;
+    return false;
+}
+
 /* Since 3.8, which also brought DescribeTopicPartitions, Kafka requires no more in-sync replicas than a
  * partition has. So does moldau. */
 static bool caps_min_isr(const struct exam *x)
 {
-    for (int32_t i = 0; i < x->brokers_n; i++)
-        for (int32_t k = 0; x->brokers[i].versions && k < x->brokers[i].versions->api_keys_n; k++)
-            if (x->brokers[i].versions->api_keys[k].api_key == KP_API_DESCRIBE_TOPIC_PARTITIONS) return true;
-    return false;
+    return doctor_has_api(x, KP_API_DESCRIBE_TOPIC_PARTITIONS);
 }
 
 /* Its new replicas are on their way: they need not be in sync. */

@@ -23,7 +23,9 @@ static void judge_mirror(const struct exam *x, const struct mirror_survey *s, st
 void doctor_mirrors(struct admin *a, const struct exam *x, struct findings *out)
 {
     struct kp_describe_mirrors_response r;
-    if (mirrors_describe(a, NULL, false, &r)) return; /* Apache Kafka, or no permission */
+    int rc = findings_described(out, EXAM_MIRRORS, mirrors_describe(a, NULL, false, &r));
+    out->has_own_apis = rc == 0 || rc == ERR_CLUSTER_AUTHORIZATION_FAILED;
+    if (rc) return;
     for (int32_t i = 0; i < r.mirrors_n; i++) {
         struct mirror_survey s;
         if (mirror_survey(a, &r.mirrors[i], false, &s) == 0) judge_mirror(x, &s, out);
@@ -31,6 +33,7 @@ void doctor_mirrors(struct admin *a, const struct exam *x, struct findings *out)
             strbuf_printf(&out->text, "Mirror %.*s cannot be examined: %s\n", MIRROR_TEXT(r.mirrors[i].name),
                           strbuf_cstr(&a->why));
             out->counts[PROBLEM_UNEXAMINED]++;
+            out->failed[EXAM_MIRRORS] = true;
         }
         mirror_survey_fini(&s);
     }

@@ -71,6 +71,7 @@ int32_t doctor_restores(struct admin *a, const struct exam *x, struct findings *
     int rc = imports_describe(a, false, &before);
     if (rc == 0) rc = imports_describe(a, true, &r);
     if (rc == 0) rc = imports_describe(a, false, &after);
+    findings_described(out, EXAM_RESTORES, rc);
     if (rc) return 0;
     struct slice *locked = arena_zalloc(&a->c.arena, (size_t)r.origins_n + 1, sizeof *locked);
     for (int32_t i = 0; i < r.origins_n; i++) {

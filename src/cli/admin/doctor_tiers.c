@@ -204,7 +204,7 @@ static int partition_read(struct audit *t, struct reader *r, struct reader_parti
                   r->rc                  ? r->why
                   : r->error || p->error ? kafka_error_text(r->error ? r->error : p->error)
                                          : "its fetches return nothing");
-    return ERR_IO;
+    return p->error ? err_of_kafka(p->error) : ERR_IO;
 }
 
 static int ledger_read(struct audit *t)
@@ -327,6 +327,18 @@ static int audit_run(struct audit *t, struct findings *f)
     return ERR_FORMAT;
 }
 
+/* Returns the reason why the metadata topic is not listed. */
+static int ledger_absence(struct admin *a)
+{
+    const struct slice name = slice_cstr(TIERED_TOPIC);
+    struct kp_metadata_response m;
+    bool refused = caller_metadata(&a->c, &name, 1, &m, &a->why) == 0 && m.topics_n == 1 &&
+                   m.topics[0].error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
+    strbuf_reset(&a->why);
+    strbuf_add_cstr(&a->why, "the cluster has no topic " TIERED_TOPIC ", or does not show it");
+    return refused ? ERR_TOPIC_AUTHORIZATION_FAILED : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
 void doctor_store(struct admin *a, const struct exam *x, struct store *store, struct findings *out)
 {
     struct audit t = {.admin = a, .store = store};
@@ -337,9 +349,10 @@ void doctor_store(struct admin *a, const struct exam *x, struct store *store, st
     strbuf_reset(&a->why);
     /* The topic is also absent for a principal that may not describe it. All objects would then seem
      * orphaned. */
-    if (!t.partitions_n)
-        strbuf_add_cstr(&a->why, "the cluster has no topic " TIERED_TOPIC ", or does not show it");
-    if (!t.partitions_n || audit_run(&t, out)) {
+    int rc = t.partitions_n ? audit_run(&t, out) : ledger_absence(a);
+    if (rc) {
+        if (rc == ERR_TOPIC_AUTHORIZATION_FAILED) out->lacks[EXAM_TIER_OBJECTS][READ_TIERED_TOPIC] = true;
+        else out->failed[EXAM_TIER_OBJECTS] = true;
         strbuf_add_cstr(&out->text, "The store of tiered storage cannot be examined: ");
         text_add_plain(&out->text, strbuf_slice(&a->why));
         strbuf_add_cstr(&out->text, ".\n");

@@ -41,6 +41,14 @@ groups:
           summary: "Broker {{ $labels.instance }} has a log directory or replicas offline"
           description: Its log names the disk.
           runbook_url: docs/INCIDENTS.md#a-disk-has-failed
+      - alert: MoldauReplicaDamaged
+        expr: moldau_partition_fenced{reason=~"damaged|read_error"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.instance }} cannot read records of {{ $labels.topic }}-{{ $labels.partition }}"
+          description: Consumers stop at them. Its log names the file and the offset.
+          runbook_url: docs/INCIDENTS.md#a-disk-has-failed
       - alert: MoldauUncleanElection
         expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
         labels: {severity: critical}

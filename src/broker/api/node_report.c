@@ -1,5 +1,6 @@
 #include "api/node_report.h"
 #include "controller/incidents.h"
+#include "host/unopened.h"
 #include "membership/standing.h"
 #include "metrics/activity.h"
 #include "metrics/traffic.h"
@@ -27,7 +28,13 @@ struct shard_tiers {
     struct kp_describe_log_dirs_response_tiered_partition *v;
     size_t n;
 };
+struct shard_faults {
+    struct arena arena;
+    struct kp_describe_log_dirs_response_replica_fault *v;
+    size_t n;
+};
 struct node_report {
+    struct shard_faults *faults; /* of each shard; NULL: no warnings are wanted */
     struct shard_tiers *tiers;   /* of each shard; NULL: they are not wanted, or there is no store */
     struct shard_report *shards; /* NULL: no traffic is wanted */
     /* From shard 0: */
@@ -61,6 +68,37 @@ static void warnings_visit(struct spread_part *part, struct broker *zero)
     for (int i = 0; i < zero->image.brokers_n && x->restarts_n < RESTARTING_MAX; i++) {
         int32_t id = zero->image.brokers[i].id, n = incidents_restarts(zero->incidents, id);
         if (n) x->restarts[x->restarts_n++] = (struct kp_describe_log_dirs_response_restart){id, n};
+    }
+}
+
+static void fault_add(struct shard_faults *to, const char *topic, const char *reason,
+                      struct kp_describe_log_dirs_response_replica_fault x)
+{
+    x.name = arena_slice_dup(&to->arena, slice_cstr(topic));
+    x.reason = slice_cstr(reason);
+    if (!(to->n & (to->n - 1))) { /* the capacity is the next power of two */
+        void *more = arena_zalloc(&to->arena, to->n ? 2 * to->n : 1, sizeof x);
+        to->v = to->n ? memcpy(more, to->v, to->n * sizeof x) : more;
+    }
+    to->v[to->n++] = x;
+}
+
+static void faults_visit(struct spread_part *part, struct broker *there)
+{
+    struct shard_faults *to = part->out;
+    MAP_FOREACH(it, const struct part, p, &there->parts.map)
+    {
+        struct kp_describe_log_dirs_response_replica_fault x = {.partition_index = p->index};
+        if (part_fenced(p)) fault_add(to, p->topic, part_fenced(p), x);
+        x.missing_from = p->missing_from;
+        x.missing_to = p->missing_to;
+        if (x.missing_from < x.missing_to) fault_add(to, p->topic, "records_missing", x);
+    }
+    LIST_FOREACH(l, &there->unopened)
+    {
+        const struct unopened *u = LIST_ENTRY(l, struct unopened, link);
+        fault_add(to, u->topic, u->reason,
+                  (struct kp_describe_log_dirs_response_replica_fault){.partition_index = u->index});
     }
 }
 
@@ -135,6 +173,8 @@ struct node_report *node_report_begin(struct spread *s, const struct kp_describe
     if (in->with_warnings) {
         x->full_in_ms = arena_zalloc(a, (size_t)b->node->dirs_n, sizeof *x->full_in_ms);
         spread_to_shard(s, 0, warnings_visit, x);
+        x->faults = arena_zalloc(a, (size_t)b->shard->n, sizeof *x->faults);
+        for (int i = 0; i < b->shard->n; i++) spread_to_shard(s, i, faults_visit, &x->faults[i]);
     }
     if (with_tiers) x->tiers = arena_zalloc(a, (size_t)b->shard->n, sizeof *x->tiers);
     for (int i = 0; x->tiers && i < b->shard->n; i++) spread_to_shard(s, i, tiers_visit, &x->tiers[i]);
@@ -228,11 +268,27 @@ static void tiers_put(struct node_report *x, struct req *r, struct kp_describe_l
     }
 }
 
+static void faults_put(struct node_report *x, struct req *r, struct kp_describe_log_dirs_response *out)
+{
+    const struct shard_faults *end = x->faults + req_broker(r)->shard->n;
+    size_t n = 0;
+    for (const struct shard_faults *s = x->faults; s < end; s++) n += s->n;
+    out->replica_faults = arena_zalloc(&r->arena, n, sizeof *out->replica_faults);
+    for (struct shard_faults *s = x->faults; s < end; s++) {
+        for (size_t i = 0; i < s->n; i++) {
+            s->v[i].name = arena_slice_dup(&r->arena, s->v[i].name);
+            out->replica_faults[out->replica_faults_n++] = s->v[i];
+        }
+        arena_fini(&s->arena);
+    }
+}
+
 void node_report_end(struct node_report *x, struct req *r, struct kp_describe_log_dirs_response *out)
 {
     if (x && x->shards) traffic_put(x, r, out);
     if (x && x->tiers) tiers_put(x, r, out);
     if (!x || !x->full_in_ms) return;
+    faults_put(x, r, out);
     out->build = slice_cstr(version_text);
     out->unready = slice_cstr(x->unready);
     out->full_listeners = x->full, out->full_listeners_n = x->full_n;

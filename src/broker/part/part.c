@@ -150,10 +150,13 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
         return rc;
     }
     if (o->cut[0]) logline(LOG_WARN, path, "recovery %s", o->cut);
-    if (o->recovery_point > log_end_offset(p->log))
+    if (o->recovery_point > log_end_offset(p->log)) {
+        p->missing_from = log_end_offset(p->log);
+        p->missing_to = o->recovery_point;
         logline(LOG_ERROR, path,
                 "records are missing: the log ends at offset %lld, but was synced up to %lld",
-                (long long)log_end_offset(p->log), (long long)o->recovery_point);
+                (long long)p->missing_from, (long long)p->missing_to);
+    }
     p->high_watermark = log_flushed_offset(p->log);
     producers_committed(&p->producers, p->high_watermark);
     part_name_in_root(p);

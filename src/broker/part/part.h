@@ -116,6 +116,7 @@ struct part {
     /* ---- what stands in its way (fault.c) ---- */
     const char *fenced;                 /* what is for good, in snake_case; NULL: nothing. See part_fenced */
     int64_t awaited_ns, awaited_offset; /* appends have waited since then for a sync beyond it; 0: none has */
+    int64_t missing_from, missing_to;   /* synced offsets that the log lacked when it was opened */
     const char *full;                   /* what the last write lacked, likewise; the next one may find it */
     bool full_told;                     /* and the log says so */
     bool read_found;                    /* the read under way has found batches (part/read.h) */

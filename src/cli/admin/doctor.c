@@ -273,6 +273,7 @@ int doctor_main(int argc, char **argv)
     examine(&a, &x, &f);
     strbuf_init(&f.text);
     doctor_judge(&x, &f);
+    doctor_replicas(&x, &f);
     doctor_settings(&x, &f);
     doctor_builds(&x, &f);
     doctor_groups(&a, &x, &f);

@@ -49,6 +49,9 @@ struct exam {
     X(CONNECTIONS, "connections", "MoldauConnectionsRefused")                                                \
     X(DISK_OFFLINE, "disk_offline", "MoldauStorageFailed")                                                   \
     X(DISK_FULL, "disk_full", "MoldauDiskNearlyFull")                                                        \
+    X(REPLICA_FAILED, "replica_failed", "MoldauStorageFailed")                                               \
+    X(REPLICA_DAMAGED, "replica_damaged", "MoldauReplicaDamaged")                                            \
+    X(RECORDS_MISSING, "records_missing", "MoldauDoctorFindsProblem")                                        \
     X(TIER_BLOCKED, "tier_blocked", "MoldauTieredStorageFailing")                                            \
     X(MIRROR, "mirror", "MoldauMirrorFailing")                                                               \
     X(UNREACHABLE, "unreachable", "MoldauDoctorFindsProblem")                                                \
@@ -85,6 +88,7 @@ _Static_assert(PROBLEMS_N <= 32, "each problem needs a bit");
     X(REASSIGNMENTS, "reassignments", "reassignments and their throttles", 0)                                \
     X(DISKS, "disks", "disks",                                                                               \
       PROBLEM_BIT(DISK_OFFLINE) | PROBLEM_BIT(DISK_FULL) | PROBLEM_BIT(CONNECTIONS) |                        \
+          PROBLEM_BIT(REPLICA_FAILED) | PROBLEM_BIT(REPLICA_DAMAGED) | PROBLEM_BIT(RECORDS_MISSING) |        \
           PROBLEM_BIT(TIER_BLOCKED))                                                                         \
     X(BROKER_WARNINGS, "broker_warnings",                                                                    \
       "the brokers' warnings (readiness, connections, certificates, restarts, builds, tiered storage)", 0)   \
@@ -123,6 +127,8 @@ int findings_count(const struct findings *f);
 void doctor_judge(const struct exam *x, struct findings *out);
 /* Returns true if any broker offers the API. */
 bool doctor_has_api(const struct exam *x, int16_t key);
+/* Reports the replicas whose files their brokers cannot use. */
+void doctor_replicas(const struct exam *x, struct findings *out);
 void doctor_settings(const struct exam *x, struct findings *out);
 /* False also if the broker's settings are not known. */
 bool doctor_is_moldau(const struct exam_broker *b);

@@ -1,0 +1,87 @@
+/* Finds the replicas whose files cannot be used. Metadata does not show them: a damaged replica stays in
+ * sync, and the only one stays the leader. */
+#include "admin/doctor_int.h"
+#include "base/text.h"
+
+#define NAMES_MAX 3 /* of partitions in a sentence */
+#define SEE_INCIDENTS "see \"A disk has failed\" in INCIDENTS.md"
+
+typedef struct kp_describe_log_dirs_response_replica_fault replica_fault;
+
+enum fault_kind { FAULT_FAILED, FAULT_DAMAGED, FAULT_UNREADABLE, FAULT_LOST, FAULT_SHORT, FAULT_REFUSED };
+static const struct {
+    enum problem problem; /* PROBLEMS_N: it gets a note, because it may be over */
+    const char *before, *after;
+} kinds[] = {
+    [FAULT_FAILED] = {PROBLEM_REPLICA_FAILED, "cannot open, write or sync the files of",
+                      "repair the cause that its log names, and restart it"},
+    [FAULT_DAMAGED] = {PROBLEM_REPLICA_DAMAGED, "has damaged or missing records, which stop consumers, in",
+                       "copy them again from another replica or a backup; " SEE_INCIDENTS},
+    [FAULT_UNREADABLE] = {PROBLEM_REPLICA_DAMAGED, "could not complete its last read of",
+                          "check the disk that its log names"},
+    [FAULT_LOST] = {PROBLEM_RECORDS_MISSING, "started without synced records of the only replica of",
+                    "new records reuse their offsets, so restore them from a backup under another name, "
+                    "check the groups' offsets, and restart the broker to end this report"},
+    [FAULT_SHORT] = {PROBLEMS_N, "started without synced records of",
+                     "it copies them if another replica has them, but check what removed its files"},
+    [FAULT_REFUSED] = {PROBLEMS_N, "lacked disk space or file descriptors for its last write to",
+                       "writes resume by themselves once there is enough"},
+};
+
+/* Returns true also if the partition is not known. */
+static bool is_only_replica(const struct exam *x, const replica_fault *r)
+{
+    for (const struct kp_metadata_response_topic *t = x->meta->topics;
+         t < x->meta->topics + x->meta->topics_n; t++) {
+        if (!slice_eq(t->name, r->name)) continue;
+        for (int32_t i = 0; i < t->partitions_n; i++)
+            if (t->partitions[i].partition_index == r->partition_index)
+                return t->partitions[i].replica_nodes_n < 2;
+    }
+    return true;
+}
+
+static enum fault_kind fault_kind_of(const struct exam *x, const replica_fault *r)
+{
+    if (slice_eq_cstr(r->reason, "damaged")) return FAULT_DAMAGED;
+    if (slice_eq_cstr(r->reason, "read_error")) return FAULT_UNREADABLE;
+    if (slice_eq_cstr(r->reason, "records_missing")) return is_only_replica(x, r) ? FAULT_LOST : FAULT_SHORT;
+    if (slice_eq_cstr(r->reason, "disk_full") || slice_eq_cstr(r->reason, "no_files")) return FAULT_REFUSED;
+    return FAULT_FAILED;
+}
+
+static void fault_name_add(struct strbuf *names, const replica_fault *r)
+{
+    if (names->n) strbuf_add_cstr(names, ", ");
+    text_add_printable(names, r->name);
+    strbuf_printf(names, "-%d", r->partition_index);
+    if (r->missing_from < r->missing_to)
+        strbuf_printf(names, " at offsets %lld to %lld", (long long)r->missing_from,
+                      (long long)r->missing_to - 1);
+}
+
+static void broker_faults_report(const struct exam *x, const struct exam_broker *b, struct findings *out)
+{
+    struct strbuf names[NELEMS(kinds)] = {0};
+    int counts[NELEMS(kinds)] = {0};
+    for (int32_t i = 0; i < b->dirs->replica_faults_n; i++) {
+        enum fault_kind kind = fault_kind_of(x, &b->dirs->replica_faults[i]);
+        if (counts[kind]++ < NAMES_MAX) fault_name_add(&names[kind], &b->dirs->replica_faults[i]);
+    }
+    for (size_t k = 0; k < NELEMS(kinds); k++) {
+        if (!counts[k]) continue;
+        bool is_problem = kinds[k].problem != PROBLEMS_N;
+        if (counts[k] > NAMES_MAX) strbuf_printf(&names[k], " and %d more", counts[k] - NAMES_MAX);
+        strbuf_printf(is_problem ? &out->text : &out->notes, "Broker %d %s %d partition%s (%s): %s.\n", b->id,
+                      kinds[k].before, counts[k], counts[k] == 1 ? "" : "s", strbuf_cstr(&names[k]),
+                      kinds[k].after);
+        if (is_problem) out->counts[kinds[k].problem]++;
+        strbuf_fini(&names[k]);
+    }
+}
+
+void doctor_replicas(const struct exam *x, struct findings *out)
+{
+    for (int32_t i = 0; i < x->brokers_n; i++)
+        if (x->brokers[i].dirs) broker_faults_report(x, &x->brokers[i], out);
+}

@@ -34,16 +34,24 @@ def position():
     return None if found.error else max(found.offset, 0)
 
 
+def restart():
+    print("restarting", flush=True)
+    os.execv(sys.executable, [sys.executable, *sys.argv])
+
+
 def send_position(n):
     """librdkafka can wait for ever for a coordinator that has restarted, so the program then starts again, which aborts the transaction:
     https://github.com/confluentinc/librdkafka/issues/5511"""
+    watchdog = threading.Timer(15, restart)  # the call can also outlast its timeout
+    watchdog.start()
     try:
         producer.send_offsets_to_transaction([TopicPartition(topic, 0, n)], consumer.consumer_group_metadata(), 10)
     except KafkaException as e:
         if e.args[0].code() == KafkaError._TIMED_OUT:
-            print("restarting", flush=True)
-            os.execv(sys.executable, [sys.executable, *sys.argv])
+            restart()
         raise
+    finally:
+        watchdog.cancel()
 
 
 retried(producer.init_transactions)

@@ -26,6 +26,7 @@
 #define RESOURCE_TOPIC 2
 #define PRODUCERS_RESOURCE "producers"
 #define MARK_PREFIX "mark."
+#define MISSED_PREFIX "missed."
 
 typedef const struct kp_alter_imports_request_import_change change;
 
@@ -104,6 +105,13 @@ int64_t import_current_ms(const struct image *im, struct uuid topic_id, int32_t 
     bool reached = mark.p && text_i64(text_take_until(&mark, ' '), &offset) && text_i64(mark, &time_ms) &&
                    offset <= end_offset;
     return reached ? max_i64(time_ms, 0) : stored_i64(c, "current.ms");
+}
+
+int64_t import_missed(const struct image *im, struct uuid topic_id, int32_t index)
+{
+    char key[24];
+    snprintf(key, sizeof key, MISSED_PREFIX "%d", index);
+    return stored_i64(stored(im, topic_id), key);
 }
 
 struct image_topic *import_topic(const struct image *im, struct slice resource)
@@ -483,6 +491,13 @@ static int store_marks(struct deciding *d, const struct image_topic *t, change *
         store(t->id, arena_printf(d->arena, MARK_PREFIX "%d", m->index),
               slice_cstr(arena_printf(d->arena, "%lld %lld", (long long)m->offset, (long long)m->time_ms)),
               d->rs);
+    }
+    for (int32_t i = 0; i < c->losses_n; i++) {
+        const struct kp_alter_imports_request_loss *l = &c->losses[i];
+        if (i >= t->parts_n || l->index < 0 || l->index >= t->parts_n)
+            return refuse(d, ERR_INVALID_REQUEST, "The topic has no such partition.");
+        if (l->offsets > import_missed(d->im, t->id, l->index))
+            store_number(t->id, arena_printf(d->arena, MISSED_PREFIX "%d", l->index), l->offsets, d->rs);
     }
     if (c->has_holes) store_number(t->id, "holes", 1, d->rs);
     return 0;

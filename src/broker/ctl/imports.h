@@ -54,6 +54,8 @@ int imports_check_brokers(const struct image *im, int32_t self, struct strbuf *w
 int32_t imports_outdated_node(const struct image *im);
 /* Returns the time up to which a log that ends at end_offset has all of its source's records, or 0. */
 int64_t import_current_ms(const struct image *im, struct uuid topic_id, int32_t index, int64_t end_offset);
+/* Returns how many of the partition's offsets its source has deleted before they were copied. */
+int64_t import_missed(const struct image *im, struct uuid topic_id, int32_t index);
 /* No producer id below this one may be given out. */
 int64_t imports_producer_floor(const struct image *im);
 /* Raises that floor above the ids below producers_end. Call it at most once in a decision. */

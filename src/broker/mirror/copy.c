@@ -73,7 +73,7 @@ struct copy {
     bool filling;                 /* it began empty, and has neither paused nor caught up since */
     bool has_holes;
     bool epochless; /* the last batch has no leader epoch at the source, as before Kafka 0.11 */
-    int64_t missed;
+    int64_t missed; /* see missed_of */
     bool gone, fatal; /* the source's topic no longer exists; nothing more may be copied */
     char *problem;
 };
@@ -163,6 +163,12 @@ static void copy_unroute(struct link *l, struct copy *c)
 static bool has_records(const struct part *p)
 {
     return log_start_offset(p->log) < log_end_offset(p->log);
+}
+
+/* The metadata has the losses under earlier leaders, and the coordinator adds this one's. */
+static int64_t missed_of(const struct link *l, const struct copy *c)
+{
+    return max_i64(c->missed, import_missed(&l->b->image, c->key.topic_id, c->key.index));
 }
 
 static void copy_new(struct link *l, const struct part *p, const struct import *x)
@@ -337,7 +343,7 @@ static void copy_check(const struct copy *c, const struct part *p, const struct 
 static int64_t take_records(struct link *l, struct copy *c, struct part *p, struct reader_partition *rp)
 {
     int64_t from = rp->offset, end = log_end_offset(p->log);
-    bool had_records = has_records(p);
+    bool begun = end > 0 || c->caught_up_ms >= 0; /* a new copy may begin at any offset */
     copy_check(c, p, rp);
     ASSERT(!c->rechecks); /* 4 */
     ASSERT(from >= end);  /* 4 */
@@ -368,8 +374,8 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
     else x.from_offset = 0;
     int rc = x.batches.n || x.start_offset > log_start_offset(p->log) ? part_import(p, &x) : 0;
     if (x.batches.n) c->epochless = got.last_epoch < 0;
-    if (had_records && from > end && log_start_offset(p->log) > end) {
-        c->missed += from - end;
+    if (begun && from > end && log_start_offset(p->log) > end) {
+        c->missed = min_i64(missed_of(l, c), end) + (from - end);
         logline(LOG_WARN, log_directory(p->log),
                 "the source of mirror %s deleted offsets %lld to %lld before they were copied", l->name,
                 (long long)end, (long long)from - 1);
@@ -864,7 +870,7 @@ bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_respo
         .source_end_offset = c->source_end,
         .silent_ms = c->heard_ms < 0 ? -1 : now_ms(l) - c->heard_ms,
         .lag_ms = lag_ms_of(l, c, p),
-        .missed = c->missed,
+        .missed = missed_of(l, c),
         .gone = c->gone,
         .fatal = c->fatal,
         .problem = slice_cstr(problem),
@@ -877,6 +883,7 @@ bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_respo
                            ? 0
                            : max_i64(log_start_offset(p->log) - c->source_start, 0),
         .shared_end = shared_end_of(l, c, p),
+        .damaged = p->fenced && !log_faulted(p->log),
     };
     return true;
 }

@@ -430,12 +430,16 @@ void plan_stops(struct plan *p, struct kp_alter_imports_request *out)
                 c.reason = at->problem;
             }
             c.has_holes |= at->has_holes && !x.has_holes;
+            if (at->missed > import_missed(p->im, t->id, k)) {
+                c.losses = plan_grow(p, c.losses, c.losses_n, sizeof *c.losses);
+                c.losses[c.losses_n++] = (struct kp_alter_imports_request_loss){k, at->missed};
+            }
             if (at->current_ms - import_current_ms(p->im, t->id, k, at->end_offset) <= interval_ms) continue;
             c.marks = plan_grow(p, c.marks, c.marks_n, sizeof *c.marks);
             c.marks[c.marks_n++] =
                 (struct kp_alter_imports_request_mark){k, at->current_offset, at->current_ms};
         }
-        if (c.action == IMPORT_STOP || (p->understood && (c.marks_n || c.has_holes)))
+        if (c.action == IMPORT_STOP || (p->understood && (c.marks_n || c.losses_n || c.has_holes)))
             out->topics[out->topics_n++] = c;
     }
 }
@@ -468,9 +472,20 @@ static void topic_notes(struct plan *p, const struct plan_topic *t)
                  TEXT(t->name));
 }
 
+static void topic_damage(struct plan *p, const struct plan_topic *t)
+{
+    for (int32_t k = 0; k < t->partitions_n; k++)
+        if (t->partitions[k].progress && t->partitions[k].progress->damaged)
+            plan_say(&p->problems,
+                     "Topic %.*s has damaged or missing records in partition %d here. Repair it as moldau "
+                     "doctor advises, or delete the topic here to copy it anew.",
+                     TEXT(t->name), k);
+}
+
 void plan_notes(struct plan *p)
 {
     struct slice details = strbuf_slice(&p->details);
+    for (int i = 0; i < p->owned_n; i++) topic_damage(p, p->by_id[i]);
     if (!p->understood)
         plan_say(&p->notes,
                  "Node %d runs an earlier release. Until it is upgraded or unregistered, the settings of "

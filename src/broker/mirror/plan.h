@@ -72,7 +72,7 @@ void *plan_grow(const struct plan *p, void *v, int32_t n, size_t size);
 void plan_memo(struct plan *p, struct slice name, struct slice value, struct kp_alter_mirror_request *out);
 /* Completes a request with ACLs, settings or memos. Returns false if it has none. */
 bool plan_findings(struct plan *p, struct kp_alter_mirror_request *out);
-/* Completes the notes. */
+/* Completes the notes and the problems. */
 void plan_notes(struct plan *p);
 
 /* Chooses the topics. Returns false, with a problem, if the response comes from the wrong cluster. */

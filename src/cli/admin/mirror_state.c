@@ -209,7 +209,7 @@ static bool partitions_compare(struct admin *from, struct slice selection, struc
         equal = false;
     }
     if (wanted && !copies->topics_n) {
-        puts("Nothing that matches the mirror's --topic has been copied.");
+        puts("Nothing that matches the mirror's --topic has been copied, or the source has deleted it.");
         equal = false;
     }
     if (wanted) pattern_free(wanted);

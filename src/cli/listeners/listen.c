@@ -423,9 +423,9 @@ int listen_main(int argc, char **argv)
     r.consumer = share ? NULL : consumer_conf(o, &given, &r, &l.skips);
     r.producer = r.listen.dead_letters ? producer_conf(o, &given, &s) : NULL;
     if (!share && tracker_begins_at_end(r.tracker))
-        listener_say(
-            &l, "INFO",
-            "a new group begins at the end of its topics; use --from-beginning to read existing records");
+        listener_say(&l, "INFO",
+                     "the group continues where it left off; only if it is new does it begin at the end of "
+                     "its topics, unless you use --from-beginning");
     retry_unused(&s, r.listen.dead_letters, NULL);
     r.begin = listen_once_begin;
     r.ended = listen_once_ended;

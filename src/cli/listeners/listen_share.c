@@ -66,8 +66,8 @@ struct listen_share *listen_share_new(const struct cli_option *o, const struct p
     if (earliest) share_tool_set_start(&s->tool, "earliest");
     else
         r->say(r->arg, "INFO",
-               "a new share group begins at the end of its topics, unless its share.auto.offset.reset says "
-               "otherwise; use --from-beginning to read existing records");
+               "the share group continues where it left off; only if it is new does it begin at the end of "
+               "its topics, unless you use --from-beginning or its share.auto.offset.reset says otherwise");
     if (!reset) listen_share_start(&s->tool, &s->props, r);
     share_tool_start(&s->tool);
     return s;

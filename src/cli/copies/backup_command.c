@@ -75,7 +75,8 @@ static struct strbuf warnings_of(const struct kp_backup_point *p)
     return lines;
 }
 
-static void warnings_print(const struct backup_catalog *c, const struct kp_backup_point *newest)
+static void warnings_print(const struct backup_catalog *c, const struct kp_backup_point *newest,
+                           const char *tail)
 {
     struct strbuf lines = warnings_of(newest);
     for (struct slice rest = strbuf_slice(&lines); rest.n;) {
@@ -83,10 +84,11 @@ static void warnings_print(const struct backup_catalog *c, const struct kp_backu
         printf("Warning: at point %lld, %.*s.\n", (long long)c->points[c->points_n - 1].step,
                SLICE_ARGS(line));
     }
+    if (*tail) printf("Warning: %s.\n", tail);
     strbuf_fini(&lines);
 }
 
-static void list_print(const struct backup_catalog *c, const struct kp_backup_point *newest)
+static void list_print(const struct backup_catalog *c, const struct kp_backup_point *newest, const char *tail)
 {
     struct table t = TABLE("POINT", "TIME");
     for (size_t i = 0; i < c->points_n; i++) {
@@ -98,10 +100,11 @@ static void list_print(const struct backup_catalog *c, const struct kp_backup_po
     contents_print(newest, c->points[c->points_n - 1].step);
     putchar('\n');
     omissions_print(newest);
-    warnings_print(c, newest);
+    warnings_print(c, newest, tail);
 }
 
-static void list_report(const struct backup_catalog *c, const struct kp_backup_point *newest)
+static void list_report(const struct backup_catalog *c, const struct kp_backup_point *newest,
+                        const char *tail)
 {
     json_t *points = json_array(), *topics = json_array(), *omissions = json_array();
     for (size_t i = 0; i < c->points_n; i++)
@@ -115,22 +118,27 @@ static void list_report(const struct backup_catalog *c, const struct kp_backup_p
     struct strbuf lines = warnings_of(newest);
     for (struct slice rest = strbuf_slice(&lines); rest.n;)
         json_array_append_new(warnings, report_text(text_take_until(&rest, '\n')));
+    if (*tail) json_array_append_new(warnings, report_text(slice_cstr(tail)));
     strbuf_fini(&lines);
     report_print("{s:o, s:o, s:o, s:o, s:o}", "cluster_id", report_text(newest->cluster_id), "points", points,
                  "topics", topics, "omissions", omissions, "warnings", warnings);
 }
 
 static int points_list(struct backup_tool *t,
-                       void (*print)(const struct backup_catalog *c, const struct kp_backup_point *newest))
+                       void (*print)(const struct backup_catalog *c, const struct kp_backup_point *newest,
+                                     const char *tail))
 {
     struct backup_catalog c = {0};
     struct kp_backup_point newest;
     struct arena a = {0};
+    struct strbuf tail = {0};
     int rc = backup_catalog_require(t->store, &c, &t->admin.why);
     if (rc == 0)
         rc = backup_point_read(t->store, backup_key_of_point(c.points[c.points_n - 1]), &a, &newest,
                                &t->admin.why);
-    if (rc == 0) print(&c, &newest);
+    if (rc == 0) rc = backup_tail_check(t->store, &c, &tail, &t->admin.why);
+    if (rc == 0) print(&c, &newest, strbuf_cstr(&tail));
+    strbuf_fini(&tail);
     arena_fini(&a);
     backup_catalog_fini(&c);
     return rc;

@@ -237,3 +237,21 @@ int backup_verify(struct store *s, void (*report)(void *arg, const char *finding
     backup_catalog_fini(&c);
     return rc ? rc : v.findings ? ERR_FORMAT : 0;
 }
+
+int backup_tail_check(struct store *s, const struct backup_catalog *c, struct strbuf *out, struct strbuf *why)
+{
+    struct store_listing packs = {0};
+    int64_t step = c->points[c->points_n - 1].step;
+    bool indexed = c->indexes.n && c->indexes.v[c->indexes.n - 1] > step;
+    int rc =
+        indexed || step == INT64_MAX ? 0 : store_list(s, backup_key_of_packs(step + 1).text, &packs, why);
+    if (rc == 0 && (indexed || packs.n))
+        strbuf_printf(
+            out,
+            "%s has data that is newer than its newest point (%lld), and that no point can restore: a "
+            "run is under way or was interrupted, or a point was removed. Let that run finish, put "
+            "back the removed objects, or run the backup again if its cluster still exists",
+            store_url(s), (long long)step);
+    store_listing_fini(&packs);
+    return rc;
+}

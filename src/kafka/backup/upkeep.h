@@ -18,4 +18,9 @@ int backup_expire(struct store *s, int64_t since_ms, struct backup_tally *delete
 int backup_verify(struct store *s, void (*report)(void *arg, const char *finding), void *arg,
                   struct backup_tally *read, struct strbuf *why) MUST_USE;
 
+/* Adds a warning without a full stop to out if a step after the newest point has left objects. The catalog
+ * must have a point. */
+int backup_tail_check(struct store *s, const struct backup_catalog *c, struct strbuf *out,
+                      struct strbuf *why) MUST_USE;
+
 #endif

@@ -181,9 +181,29 @@ static void advice_add(struct strbuf *out, const struct exam *x, const struct ex
         advice, x->bootstrap, TEXT(b->group));
 }
 
-static void backup_judge(const struct exam *x, struct exam_backup *b, struct findings *out)
+/* The same location may also be a directory of another machine, so a loss is still named. */
+static void replaced_note(const struct exam *x, const struct exam_backup *b, struct findings *out)
 {
-    static const char sooner[] = "run that backup now and more often, or raise the retention";
+    struct strbuf *to = &out->notes;
+    strbuf_printf(to, "The backup in %s seems to have been begun anew: an earlier one, which ran ",
+                  b->location);
+    doctor_duration_add(to, b->age_ms);
+    strbuf_add_cstr(to, " ago, has the same location");
+    if (b->overtaken.n) {
+        strbuf_add_cstr(to, ", and records of ");
+        topics_add(to, &b->overtaken);
+        strbuf_add_cstr(to, " were deleted before that one copied them");
+    }
+    advice_add(to, x, b, "if the earlier one is on another machine, run it now, and give each its own path");
+}
+
+/* shares_location: a backup of other topics has since run with the same location. */
+static void backup_judge(const struct exam *x, struct exam_backup *b, bool shares_location,
+                         struct findings *out)
+{
+    const char *sooner = shares_location ? "unless it was begun anew with other topics, run that backup now "
+                                           "and more often, or raise the retention"
+                                         : "run that backup now and more often, or raise the retention";
     struct strbuf *to = b->overtaken.n ? &out->text : &out->notes;
     b->state = b->overtaken.n           ? "overtaken"
                : b->endangered.n        ? "endangered"
@@ -213,24 +233,73 @@ static int backup_order(const void *a, const void *b)
                                     : slice_cmp(x->group, y->group);
 }
 
+/* ---- backups that were begun anew ---- */
+/* A backup that is begun anew has another id, and leaves its old group behind. */
+struct candidate {
+    struct exam_backup backup;
+    struct group_offsets copied;
+    bool shares_location; /* with a newer one */
+    bool replaced;        /* that one also has all of its topics */
+};
+
+static int candidate_time_order(const void *a, const void *b)
+{
+    return backup_order(&((const struct candidate *)a)->backup, &((const struct candidate *)b)->backup);
+}
+
+static int candidate_location_order(const void *a, const void *b)
+{
+    const struct candidate *x = a, *y = b;
+    int order = strcmp(x->backup.location, y->backup.location);
+    return order ? order : candidate_time_order(a, b);
+}
+
+static int offset_topic_order(const void *a, const void *b)
+{
+    return slice_cmp(((const struct group_offset *)a)->tp.topic, ((const struct group_offset *)b)->tp.topic);
+}
+
+static void successors_find(struct candidate *v, int32_t n)
+{
+    struct candidate *newest = NULL;
+    qsort(v, (size_t)n, sizeof *v, candidate_location_order);
+    for (struct candidate *c = v; c < v + n; c++) {
+        if (!newest || strcmp(newest->backup.location, c->backup.location) != 0) {
+            newest = c;
+            qsort(c->copied.v, (size_t)c->copied.n, sizeof *c->copied.v, offset_topic_order);
+            continue;
+        }
+        c->shares_location = c->replaced = true;
+        for (int32_t i = 0; i < c->copied.n && c->replaced; i++)
+            c->replaced = bsearch(&c->copied.v[i], newest->copied.v, (size_t)newest->copied.n,
+                                  sizeof *c->copied.v, offset_topic_order) != NULL;
+    }
+}
+
 int32_t doctor_backups(struct admin *a, const struct exam *x, struct findings *out,
                        struct exam_backup **backups)
 {
     struct group_listed *groups;
-    int32_t groups_n, n = 0;
+    int32_t groups_n, n = 0, current_n = 0;
     if (findings_described(out, EXAM_BACKUPS, doctor_groups_reachable(x)) ||
         findings_described(out, EXAM_BACKUPS, group_list(a, NULL, 0, NULL, 0, &groups, &groups_n)))
         return -1;
-    struct exam_backup *v = arena_zalloc(&a->c.arena, (size_t)groups_n, sizeof *v);
+    struct candidate *v = arena_zalloc(&a->c.arena, (size_t)groups_n, sizeof *v);
     for (int32_t i = 0; i < groups_n; i++) {
-        struct group_offsets copied;
-        v[n].group = groups[i].id;
-        if (!is_backup_group(groups[i].id) || !point_find(a, &v[n], &copied, out)) continue;
-        v[n].age_ms = max_i64(os_now_wall_ms() - v[n].time_ms, 0);
-        retention_examine(a, &v[n++], &copied, out);
+        struct exam_backup *b = &v[n].backup;
+        b->group = groups[i].id;
+        if (!is_backup_group(groups[i].id) || !point_find(a, b, &v[n].copied, out)) continue;
+        b->age_ms = max_i64(os_now_wall_ms() - b->time_ms, 0);
+        retention_examine(a, b, &v[n++].copied, out);
     }
-    qsort(v, (size_t)n, sizeof *v, backup_order);
-    for (int32_t i = 0; i < n; i++) backup_judge(x, &v[i], out);
-    *backups = v;
-    return n;
+    successors_find(v, n);
+    qsort(v, (size_t)n, sizeof *v, candidate_time_order);
+    *backups = arena_zalloc(&a->c.arena, (size_t)n, sizeof **backups);
+    for (struct candidate *c = v; c < v + n; c++)
+        if (c->replaced) replaced_note(x, &c->backup, out);
+        else {
+            backup_judge(x, &c->backup, c->shares_location, out);
+            (*backups)[current_n++] = c->backup;
+        }
+    return current_n;
 }

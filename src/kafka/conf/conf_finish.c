@@ -2,6 +2,7 @@
  * checks the same at its start; the sentences name the settings, what they hold and what would do. */
 #include "conf/conf_int.h"
 #include "base/err.h"
+#include "base/ip.h"
 #include "conf/protect.h"
 #include <ctype.h>
 #include <stdlib.h>
@@ -493,14 +494,46 @@ static void forget(struct conf *c)
     c->inter_broker_listener = NULL;
 }
 
+/* The address that a listener binds; false if only the resolver knows it. */
+static bool host_address(struct slice host, struct ip *out)
+{
+    return ip_parse(!host.n                            ? slice_cstr("::")
+                    : slice_eq_cstr(host, "localhost") ? slice_cstr("127.0.0.1")
+                                                       : host,
+                    out);
+}
+
+/* Whether a socket on the first host keeps the second from using the same port. */
+static bool host_covers(struct slice a, struct slice b)
+{
+    static const struct ip any = {{0}}, any_v4 = {{[10] = 0xff, [11] = 0xff}};
+    struct ip x, y;
+    if (!host_address(a, &x)) return slice_eq(a, b);
+    if (ip_eq(&x, &any)) return true;
+    if (!host_address(b, &y)) return ip_eq(&x, &any_v4); /* a name is bound to its IPv4 address */
+    return ip_eq(&x, &y) || (ip_eq(&x, &any_v4) && memcmp(y.b, any_v4.b, sizeof y.b - 4) == 0);
+}
+
 static void metrics_check(const struct conf *c, struct strbuf *errors)
 {
     struct slice host;
     int32_t port;
     if (!conf_has(c, CONF_MOLDAU_METRICS_LISTENER)) return;
     const char *s = conf_str(c, CONF_MOLDAU_METRICS_LISTENER);
-    if (conf_host_port_parse(slice_cstr(s), &host, &port))
+    if (conf_host_port_parse(slice_cstr(s), &host, &port)) {
         strbuf_printf(errors, "moldau.metrics.listener: \"%s\" is not host:port\n", s);
+        return;
+    }
+    for (size_t i = 0; port && i < c->listeners_n; i++) {
+        const struct conf_listener *l = &c->listeners[i];
+        struct slice other = slice_cstr(l->host);
+        if (l->controller && conf_alone(c)) continue; /* such a node starts without that listener */
+        if (l->port == port && (host_covers(host, other) || host_covers(other, host)))
+            strbuf_printf(
+                errors,
+                "moldau.metrics.listener: the port %d is also that of the listener %s; each needs its own\n",
+                port, l->name);
+    }
 }
 
 int conf_finish(struct conf *c, struct strbuf *errors)

@@ -5,6 +5,7 @@
  *   SIGTERM -> listeners and connections close -> partitions sync -> checkpoints -> .kafka_cleanshutdown */
 #include "server/server.h"
 #include "base/text.h"
+#include "conf/conf_tiers.h"
 #include "controller/incidents.h"
 #include "metrics/gauges.h"
 #include "metrics/warnings.h"
@@ -331,6 +332,7 @@ static int options_check(const struct options *o, struct conf *c)
         return 1;
     }
     conf_report_init(&r, c);
+    if (conf_store_lack(c)) strbuf_printf(&r.unsupported, "%s\n", conf_store_lack(c));
     listeners_warn(c, &unknown);
     peers_check_mechanisms(c, conf_alone(c) ? &unknown : &r.unsupported);
     peers_check_scram(NULL, c, c->voters_n ? &r.unsupported : &unknown);

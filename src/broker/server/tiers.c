@@ -113,10 +113,7 @@ static int without_store(struct tiers_setup *t, struct os *os, const struct conf
                       evidence);
         return ERR_INVALID_CONFIG;
     }
-    if (conf_bool(c, CONF_REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
-        logline(LOG_ERROR, "config",
-                "remote.log.storage.system.enable is true, but moldau.remote.storage.url is not set: "
-                "all records stay on the local disks, and local.retention.* is ignored");
+    if (conf_store_lack(c)) logline(LOG_ERROR, "config", "%s", conf_store_lack(c));
     else if (conf_has(c, CONF_MOLDAU_REMOTE_STORAGE_URL))
         logline(LOG_WARN, "config",
                 "moldau.remote.storage.url has no effect without remote.log.storage.system.enable=true");

@@ -140,6 +140,14 @@ bool conf_has_store(const struct conf *c)
             plugin_text(c, ROOT).n);
 }
 
+const char *conf_store_lack(const struct conf *c)
+{
+    if (!c->is_broker || !conf_bool(c, CONF_REMOTE_LOG_STORAGE_SYSTEM_ENABLE) || conf_has_store(c))
+        return NULL;
+    return "remote.log.storage.system.enable is true, but moldau.remote.storage.url is not set: "
+           "all records stay on the local disks, and local.retention.* is ignored";
+}
+
 void conf_store_init(struct conf_store *out, const struct conf *c, struct arena *a)
 {
     const char *bucket = plugin_str(c, BUCKET, a), *prefix = plugin_str(c, KEY_PREFIX, a);

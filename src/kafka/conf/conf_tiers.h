@@ -16,6 +16,8 @@ struct conf_store {
 };
 /* Returns true if tiered storage is enabled and has a store. */
 bool conf_has_store(const struct conf *c);
+/* Returns a sentence if a broker has tiered storage enabled without a store, and otherwise NULL. */
+const char *conf_store_lack(const struct conf *c);
 /* c has passed conf_finish. The texts live in a. */
 void conf_store_init(struct conf_store *out, const struct conf *c, struct arena *a);
 

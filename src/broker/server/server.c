@@ -18,6 +18,7 @@
 #include "server/probes.h"
 #include "server/sandbox.h"
 #include "server/settings.h"
+#include "server/storage.h"
 #include "web/web.h"
 #include "os/descriptors.h"
 #include "base/version.h"
@@ -323,6 +324,14 @@ static void options_parse(struct options *o, int argc, char **argv)
     }
 }
 
+static void directories_inspect(const struct conf *c, const struct inspection *out)
+{
+    struct node n = {0};
+    bool node_is_here = storage_inspect(NULL, c, &n, out);
+    tiers_inspect(NULL, c, &n, node_is_here, out);
+    storage_unlock(NULL, &n);
+}
+
 static int options_check(const struct options *o, struct conf *c)
 {
     struct strbuf unknown = {0}, why = {0};
@@ -336,9 +345,9 @@ static int options_check(const struct options *o, struct conf *c)
     listeners_warn(c, &unknown);
     peers_check_mechanisms(c, conf_alone(c) ? &unknown : &r.unsupported);
     peers_check_scram(NULL, c, c->voters_n ? &r.unsupported : &unknown);
-    if (access_check(c, &why) || tokens_check(c, &why) || settings_try_security(NULL, c, &why) ||
-        tiers_check(NULL, c, &why))
+    if (access_check(c, &why) || tokens_check(c, &why) || settings_try_security(NULL, c, &why))
         strbuf_printf(&r.unsupported, "%s\n", strbuf_cstr(&why));
+    directories_inspect(c, &(struct inspection){.problems = &r.unsupported, .notes = &unknown});
     printf("%s%s%s", strbuf_cstr(&r.unsupported), strbuf_cstr(&unknown), strbuf_cstr(&r.unneeded));
     if (!r.unsupported.n) puts("moldau can run with these settings.");
     int code = r.unsupported.n > 0;

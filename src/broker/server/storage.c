@@ -91,16 +91,8 @@ static int lock(struct os *os, struct place *p, struct node *n, struct strbuf *w
     return rc;
 }
 
-static int check_place(struct os *os, struct place *p, struct node *n, struct strbuf *why)
+static int place_check_owner(const struct place *p, struct node *n, struct strbuf *why)
 {
-    int rc = os_mkdir_p(os, p->path);
-    if (rc) {
-        strbuf_printf(why, "cannot create the log directory %s: %s", p->path, os_why());
-        return rc;
-    }
-    if (p->dir && p->path[0] != '/') p->dir->absolute = os_real_path(p->path);
-    if ((rc = lock(os, p, n, why)) != 0 || (rc = storage_meta_read(os, p->path, &p->meta, why)) != 0)
-        return rc;
     const struct meta *m = &p->meta;
     if (m->found && m->node_id != n->id) {
         strbuf_printf(why, "the log directory %s belongs to node %d, but node.id is %d", p->path, m->node_id,
@@ -116,26 +108,43 @@ static int check_place(struct os *os, struct place *p, struct node *n, struct st
     return 0;
 }
 
+static int check_place(struct os *os, struct place *p, struct node *n, struct strbuf *why)
+{
+    int rc = os_mkdir_p(os, p->path);
+    if (rc) {
+        strbuf_printf(why, "cannot create the log directory %s: %s", p->path, os_why());
+        return rc;
+    }
+    if (p->dir && p->path[0] != '/') p->dir->absolute = os_real_path(p->path);
+    if ((rc = lock(os, p, n, why)) != 0 || (rc = storage_meta_read(os, p->path, &p->meta, why)) != 0)
+        return rc;
+    return place_check_owner(p, n, why);
+}
+
 /* A disk's refusal takes one directory out; everything else is for the operator to put right. */
 static bool disk_failed(int rc)
 {
     return rc == ERR_IO || rc == ERR_NOSPACE || rc == ERR_NOENT || rc == ERR_EXISTS;
 }
 
-int storage_check(struct os *os, const struct conf *c, struct node *n, struct storage **out,
-                  struct strbuf *why)
+/* Whether the node starts although place i has failed, with this many online before it. */
+static bool place_is_dispensable(const struct storage *st, int i, int online, const struct node *n)
+{
+    bool last = i + 1 == st->n && !online;
+    return !last && strcmp(st->places[i].path, n->meta_dir) != 0;
+}
+
+static struct storage *storage_new(const struct conf *c, struct node *n)
 {
     size_t dirs_n;
     const struct slice *dirs = conf_log_dirs(c, &dirs_n);
     const char *meta = conf_has(c, CONF_METADATA_LOG_DIR) ? conf_str(c, CONF_METADATA_LOG_DIR) : NULL;
     struct storage *st = xcalloc(1, sizeof *st);
-    int rc = 0, online = 0;
     n->id = (int32_t)conf_i64(c, CONF_NODE_ID);
     n->dirs = xcalloc(dirs_n, sizeof *n->dirs);
     n->locks = xcalloc(dirs_n + 1, sizeof *n->locks);
     n->meta_dir = meta ? xstrdup(meta) : xstrndup(dirs[0].p, dirs[0].n);
     st->places = xcalloc(dirs_n + 1, sizeof *st->places);
-    *out = st;
     bool own = true;
     for (size_t i = 0; i < dirs_n; i++) {
         struct log_dir *d = &n->dirs[n->dirs_n++];
@@ -144,6 +153,15 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
         st->places[st->n++] = (struct place){.dir = d, .path = d->path};
     }
     if (own) st->places[st->n++] = (struct place){.path = n->meta_dir};
+    return st;
+}
+
+int storage_check(struct os *os, const struct conf *c, struct node *n, struct storage **out,
+                  struct strbuf *why)
+{
+    struct storage *st = storage_new(c, n);
+    int rc = 0, online = 0;
+    *out = st;
     for (int i = 0; i < st->n && rc == 0; i++) {
         struct place *p = &st->places[i];
         struct os_stat s;
@@ -163,8 +181,7 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
             snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", p->path);
             p->dir->clean = os_stat(os, path, &s) == 0;
         }
-        bool last = i + 1 == st->n && !online;
-        if (disk_failed(rc) && !last && strcmp(p->path, n->meta_dir) != 0) {
+        if (disk_failed(rc) && place_is_dispensable(st, i, online, n)) {
             logline(LOG_ERROR, "storage", "%s; its partitions stay offline", strbuf_cstr(why));
             strbuf_reset(why);
             rc = 0;
@@ -181,6 +198,62 @@ static void storage_free(struct storage *st)
 {
     free(st->places);
     free(st);
+}
+
+bool storage_path_is_blocked(struct os *os, const char *path)
+{
+    char *at = xstrdup(path), *slash;
+    struct os_stat s;
+    int rc;
+    while ((rc = os_stat(os, at, &s)) != 0 && (slash = strrchr(at, '/')) != NULL) *slash = 0;
+    free(at);
+    return rc == 0 && !s.is_dir;
+}
+
+/* Returns true if the directory exists and can be read. */
+static bool place_inspect(struct os *os, struct place *p, struct node *n, const struct inspection *out)
+{
+    struct strbuf why = {0};
+    struct os_stat s;
+    if (os_stat(os, p->path, &s) == ERR_NOENT) {
+        strbuf_printf(out->notes, "Not checked: the log directory %s does not exist here yet\n", p->path);
+        return false;
+    }
+    int rc = storage_meta_read(os, p->path, &p->meta, &why);
+    if (rc && rc != ERR_FORMAT) strbuf_printf(out->notes, "Not checked: %s\n", why.s);
+    else if (rc || place_check_owner(p, n, &why)) strbuf_printf(out->problems, "%s\n", why.s);
+    strbuf_fini(&why);
+    return rc == 0;
+}
+
+bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const struct inspection *out)
+{
+    struct storage *st = storage_new(c, n);
+    size_t problems_n = out->problems->n;
+    int online = 0;
+    bool meta_readable = false;
+    for (int i = 0; i < st->n; i++) {
+        struct place *p = &st->places[i];
+        if (storage_path_is_blocked(os, p->path)) {
+            bool starts = place_is_dispensable(st, i, online, n);
+            strbuf_printf(starts ? out->notes : out->problems,
+                          "cannot use the log directory %s: not a directory%s\n", p->path,
+                          starts ? "; its partitions stay offline" : "");
+            continue;
+        }
+        bool readable = place_inspect(os, p, n, out);
+        if (strcmp(p->path, n->meta_dir) == 0) meta_readable = readable;
+        if (!p->dir) continue;
+        p->dir->online = readable;
+        online++;
+    }
+    if (!online && out->problems->n == problems_n)
+        strbuf_add_cstr(out->problems, "none of the log directories can be used\n");
+    if (meta_readable && !n->cluster_id[0] && !conf_alone(c))
+        strbuf_printf(out->notes, "%s is not formatted; run `moldau storage format` before the start\n",
+                      n->meta_dir);
+    storage_free(st);
+    return meta_readable;
 }
 
 void storage_undo(struct os *os, struct storage *st)

@@ -29,4 +29,15 @@ void storage_undo(struct os *os, struct storage *st);
 /* Unlocks the directories and frees what storage_check put into n. */
 void storage_unlock(struct os *os, struct node *n);
 
+/* What `moldau server --check` finds in the directories: a line for each thing. */
+struct inspection {
+    struct strbuf *problems; /* the start would fail */
+    struct strbuf *notes;    /* it would only warn, or this cannot be told from here */
+};
+/* Predicts storage_check without changing or locking anything, and fills n like it. Returns true if the
+ * metadata log's directory exists and can be read. Call storage_unlock afterwards. */
+bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const struct inspection *out);
+/* Whether the path, or one of its parents, is something other than a directory. */
+bool storage_path_is_blocked(struct os *os, const char *path);
+
 #endif

@@ -3,6 +3,7 @@
 #include "base/percent.h"
 #include "conf/conf_tiers.h"
 #include "libs/jansson.h"
+#include "server/storage.h"
 #include "tiered/ledger.h"
 
 #include <stdlib.h>
@@ -102,8 +103,7 @@ static const char *evidence_find(struct os *os, const struct node *n, struct are
     return found;
 }
 
-static int without_store(struct tiers_setup *t, struct os *os, const struct conf *c, const struct node *n,
-                         struct strbuf *why)
+static int evidence_refuse(struct tiers_setup *t, struct os *os, const struct node *n, struct strbuf *why)
 {
     const char *evidence = evidence_find(os, n, &t->arena);
     if (evidence) {
@@ -113,6 +113,14 @@ static int without_store(struct tiers_setup *t, struct os *os, const struct conf
                       evidence);
         return ERR_INVALID_CONFIG;
     }
+    return 0;
+}
+
+static int without_store(struct tiers_setup *t, struct os *os, const struct conf *c, const struct node *n,
+                         struct strbuf *why)
+{
+    int rc = evidence_refuse(t, os, n, why);
+    if (rc) return rc;
     if (conf_store_lack(c)) logline(LOG_ERROR, "config", "%s", conf_store_lack(c));
     else if (conf_has(c, CONF_MOLDAU_REMOTE_STORAGE_URL))
         logline(LOG_WARN, "config",
@@ -154,16 +162,6 @@ static int place_open(struct tiers_setup *t, struct os *os, const struct conf *c
     return rc ? rc : store_open(os, &t->place.store, out, why);
 }
 
-int tiers_check(struct os *os, const struct conf *c, struct strbuf *why)
-{
-    struct tiers_setup t = {0};
-    struct store *s = NULL;
-    int rc = c->is_broker && conf_has_store(c) ? place_open(&t, os, c, &s, why) : 0;
-    store_close(s);
-    tiers_fini(&t);
-    return rc;
-}
-
 static int entry_cb(void *arg, const char *name, bool is_dir)
 {
     *(bool *)arg |= is_dir && strcmp(name, "lost+found") != 0;
@@ -171,8 +169,8 @@ static int entry_cb(void *arg, const char *name, bool is_dir)
 }
 
 /* An empty directory where segments should be is most likely a mount point without its disk. */
-static int directory_mark(struct tiers_setup *t, struct os *os, const char *root, const struct node *n,
-                          struct strbuf *why)
+static int directory_check(struct tiers_setup *t, struct os *os, const char *root, const struct node *n,
+                           struct strbuf *why)
 {
     const char *marker = arena_printf(&t->arena, "%s/" MARKER, root), *evidence;
     struct os_stat st;
@@ -186,7 +184,19 @@ static int directory_mark(struct tiers_setup *t, struct os *os, const char *root
                       root, evidence, marker);
         return ERR_INVALID_CONFIG;
     }
-    int fd = rc ? rc : os_open(os, marker, OS_WRITE | OS_CREATE);
+    if (rc) strbuf_printf(why, "cannot use the directory %s: %s", root, os_why());
+    return rc;
+}
+
+static int directory_mark(struct tiers_setup *t, struct os *os, const char *root, const struct node *n,
+                          struct strbuf *why)
+{
+    const char *marker = arena_printf(&t->arena, "%s/" MARKER, root);
+    struct os_stat st;
+    if (os_stat(os, marker, &st) == 0) return 0;
+    int rc = directory_check(t, os, root, n, why);
+    if (rc) return rc;
+    int fd = os_open(os, marker, OS_WRITE | OS_CREATE);
     if (fd >= 0) os_close(os, fd);
     rc = fd < 0 ? fd : os_fsync_dir(os, root);
     if (rc) strbuf_printf(why, "cannot use the directory %s: %s", root, os_why());
@@ -327,6 +337,44 @@ int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struc
     if (rc == 0) rc = cache_find(t, os, c, n, why);
     if (rc == 0) cache_sweep(os, n->tier_cache_dir);
     return rc;
+}
+
+/* ---- predicting the start ---- */
+static void store_inspect(struct tiers_setup *t, struct os *os, const struct node *n, bool node_is_here,
+                          const struct inspection *out)
+{
+    struct strbuf why = {0};
+    char *root = tiers_directory(t->place.store.url);
+    int rc = root ? directory_check(t, os, root, n, &why) : 0;
+    /* Other errors may come from the rights of whoever runs the check. */
+    bool certain = rc == ERR_NOENT || rc == ERR_INVALID_CONFIG || (rc && storage_path_is_blocked(os, root));
+    if (!root) strbuf_printf(out->notes, "Not checked: whether %s can be used\n", t->place.store.url);
+    else if (rc && (!certain || !node_is_here))
+        strbuf_printf(out->notes, "Not checked: %s, which tiered storage needs at the start; here, %s\n",
+                      root, why.s);
+    else if (rc && store_is_new(t, os, n)) strbuf_printf(out->problems, "tiered storage: %s\n", why.s);
+    else if (rc) strbuf_printf(out->notes, "the store is not available, so uploads will wait: %s\n", why.s);
+    free(root);
+    strbuf_fini(&why);
+}
+
+void tiers_inspect(struct os *os, const struct conf *c, const struct node *n, bool node_is_here,
+                   const struct inspection *out)
+{
+    struct tiers_setup t = {0};
+    struct strbuf why = {0};
+    struct store *s = NULL;
+    const char *cache = conf_str(c, CONF_MOLDAU_REMOTE_CACHE_DIR);
+    if (!c->is_broker) return;
+    if (conf_has_store(c) ? place_open(&t, os, c, &s, &why) : evidence_refuse(&t, os, n, &why))
+        strbuf_printf(out->problems, "%s\n", strbuf_cstr(&why));
+    else if (s) store_inspect(&t, os, n, node_is_here, out);
+    if (s && cache && storage_path_is_blocked(os, cache))
+        strbuf_printf(out->problems, "cannot write to %s (moldau.remote.cache.dir): not a directory\n",
+                      cache);
+    store_close(s);
+    strbuf_fini(&why);
+    tiers_fini(&t);
 }
 
 void tiers_fini(struct tiers_setup *t)

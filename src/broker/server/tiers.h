@@ -10,8 +10,11 @@ struct tiers_setup {
     struct tiered_place place;
     struct arena arena;
 };
-/* Checks the store's settings and loads its libraries, but sends no request. */
-int tiers_check(struct os *os, const struct conf *c, struct strbuf *why) MUST_USE;
+struct inspection;
+/* Predicts tiers_open. It loads the store's libraries, but writes nothing and sends no request. Call it after
+ * storage_inspect, whose result is node_is_here. */
+void tiers_inspect(struct os *os, const struct conf *c, const struct node *n, bool node_is_here,
+                   const struct inspection *out);
 /* Sets n->tiers, unless the simulator has, and n->tier_cache_dir. Call it after storage_check, before
  * anything in the log directories changes. It blocks for a few seconds at most. An error leaves one sentence
  * in why. */

@@ -3,7 +3,6 @@
 #include "conf/conf_int.h"
 #include "base/err.h"
 #include "base/ip.h"
-#include "conf/conf_tiers.h"
 #include "conf/protect.h"
 #include <ctype.h>
 #include <stdlib.h>
@@ -480,7 +479,6 @@ static void strict_check(const struct conf *c, struct strbuf *errors)
     struct conf_report r;
     if (!conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS)) return;
     conf_report_init(&r, c);
-    if (conf_store_lack(c)) strbuf_printf(&r.unsupported, "%s\n", conf_store_lack(c));
     for (const char *p = strbuf_cstr(&r.unsupported); *p; p += strcspn(p, "\n") + 1)
         strbuf_printf(errors, "%.*s (moldau.strict.settings=true)\n", (int)strcspn(p, "\n"), p);
     conf_report_fini(&r);

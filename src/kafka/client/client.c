@@ -76,8 +76,14 @@ void call_place(struct client_call *call)
     timer_set(c->shard, &call->timer, call->deadline_ns);
     struct client_peer *p = route_of(call, &rc);
     if (p) peer_take(p, call);
-    if (!rc) return;
-    /* Told in the next turn: client_send never calls back. */
+    if (rc) call_refuse(call, rc);
+}
+
+void call_refuse(struct client_call *call, int rc)
+{
+    struct client *c = call->client;
+    list_remove(&call->link);
+    list_push_back(&c->waiting, &call->link);
     call->refused = rc;
     call->resting = true;
     timer_set_ms(c->shard, &call->timer, 0);

@@ -112,6 +112,8 @@ struct client {
 void call_place(struct client_call *call);
 /* An attempt ended without an answer, as call->why tells. sent: the request may have reached the server. */
 void call_failed(struct client_call *call, int rc, bool sent);
+/* Ends a call that has no peer in the next turn, because client_send never calls back. */
+void call_refuse(struct client_call *call, int rc);
 void call_answered(struct client_call *call);
 /* A silent one is on its way. */
 void call_taken(struct client_call *call);

@@ -74,6 +74,24 @@ TEST(every_call_gets_its_own_answer_over_one_connection)
     stop();
 }
 
+TEST(a_request_that_a_connected_node_does_not_support_fails_in_a_later_turn)
+{
+    struct beat b;
+    start(1, false, 0);
+    fakes[0].act = echo;
+    beat_init(&b, 0);
+    client_send(client, &b.call);
+    turn_until(&done_n, 1);
+    LIST_ENTRY(client->peers.next, struct client_peer, link)->versions.api_keys_n = 0;
+    client_send(client, &b.call);
+    CHECK_INT(done_n, 1);
+    turn_until(&done_n, 2);
+    CHECK_INT(b.rc, ERR_UNSUPPORTED_VERSION);
+    CHECK(strstr(strbuf_cstr(&b.call.why), "does not support Heartbeat"));
+    client_call_fini(&b.call);
+    stop();
+}
+
 TEST(a_cancelled_call_is_not_told_and_its_answer_hurts_nobody)
 {
     struct beat b[3];

@@ -130,7 +130,7 @@ static void send_call(struct client_peer *p, struct client_call *call)
     call->peer = NULL;
     strbuf_reset(&call->why);
     strbuf_printf(&call->why, "The node does not support %s", api->name);
-    call_done(call, ERR_UNSUPPORTED_VERSION);
+    call_refuse(call, ERR_UNSUPPORTED_VERSION);
 }
 
 /* ---- the end of a connection ---- */

@@ -29,7 +29,7 @@ void storage_undo(struct os *os, struct storage *st);
 /* Unlocks the directories and frees what storage_check put into n. */
 void storage_unlock(struct os *os, struct node *n);
 
-/* What `moldau server --check` finds in the directories: a line for each thing. */
+/* The findings of `moldau server --check` about the directories, one on each line. */
 struct inspection {
     struct strbuf *problems; /* the start would fail */
     struct strbuf *notes;    /* it would only warn, or this cannot be told from here */

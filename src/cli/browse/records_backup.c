@@ -1,5 +1,7 @@
 #include "browse/records_backup.h"
-#include "backup/plan.h"
+#include "backup/upkeep.h"
+
+#include <stdio.h>
 
 #define UNPACKED_BYTES_MAX ((size_t)256 << 20)
 #define ENOUGH 1 /* ends the replay, and is no error */
@@ -70,6 +72,15 @@ static void parts_position(struct backup_plan *p, const struct scan *s)
             else if (s->from == SCAN_OFFSET) part->next = max_i64(part->next, s->position);
 }
 
+static int moment_check(const struct backup_plan *p, struct strbuf *why)
+{
+    struct strbuf warning = {0};
+    int rc = backup_moment_check(p, &warning, why);
+    if (warning.n) fprintf(stderr, "Warning: %s.\n", warning.s);
+    strbuf_fini(&warning);
+    return rc;
+}
+
 int records_backup_read(const struct store_conf *conf, int64_t step, const struct scan *what,
                         records_backup_cb *cb, void *arg, struct strbuf *why)
 {
@@ -78,6 +89,7 @@ int records_backup_read(const struct store_conf *conf, int64_t step, const struc
     struct store *store = NULL;
     int rc = store_open(NULL, conf, &store, why);
     if (rc == 0) rc = backup_plan_open(&plan, store, (struct backup_moment){.step = step}, why);
+    if (rc == 0) rc = moment_check(&plan, why);
     if (rc == 0) rc = topics_want(&plan, what, why);
     if (rc == 0) rc = backup_plan_make(&plan, why);
     if (rc == 0) parts_position(&plan, what);

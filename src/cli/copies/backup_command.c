@@ -157,6 +157,10 @@ static int points_verify(struct backup_tool *t)
     if (rc == 0)
         printf("The backup is sound: %s, and %s in %s.\n", text_of_count(read.points, "point").text,
                text_of_bytes(read.bytes).text, text_of_count(read.packs, "pack").text);
+    if (read.gaps)
+        printf("Warning: points are missing between others, in %s; the newest is point %lld. What only they "
+               "had cannot be restored unless you put them back.\n",
+               text_of_count(read.gaps, "place").text, (long long)read.missing_step);
     return rc ? rc : points_list(t, warnings_print);
 }
 

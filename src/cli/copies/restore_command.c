@@ -269,14 +269,12 @@ static int plan_check(struct restore_tool *t)
     return rc == 0 && r->produces ? restore_produce_check_records(r) : rc;
 }
 
-static int tail_check(struct restore *r)
+static int moment_check(struct restore *r)
 {
-    const struct backup_catalog *c = &r->plan.catalog;
-    struct strbuf tail = {0};
-    if (r->tiers || r->plan.by_time || r->plan.step != c->points[c->points_n - 1].step) return 0;
-    int rc = backup_tail_check(r->plan.store, c, &tail, &r->admin->why);
-    if (tail.n) restore_warn(r, "%s", tail.s);
-    strbuf_fini(&tail);
+    struct strbuf warning = {0};
+    int rc = r->tiers ? 0 : backup_moment_check(&r->plan, &warning, &r->admin->why);
+    if (warning.n) restore_warn(r, "%s", warning.s);
+    strbuf_fini(&warning);
     return rc;
 }
 
@@ -288,7 +286,7 @@ static int plan_make(struct restore_tool *t, struct store *store, struct backup_
                                            : backup_plan_open(&r->plan, store, moment, &t->admin.why);
     selection_fini(&selection);
     r->connected = cli_given(t->o, "execute") || !cli_given(t->o, "config");
-    if (rc == 0) rc = tail_check(r);
+    if (rc == 0) rc = moment_check(r);
     if (rc == 0) rc = topics_choose(t);
     if (rc == 0 && r->connected) rc = cluster_open(t);
     if (rc) return rc;

@@ -182,12 +182,17 @@ static int pack_verify(void *arg, const struct backup_pack *pack, struct strbuf 
     return 0;
 }
 
-static int point_verify(struct verifying *v, struct backup_entry e)
+/* previous_step is that of the point before it in the catalog, or 0. */
+static int point_verify(struct verifying *v, struct backup_entry e, int64_t previous_step)
 {
     struct arena a = {0};
     struct kp_backup_point point;
     int64_t lacking = 0;
     int rc = backup_point_read(v->store, backup_key_of_point(e), &a, &point, &v->finding);
+    if (rc == 0 && previous_step && point.previous_step > previous_step) {
+        v->read->gaps++;
+        v->read->missing_step = point.previous_step;
+    }
     for (int32_t i = 0; rc == 0 && i < point.topics_n; i++)
         for (int32_t k = 0; k < point.topics[i].partitions_n; k++) {
             const struct kp_backup_point_partition *p = &point.topics[i].partitions[k];
@@ -221,7 +226,7 @@ int backup_verify(struct store *s, void (*report)(void *arg, const char *finding
             const struct backup_catalog one = {.indexes = {.v = &c.indexes.v[at], .n = 1}};
             rc = finding_note(&v, backup_packs_visit(s, &one, 0, INT64_MAX, pack_verify, &v, &v.finding));
         }
-        if (rc == 0) rc = point_verify(&v, c.points[i]);
+        if (rc == 0) rc = point_verify(&v, c.points[i], i ? c.points[i - 1].step : 0);
     }
     if (rc) strbuf_add_slice(why, strbuf_slice(&v.finding));
     else if (v.findings)
@@ -254,4 +259,19 @@ int backup_tail_check(struct store *s, const struct backup_catalog *c, struct st
             store_url(s), (long long)step);
     store_listing_fini(&packs);
     return rc;
+}
+
+int backup_moment_check(const struct backup_plan *p, struct strbuf *out, struct strbuf *why)
+{
+    const struct backup_catalog *c = &p->catalog;
+    if (!p->by_time)
+        return p->step == c->points[c->points_n - 1].step ? backup_tail_check(p->store, c, out, why) : 0;
+    if (p->later.previous_step > p->step)
+        strbuf_printf(
+            out,
+            "point %lld is missing from %s, so the moment may have had topics, records, settings and "
+            "positions that neither point %lld nor point %lld has",
+            (long long)p->later.previous_step, store_url(p->store), (long long)p->step,
+            (long long)p->last_step);
+    return 0;
 }

@@ -2,10 +2,12 @@
 #ifndef MOLDAU_BACKUP_UPKEEP_H
 #define MOLDAU_BACKUP_UPKEEP_H
 
-#include "backup/format.h"
+#include "backup/plan.h"
 
 struct backup_tally {
     int64_t points, packs, bytes;
+    int64_t gaps;         /* places between two points where backup_verify misses others */
+    int64_t missing_step; /* the newest of those that it misses */
 };
 
 /* Deletes what is not needed to restore any moment from since_ms on, and counts it. The newest point always
@@ -22,5 +24,7 @@ int backup_verify(struct store *s, void (*report)(void *arg, const char *finding
  * must have a point. */
 int backup_tail_check(struct store *s, const struct backup_catalog *c, struct strbuf *out,
                       struct strbuf *why) MUST_USE;
+/* Likewise if a point that is missing may have been closer to the open plan's moment. */
+int backup_moment_check(const struct backup_plan *p, struct strbuf *out, struct strbuf *why) MUST_USE;
 
 #endif

@@ -261,8 +261,10 @@ int backup_writer_commit(struct backup_writer *w, const struct kp_backup_point *
     struct kp_writer bytes = {0};
     const struct backup_entry entry = {w->step, point->time_ms};
     struct backup_key key = finished ? backup_key_of_point(entry) : backup_key_of_progress(w->step);
+    struct kp_backup_point linked = *point;
+    linked.previous_step = w->newest.step;
     int rc = index_store(w, &bytes, why);
-    if (rc == 0) backup_point_encode(point, &bytes);
+    if (rc == 0) backup_point_encode(&linked, &bytes);
     if (rc == 0) rc = store_put(w->store, key.text, kp_writer_slice(&bytes), why);
     kp_writer_fini(&bytes);
     if (rc == 0 && !w->swept) rc = strays_delete(w, why);

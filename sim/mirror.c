@@ -5,7 +5,8 @@
  *   UNCLEAN   the source elects replicas that lack records, and so truncates its log; then a promotion
  *
  * After some PLANNED ones, a second mirror is paused and its replica moved while a tombstone expires; the
- * copy must stop.
+ * copy must stop. After some UNCLEAN ones, a second mirror's source loses a whole partition, which the copy
+ * must keep.
  *
  * Checked: every replica of the copy has the source's bytes; transactions are whole after a promotion and
  * none stays open; the group goes on where it stopped; and a producer that has an id of the source's is
@@ -19,6 +20,7 @@
 #include "kp/alter_mirror.h"
 #include "kp/alter_partition_reassignments.h"
 #include "kp/create_topics.h"
+#include "kp/delete_topics.h"
 #include "kp/describe_mirrors.h"
 #include "kp/end_txn.h"
 #include "kp/find_coordinator.h"
@@ -183,6 +185,8 @@ static int error_of(int16_t key, const void *r)
         return ((const struct kp_produce_response *)r)->responses->partition_responses->error_code;
     case KP_API_CREATE_TOPICS:
         return ((const struct kp_create_topics_response *)r)->topics->error_code;
+    case KP_API_DELETE_TOPICS:
+        return ((const struct kp_delete_topics_response *)r)->responses->error_code;
     case KP_API_FIND_COORDINATOR:
         return ((const struct kp_find_coordinator_response *)r)->error_code;
     case KP_API_INIT_PRODUCER_ID:
@@ -370,7 +374,7 @@ static void create_topic(void)
     struct kp_create_topics_request_creatable_topic_config unclean = {
         .name = slice_cstr("unclean.leader.election.enable"),
         .value = slice_cstr(history == UNCLEAN ? "true" : "false")};
-    struct kp_create_topics_request_creatable_topic t = {.name = slice_cstr("t"),
+    struct kp_create_topics_request_creatable_topic t = {.name = slice_cstr(topic),
                                                          .num_partitions = PARTS,
                                                          .replication_factor = 2,
                                                          .configs = &unclean,
@@ -523,11 +527,33 @@ static int64_t stop_writing(void)
     return position;
 }
 
+/* Returns a replica of the first partition if the copy has stopped rather than drop all of a partition. */
+static const struct part *last_copy(void)
+{
+    static const char words[] = "has lost all records";
+    for (int i = 0; i < NODES; i++) {
+        const struct part *p = part_at(&copy.nodes[i], 0);
+        if (!p) continue;
+        struct slice why = import_of(&copy.nodes[i].machine->run->brokers->image, p->topic_id).stopped;
+        if (why.p && memmem(why.p, why.n, words, strlen(words))) return p;
+    }
+    return NULL;
+}
+
 static void take_over(void)
 {
-    if (history != DISASTER)
-        insist(&copy, "catching up", KP_API_DESCRIBE_MIRRORS, 0,
-               &(struct kp_describe_mirrors_request){.name = slice_cstr("old"), .sync = true});
+    const struct kp_describe_mirrors_request compared = {.name = slice_cstr("old"), .sync = true};
+    struct slice name = slice_cstr(topic);
+    if (history == UNCLEAN && call(&copy, PATIENCE / 2, KP_API_DESCRIBE_MIRRORS, 0, &compared)) {
+        copy.calm = true;
+        pass(30 * SIM_S);
+        if (last_copy())
+            insist(&copy, "DeleteTopics", KP_API_DELETE_TOPICS, 4,
+                   &(struct kp_delete_topics_request){
+                       .topic_names = &name, .topic_names_n = 1, .timeout_ms = 8000});
+        pass(10 * SIM_S);
+    }
+    if (history != DISASTER) insist(&copy, "catching up", KP_API_DESCRIBE_MIRRORS, 0, &compared);
     alter(history == DISASTER ? MIRROR_FAIL_OVER : MIRROR_PROMOTE);
     copy.calm = true;
 }
@@ -606,6 +632,21 @@ static void miss_a_tombstone(void)
     if (!pause_and_move(true, 14)) world_fail("a moved copy goes on although it has missed a tombstone");
 }
 
+static void lose_a_partition(void)
+{
+    topic = mirror = "lost";
+    create_topic();
+    crash(&source.nodes[0], false, PATIENCE);
+    write_key("only", false, 2);
+    alter(MIRROR_CREATE);
+    pass(30 * SIM_S);
+    crash(&source.nodes[1], false, PATIENCE);
+    source.nodes[0].down_until_ns = 0;
+    pass(60 * SIM_S);
+    const struct part *p = last_copy();
+    if (!p || !log_end_offset(p->log)) world_fail("the last copy of a partition is not kept");
+}
+
 void mirror_run(int64_t seconds)
 {
     struct strbuf originals[PARTS] = {0};
@@ -633,4 +674,5 @@ void mirror_run(int64_t seconds)
         strbuf_fini(&originals[i]);
     }
     if (world.seed % MOVE_EVERY == HISTORIES_N && !world.failed) miss_a_tombstone();
+    if (world.seed % MOVE_EVERY == UNCLEAN && !world.failed) lose_a_partition();
 }

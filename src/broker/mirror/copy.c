@@ -72,8 +72,8 @@ struct copy {
     struct mark current, pending; /* pending becomes current when the high watermark reaches it */
     bool filling;                 /* it began empty, and has neither paused nor caught up since */
     bool has_holes;
-    bool epochless; /* the last batch has no leader epoch at the source, as before Kafka 0.11 */
-    int64_t missed; /* see missed_of */
+    bool epochless;   /* the last batch has no leader epoch at the source, as before Kafka 0.11 */
+    int64_t missed;   /* see missed_of */
     bool gone, fatal; /* the source's topic no longer exists; nothing more may be copied */
     char *problem;
 };
@@ -440,11 +440,27 @@ static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, stru
     return h->bytes;
 }
 
+/* A source that has none of the copy's records has probably lost a disk, so the copy is the last one. But a
+ * failback is meant to drop what the source never received. */
+static bool erases_copy(const struct link *l, const struct part *p, int64_t offset)
+{
+    return has_records(p) && offset >= 0 && offset <= log_start_offset(p->log) &&
+           log_last_epoch(p->log) >= import_of(&l->b->image, p->topic_id).shared_below;
+}
+
 static void take_divergence(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
 {
     int64_t end = log_end_offset(p->log);
     if (rp->diverging_epoch == c->source_epoch) { /* 4 */
         stop_rewritten(l, c, end);
+        return;
+    }
+    if (erases_copy(l, p, rp->diverging_offset)) {
+        c->fatal = true;
+        copy_fail(l, c,
+                  "the source has lost all records of partition %d, so this may be their last copy. Keep "
+                  "them with --failover, or delete the topic here to copy it anew",
+                  p->index);
         return;
     }
     copy_check(c, p, rp);

@@ -462,8 +462,8 @@ static void topic_notes(struct plan *p, const struct plan_topic *t)
                  TEXT(t->name));
     if (lacks_first)
         plan_say(&p->notes,
-                 "Topic %.*s lacks the source's first records, which were deleted here. Delete the topic "
-                 "here to copy it anew.",
+                 "Topic %.*s lacks the source's first records, which were deleted here. Deleting the "
+                 "topic here copies it anew, but only until the mirror ends.",
                  TEXT(t->name));
     if (came_from_here(p, t) && !uuid_eq(t->origin->source_topic_id, t->id))
         plan_say(&p->notes,

@@ -20,8 +20,8 @@
 #include <stdlib.h>
 
 #define CONFIGS_PER_REQUEST 200
-#define AGAIN_MS 50              /* after a round that changed topics, whose epochs rise in the next */
-#define SHARES_MS 60000          /* each position of a share group costs a record in the metadata log */
+#define AGAIN_MS 50     /* after a round that changed topics, whose epochs rise in the next */
+#define SHARES_MS 60000 /* each position of a share group costs a record in the metadata log */
 #define STATUS_MS 5000
 #define OFFSET_FETCH_ONE_GROUP 7
 
@@ -383,6 +383,11 @@ static void take_users(struct round *r, const struct ask *a)
     if (!a->rc && resp->error_code)
         plan_say(&r->plan.notes, "The source does not list its SCRAM users: %s",
                  kafka_error_text(resp->error_code));
+    /* ListGroups needs the same right, but without it silently lists fewer groups. */
+    if (!a->rc && resp->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)
+        plan_say(&r->plan.notes,
+                 "The login lacks Describe on the source cluster. Groups and topics that it may "
+                 "not describe are not copied, and cannot be named.");
     strbuf_fini(&key);
 }
 

@@ -312,12 +312,14 @@ static int promote(struct tool *t)
         os_sleep_ms(d->behind.n ? POLL_MS : QUIET_MS);
     }
     int32_t topics = d->copies_n;
+    bool repeated = d->state == MIRROR_PROMOTED;
     struct mirror_survey s;
     if (mirror_survey(&t->a, d, false, &s)) die(t);
     if (d->state == MIRROR_ACTIVE) shares_copy(t, &s, true);
     alter(t, MIRROR_PROMOTE, NULL);
     await_writable(t);
     printf("Promoted mirror %s. Topics that are now writable: %d.\n", t->name, topics);
+    if (repeated) puts("It had been promoted already, and has copied nothing since.");
     print_lines("Note: ", strbuf_slice(&s.notes));
     mirror_survey_fini(&s);
     strbuf_fini(&told);

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#define NAMED_PREFIX "moldau.mirror.source."
 #define SETTINGS_MAX 100
 #define SETTING_NAME_BYTES_MAX 100
 #define FILES_BYTES_MAX (1 << 20)
@@ -119,7 +120,7 @@ int mirror_check(const struct kp_alter_mirror_request *q, struct strbuf *why)
 static struct slice named_setting(const struct conf_extra *x, struct slice source)
 {
     struct slice name = slice_cstr(x->name);
-    bool defines = x->text[CONF_LAYER_STATIC].p && mirror_take_prefix(&name, "moldau.mirror.source.") &&
+    bool defines = x->text[CONF_LAYER_STATIC].p && mirror_take_prefix(&name, NAMED_PREFIX) &&
                    slice_eq(text_take_until(&name, '.'), source);
     return defines ? name : (struct slice){0};
 }
@@ -196,6 +197,33 @@ int login_load(struct os *os, const struct kp_alter_mirror_request *login, bool 
     free(x.values);
     strbuf_fini(&path);
     return rc;
+}
+
+static const char *named_get(const void *login, const char *name)
+{
+    return (const char *)setting_of(login, name).p;
+}
+
+void mirror_sources_check(struct os *os, const struct conf *c, struct strbuf *problems)
+{
+    for (size_t i = 0; i < c->extras_n; i++) {
+        struct slice name = slice_cstr(c->extras[i].name);
+        if (!mirror_take_prefix(&name, NAMED_PREFIX)) continue;
+        struct slice source = text_take_until(&name, '.');
+        if (!slice_eq_cstr(name, "bootstrap.servers")) continue;
+        struct arena a = {0};
+        struct strbuf why = {0};
+        struct kp_alter_mirror_request login;
+        struct client_security *security = NULL;
+        login_named(c, source, &a, &login);
+        if (check_source(login_named_address(c, source), &why) ||
+            client_security_load(os, named_get, &login, &security, &why))
+            strbuf_printf(problems, NAMED_PREFIX "%.*s cannot be used: %s\n", TEXT(source),
+                          strbuf_cstr(&why));
+        client_security_free(security);
+        strbuf_fini(&why);
+        arena_fini(&a);
+    }
 }
 
 void login_remove_files(struct os *os, const char *prefix, int files_n)

@@ -27,6 +27,9 @@ void mirrors_free(struct broker *b);
 /* Checks the address, regular expression, login and ACLs in a request. A login may name only files that come
  * with it. Returns ERR_INVALID_CONFIG with why, which never quotes a secret. */
 int mirror_check(const struct kp_alter_mirror_request *q, struct strbuf *why) MUST_USE;
+/* Loads the login of each source that the broker's file names, and adds a line for each that fails. It
+ * reads files, but sends no request. */
+void mirror_sources_check(struct os *os, const struct conf *c, struct strbuf *problems);
 
 /* A MirrorStatus request that this broker answers. The caller owns it, and leaves it and the arena alone
  * until done runs on the caller's shard. */

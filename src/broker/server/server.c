@@ -9,6 +9,7 @@
 #include "controller/incidents.h"
 #include "metrics/gauges.h"
 #include "metrics/warnings.h"
+#include "mirror/mirror.h"
 #include "os/abandon.h"
 #include "server/ephemeral.h"
 #include "server/life.h"
@@ -324,11 +325,28 @@ static void options_parse(struct options *o, int argc, char **argv)
     }
 }
 
+/* The broker starts without its audit log, but then loses the events. */
+static void audit_inspect(const struct conf *c, bool node_is_here, const struct inspection *out)
+{
+    const char *path = conf_str(c, CONF_MOLDAU_AUDIT_LOG), *slash = path ? strrchr(path, '/') : NULL;
+    struct os_stat s;
+    if (!slash) return;
+    char *folder = xstrndup(path, (size_t)(slash - path) + 1);
+    if (os_stat(NULL, folder, &s) == ERR_NOENT || storage_path_is_blocked(NULL, folder))
+        strbuf_printf(node_is_here ? out->problems : out->notes,
+                      "%smoldau.audit.log needs the directory %s, which does not exist here\n",
+                      node_is_here ? "" : "Not checked: ", folder);
+    else if (os_stat(NULL, path, &s) == 0 && s.is_dir)
+        strbuf_printf(out->problems, "moldau.audit.log must name a file, but %s is a directory\n", path);
+    free(folder);
+}
+
 static void directories_inspect(const struct conf *c, const struct inspection *out)
 {
     struct node n = {0};
     bool node_is_here = storage_inspect(NULL, c, &n, out);
     tiers_inspect(NULL, c, &n, node_is_here, out);
+    audit_inspect(c, node_is_here, out);
     storage_unlock(NULL, &n);
 }
 
@@ -347,6 +365,7 @@ static int options_check(const struct options *o, struct conf *c)
     peers_check_scram(NULL, c, c->voters_n ? &r.unsupported : &unknown);
     if (access_check(c, &why) || tokens_check(c, &why) || settings_try_security(NULL, c, &why))
         strbuf_printf(&r.unsupported, "%s\n", strbuf_cstr(&why));
+    mirror_sources_check(NULL, c, &r.unsupported);
     directories_inspect(c, &(struct inspection){.problems = &r.unsupported, .notes = &unknown});
     printf("%s%s%s", strbuf_cstr(&r.unsupported), strbuf_cstr(&unknown), strbuf_cstr(&r.unneeded));
     if (!r.unsupported.n) puts("moldau can run with these settings.");

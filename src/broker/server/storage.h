@@ -31,7 +31,7 @@ void storage_unlock(struct os *os, struct node *n);
 
 /* The findings of `moldau server --check` about the directories, one on each line. */
 struct inspection {
-    struct strbuf *problems; /* the start would fail */
+    struct strbuf *problems; /* the start would fail, or a setting would not work */
     struct strbuf *notes;    /* it would only warn, or this cannot be told from here */
 };
 /* Predicts storage_check without changing or locking anything, and fills n like it. Returns true if the

@@ -123,6 +123,19 @@ static void offsets_list(struct run *r, bool stable)
     offsets_result(r, pull_list(&r->offsets, r->offsets.parts, r->offsets.parts_n, READER_LATEST));
 }
 
+/* A coordinator that cannot load its groups must not keep the records out of the backup. */
+static int groups_result(struct run *r, int rc)
+{
+    if (rc != ERR_NOT_COORDINATOR && rc != ERR_COORDINATOR_NOT_AVAILABLE &&
+        rc != ERR_COORDINATOR_LOAD_IN_PROGRESS)
+        return rc;
+    if (!r->groups_error) run_warn(r, "some groups may be missing, because %s", strbuf_cstr(&r->admin->why));
+    strbuf_reset(&r->admin->why);
+    r->groups_error = err_kafka(rc);
+    r->incomplete = true;
+    return 0;
+}
+
 int run_groups_read(struct run *r)
 {
     struct pull_part *parts = r->offsets.parts;
@@ -132,7 +145,7 @@ int run_groups_read(struct run *r)
     offsets_list(r, false);
     for (size_t i = 0; i < r->offsets.parts_n; i++)
         ((struct run_offsets *)parts[i].arg)->known = parts[i].listed;
-    int rc = state_read_groups(r->admin, &r->point, &r->arena);
+    int rc = groups_result(r, state_read_groups(r->admin, &r->point, &r->arena));
     if (rc == 0) rc = run_groups_keep(r);
     if (rc == 0) rc = commits_await(r);
     if (rc == 0 && r->copy->pauses) os_sleep_ms(GROUPS_AHEAD_MS);
@@ -291,7 +304,7 @@ int run_commits_read(struct run *r)
     if (r->offsets.parts_n) commits_fetch(r);
     if (r->offsets.parts_n) return 0;
     struct kp_backup_point later = {.topics = r->point.topics, .topics_n = r->point.topics_n};
-    int rc = state_read_groups(r->admin, &later, &r->arena), n = 0;
+    int rc = groups_result(r, state_read_groups(r->admin, &later, &r->arena)), n = 0;
     state_compare(&r->point, &later, moved_note, &later);
     for (int32_t i = 0; i < later.groups_n; i++)
         if (later.groups[i].unsettled && !later.groups[i].share)

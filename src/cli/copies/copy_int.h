@@ -39,6 +39,7 @@ struct run {
     bool commits_unlisted; /* a broker is older than Kafka 3.0 */
     bool recuts;           /* a second cut would be better than this one */
     bool incomplete, store_failed;
+    int16_t groups_error; /* why not all groups could be listed, or 0 */
 };
 
 /* ---- copy_cut.c, in the order of a run ---- */

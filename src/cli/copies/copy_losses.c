@@ -109,7 +109,9 @@ static int group_keep(struct run *r, const struct kp_backup_point_group *was,
     int rc = 0;
     *out = (struct kp_backup_point_group){.name = was->name,
                                           .share = is && is->positions_n ? is->share : was->share};
-    if (was->positions_n && !(is && is->positions_n))
+    bool absent = was->positions_n && !(is && is->positions_n);
+    if (absent && r->groups_error) found.error_code = r->groups_error;
+    else if (absent)
         rc = cluster_call(r->admin, CALLER_ANY_NODE, KP_API_FIND_COORDINATOR, FIND_ONE_COORDINATOR,
                           &(struct kp_find_coordinator_request){.key = was->name}, &found);
     if (found.error_code) loss_note(r, "the positions of group ", was->name, found.error_code, true);

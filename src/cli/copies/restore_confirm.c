@@ -68,6 +68,13 @@ static int state_attempt(struct restore *r, int64_t *unseen)
 }
 
 /* The ends of an earlier run's topics are not known exactly: compaction may have removed the last offsets. */
+static bool has_shrunk(const struct restore_topic *t, const struct pull_part *part)
+{
+    const struct backup_part *from = &t->from->parts[part->index];
+    return from->bytes &&
+           part->listed < (t->from->compacted ? min_i64(from->start + 1, from->end) : from->end);
+}
+
 static int ends_check(struct restore *r, struct pull *pull)
 {
     int rc = pull_list(pull, pull->parts, pull->parts_n, READER_LATEST);
@@ -77,6 +84,12 @@ static int ends_check(struct restore *r, struct pull *pull)
             rc = cluster_refused(r->admin, KERR_OFFSET_NOT_AVAILABLE,
                                  slice_cstr("it lacks records that were written"),
                                  "%.*s-%d differs from the plan", SLICE_ARGS(t->name), part->index);
+        else if (t->finished && has_shrunk(t, part))
+            rc = cluster_refused(r->admin, KERR_TOPIC_ALREADY_EXISTS,
+                                 slice_cstr("to get the missing records, use --rename"),
+                                 "%.*s-%d was restored already, but now ends at offset %lld instead of %lld",
+                                 SLICE_ARGS(t->name), part->index, (long long)part->listed,
+                                 (long long)t->ranges[part->index].end);
     }
     return rc;
 }

@@ -94,6 +94,7 @@ void part_fence(struct part *p, int64_t base_offset, int64_t pos, int64_t offset
             "damage at position %lld of segment %020lld, offset %lld: %s; reads of it are refused, but the "
             "rest of the partition is available",
             (long long)pos, (long long)base_offset, (long long)offset, what);
+    if (p->home->writable_changed) p->home->writable_changed(p);
 }
 
 const char *part_fenced(const struct part *p)

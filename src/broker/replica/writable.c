@@ -1,5 +1,6 @@
 /*   written --no room, others are in sync--> lost --there is room, or nobody leads--> written
  *           --a write or sync failed-------> lost until the broker restarts
+ *           --damage, enough others in sync--> lost --too few are in sync--> written
  *
  * Where no other replica is in sync, a partition on a full disk stays where it is: what it has can be read.
  * A disk that keeps appends waiting for longer than a follower may lag counts as full.
@@ -30,10 +31,18 @@ static void stall_watch(struct part *p)
     p->awaited_offset = part_durable(p);
 }
 
+/* A damaged replica must neither lead nor be the one that a reassignment keeps. But it can still take new
+ * records, so it stays while min.insync.replicas needs it. */
+static bool is_dispensable(const struct part *p, const struct image_part *ip, int32_t self)
+{
+    int32_t others = ip->isr_n - ids_have(ids_of(ip->isr, ip->isr_n), self);
+    return ip->leader >= 0 && others >= max_i64(p->cfg.min_insync_replicas, 1);
+}
+
 /* Whether others shall go on without this replica. */
 static bool is_lost(const struct part *p, const struct image_part *ip, int32_t self)
 {
-    if (log_faulted(p->log)) return true;
+    if (log_faulted(p->log) || (p->fenced && is_dispensable(p, ip, self))) return true;
     if (!p->full && !is_stalled(p)) return false;
     if (uuid_eq(image_dir(ip, self), DIR_LOST)) return ip->leader >= 0;
     return ip->isr_n > 1 && ids_have(ids_of(ip->isr, ip->isr_n), self);

@@ -1,6 +1,6 @@
-/* Replicas that this node cannot write. The controller is told that their log directory is lost, so that
- * other replicas lead and no acknowledgement waits for this one; and where they lie once they can be written
- * again.
+/* Replicas that this node cannot write, or that are damaged. The controller is told that their log directory
+ * is lost, so that other replicas lead and no acknowledgement waits for this one; and where they lie once
+ * they can be written again.
  */
 #ifndef MOLDAU_WRITABLE_H
 #define MOLDAU_WRITABLE_H

@@ -76,6 +76,7 @@ struct broker {
     struct cleaner cleaner;
     struct mover mover;
     struct scrub scrub;
+    int32_t orphans_n, strays_n; /* shard 0 only; see strays_set_aside */
     struct net net;
     struct controller *ctl; /* shard 0 only */
     struct healer *healer;  /* shard 0 of a controller; NULL until moldau.balance.enable is first set */

@@ -33,6 +33,7 @@ static void done(struct os_job *j, void *owner)
     struct audit *a = CONTAINER_OF(j, struct audit, job);
     (void)owner;
     a->busy = false;
+    a->fails = a->rc != 0;
     if (a->rc)
         logline(LOG_ERROR, "audit", "%s cannot be written, so audit events are lost: %s", a->path, a->why);
     if (a->lost)

@@ -16,6 +16,7 @@ struct audit {
     struct strbuf waiting, writing;
     struct os_job job;
     bool busy;
+    bool fails;   /* the last write that has ended */
     int64_t lost; /* lines for which there was no room, or no file */
     int rc;
     char why[96];

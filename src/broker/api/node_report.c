@@ -32,6 +32,7 @@ struct shard_faults {
     struct arena arena;
     struct kp_describe_log_dirs_response_replica_fault *v;
     size_t n;
+    bool audit_fails;
 };
 struct node_report {
     struct shard_faults *faults; /* of each shard; NULL: no warnings are wanted */
@@ -43,7 +44,7 @@ struct node_report {
     struct kp_describe_log_dirs_response_certificate certificates[2 * NET_LISTENERS_MAX];
     struct kp_describe_log_dirs_response_full_listener full[NET_LISTENERS_MAX];
     struct kp_describe_log_dirs_response_restart restarts[RESTARTING_MAX];
-    int32_t certificates_n, full_n, restarts_n;
+    int32_t certificates_n, full_n, restarts_n, orphans_n, strays_n;
 };
 
 static void warnings_visit(struct spread_part *part, struct broker *zero)
@@ -51,6 +52,8 @@ static void warnings_visit(struct spread_part *part, struct broker *zero)
     struct node_report *x = part->out;
     const struct warnings *w = zero->warnings;
     x->unready = standing_why_idle(zero);
+    x->orphans_n = zero->orphans_n;
+    x->strays_n = zero->strays_n;
     for (int i = 0; i < zero->node->dirs_n; i++) x->full_in_ms[i] = warnings_full_in_ms(w, i);
     for (int i = 0; w && i < w->listeners_n; i++)
         for (int issuer = 0; w->listeners[i].tls && issuer < 2; issuer++) {
@@ -86,6 +89,7 @@ static void fault_add(struct shard_faults *to, const char *topic, const char *re
 static void faults_visit(struct spread_part *part, struct broker *there)
 {
     struct shard_faults *to = part->out;
+    to->audit_fails = there->audit.fails;
     MAP_FOREACH(it, const struct part, p, &there->parts.map)
     {
         struct kp_describe_log_dirs_response_replica_fault x = {.partition_index = p->index};
@@ -275,6 +279,7 @@ static void faults_put(struct node_report *x, struct req *r, struct kp_describe_
     for (const struct shard_faults *s = x->faults; s < end; s++) n += s->n;
     out->replica_faults = arena_zalloc(&r->arena, n, sizeof *out->replica_faults);
     for (struct shard_faults *s = x->faults; s < end; s++) {
+        out->audit_fails |= s->audit_fails;
         for (size_t i = 0; i < s->n; i++) {
             s->v[i].name = arena_slice_dup(&r->arena, s->v[i].name);
             out->replica_faults[out->replica_faults_n++] = s->v[i];
@@ -289,6 +294,8 @@ void node_report_end(struct node_report *x, struct req *r, struct kp_describe_lo
     if (x && x->tiers) tiers_put(x, r, out);
     if (!x || !x->full_in_ms) return;
     faults_put(x, r, out);
+    out->orphans = x->orphans_n;
+    out->strays = x->strays_n;
     out->build = slice_cstr(version_text);
     out->unready = slice_cstr(x->unready);
     out->full_listeners = x->full, out->full_listeners_n = x->full_n;

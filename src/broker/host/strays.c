@@ -33,6 +33,8 @@ static int look(void *arg, const char *name, bool is_dir)
     struct os_stat st;
     size_t topic_n;
     int32_t index;
+    const char *ending = strrchr(name, '-');
+    x->b->strays_n += is_dir && ending && strcmp(ending, "-stray") == 0;
     if (!is_dir || !is_partition(name, &topic_n, &index) || strcmp(name, "__cluster_metadata-0") == 0)
         return 0;
     const struct image_topic *t = image_topic(&b->image, slice_of(name, topic_n));
@@ -48,10 +50,12 @@ static int look(void *arg, const char *name, bool is_dir)
 static void rename_all(struct strays *x)
 {
     char path[4200];
+    x->b->strays_n += x->n;
     for (int i = 0; i < x->n; i++) {
         snprintf(path, sizeof path, "%s/%s", x->dir, x->names[i]);
         if (part_dir_set_aside(x->b->shard->os, path,
-                               "this partition was deleted or reassigned while the broker was down"))
+                               "this partition was deleted or reassigned while the broker was down, or the "
+                               "metadata has lost it"))
             logline(LOG_WARN, path,
                     "this partition is no longer assigned to this broker, and it cannot be renamed: %s",
                     os_why());
@@ -72,6 +76,7 @@ void strays_set_aside(struct broker *zero)
                     "found %d partitions, including %s, but the metadata log has no topics; leaving them "
                     "unchanged",
                     x.n, x.names[0]);
+        if (!zero->image.by_name.n) zero->orphans_n += x.n;
         for (int k = 0; k < x.n; k++) free(x.names[k]);
         free(x.names);
     }

@@ -5,7 +5,8 @@
 
 #include "broker/broker.h"
 
-/* At the start, before any partition is opened. They are renamed, and the log says so. */
+/* At the start, before any partition is opened. They are renamed, and the log says so. strays_n counts
+ * them with earlier ones. If the metadata has no topics, they stay as they are, and orphans_n counts them. */
 void strays_set_aside(struct broker *zero);
 
 #endif

@@ -267,6 +267,19 @@ void storage_undo(struct os *os, struct storage *st)
     storage_free(st);
 }
 
+static void identity_loss_warn(struct os *os, const struct node *n)
+{
+    char path[4200];
+    struct os_stat s;
+    snprintf(path, sizeof path, "%s/__cluster_metadata-0", n->meta_dir);
+    if (os_stat(os, path, &s) == 0)
+        logline(
+            LOG_WARN, "storage",
+            "%s has a metadata log but no meta.properties, so the cluster's id changes; backups and mirrors "
+            "need the old one as cluster.id in that file",
+            n->meta_dir);
+}
+
 int storage_format(struct os *os, struct storage *st, struct node *n, struct prng *prng, struct strbuf *why)
 {
     int rc = 0;
@@ -275,6 +288,7 @@ int storage_format(struct os *os, struct storage *st, struct node *n, struct prn
         n->formatted = true;
         logline(LOG_INFO, "storage", "first start: formatting %s for the new cluster %s", n->dirs[0].path,
                 n->cluster_id);
+        identity_loss_warn(os, n);
     }
     for (int i = 0; i < st->n && rc == 0; i++) {
         struct meta *m = &st->places[i].meta;

@@ -52,6 +52,7 @@ struct exam {
     X(REPLICA_FAILED, "replica_failed", "MoldauStorageFailed")                                               \
     X(REPLICA_DAMAGED, "replica_damaged", "MoldauReplicaDamaged")                                            \
     X(RECORDS_MISSING, "records_missing", "MoldauDoctorFindsProblem")                                        \
+    X(AUDIT, "audit", "MoldauDoctorFindsProblem")                                                            \
     X(TIER_BLOCKED, "tier_blocked", "MoldauTieredStorageFailing")                                            \
     X(MIRROR, "mirror", "MoldauMirrorFailing")                                                               \
     X(UNREACHABLE, "unreachable", "MoldauDoctorFindsProblem")                                                \
@@ -89,7 +90,7 @@ _Static_assert(PROBLEMS_N <= 32, "each problem needs a bit");
     X(DISKS, "disks", "disks",                                                                               \
       PROBLEM_BIT(DISK_OFFLINE) | PROBLEM_BIT(DISK_FULL) | PROBLEM_BIT(CONNECTIONS) |                        \
           PROBLEM_BIT(REPLICA_FAILED) | PROBLEM_BIT(REPLICA_DAMAGED) | PROBLEM_BIT(RECORDS_MISSING) |        \
-          PROBLEM_BIT(TIER_BLOCKED))                                                                         \
+          PROBLEM_BIT(AUDIT) | PROBLEM_BIT(TIER_BLOCKED))                                                    \
     X(BROKER_WARNINGS, "broker_warnings",                                                                    \
       "the brokers' warnings (readiness, connections, certificates, restarts, builds, tiered storage)", 0)   \
     X(BROKER_SETTINGS, "broker_settings", "broker settings", PROBLEM_BIT(SETTING))                           \
@@ -127,7 +128,7 @@ int findings_count(const struct findings *f);
 void doctor_judge(const struct exam *x, struct findings *out);
 /* Returns true if any broker offers the API. */
 bool doctor_has_api(const struct exam *x, int16_t key);
-/* Reports the replicas whose files their brokers cannot use. */
+/* Reports the replicas and other files that brokers cannot use. */
 void doctor_replicas(const struct exam *x, struct findings *out);
 void doctor_settings(const struct exam *x, struct findings *out);
 /* False also if the broker's settings are not known. */

@@ -1,5 +1,5 @@
-/* Finds the replicas whose files cannot be used. Metadata does not show them: a damaged replica stays in
- * sync, and the only one stays the leader. */
+/* Finds the replicas and other files that brokers cannot use. Metadata need not show them: a damaged replica
+ * stays in sync while it is needed, and the only one stays the leader. */
 #include "admin/doctor_int.h"
 #include "base/text.h"
 
@@ -80,8 +80,37 @@ static void broker_faults_report(const struct exam *x, const struct exam_broker 
     }
 }
 
+static void broker_files_report(const struct exam *x, const struct exam_broker *b, struct findings *out)
+{
+    bool alone = x->brokers_n == 1; /* otherwise the topics can have been deleted while it was down */
+    if (b->dirs->orphans > 0) {
+        strbuf_printf(
+            alone ? &out->text : &out->notes,
+            "Broker %d started with %d partition%s on its disks, but without any topic in its metadata log: "
+            "unless all topics were deleted, stop it and put back __cluster_metadata-0, or restore a "
+            "backup. If they were, remove those directories and restart it.\n",
+            b->id, b->dirs->orphans, b->dirs->orphans == 1 ? "" : "s");
+        out->counts[PROBLEM_RECORDS_MISSING] += alone;
+    }
+    if (b->dirs->strays > 0)
+        strbuf_printf(
+            &out->notes,
+            "Broker %d started with %d partition%s that the metadata does not assign to it: inspect its "
+            "directories named *-stray, and remove them if no topic is missing.\n",
+            b->id, b->dirs->strays, b->dirs->strays == 1 ? "" : "s");
+    if (!b->dirs->audit_fails) return;
+    strbuf_printf(&out->text,
+                  "Broker %d loses audit events, because it cannot write moldau.audit.log: repair the cause "
+                  "that its log names, and restart it if the file's directory was missing.\n",
+                  b->id);
+    out->counts[PROBLEM_AUDIT]++;
+}
+
 void doctor_replicas(const struct exam *x, struct findings *out)
 {
-    for (int32_t i = 0; i < x->brokers_n; i++)
-        if (x->brokers[i].dirs) broker_faults_report(x, &x->brokers[i], out);
+    for (int32_t i = 0; i < x->brokers_n; i++) {
+        if (!x->brokers[i].dirs) continue;
+        broker_faults_report(x, &x->brokers[i], out);
+        broker_files_report(x, &x->brokers[i], out);
+    }
 }

@@ -6,6 +6,7 @@
 #include "base/hash_int.h"
 #include "base/i64s.h"
 #include "base/map.h"
+#include "base/prng.h"
 #include "base/strbuf.h"
 
 TEST_MAIN
@@ -61,6 +62,17 @@ TEST(uuid_text_round_trips)
     CHECK(uuid_parse(slice_cstr(t), &v) == 0);
     CHECK(uuid_eq(u, v));
     CHECK(uuid_parse(slice_cstr("short"), &v) < 0);
+}
+
+TEST(no_id_looks_like_an_option)
+{
+    struct prng r;
+    char text[UUID_TEXT_BYTES];
+    prng_init(&r, 1);
+    for (int i = 0; i < 10000; i++) {
+        uuid_format(prng_id(&r), text);
+        CHECK(text[0] != '-');
+    }
 }
 
 static bool eq_str(const void *v, const void *k)

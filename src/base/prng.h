@@ -44,5 +44,12 @@ static inline struct uuid prng_uuid(struct prng *r)
     u.b[8] = (uint8_t)((u.b[8] & 0x3f) | 0x80);
     return u;
 }
+/* An id that people type. As in Kafka, its text never starts with a dash, which would look like an option. */
+static inline struct uuid prng_id(struct prng *r)
+{
+    struct uuid u = prng_uuid(r);
+    if (u.b[0] >> 2 == 62) u.b[0] &= 0x7f;
+    return u;
+}
 
 #endif

@@ -308,7 +308,7 @@ int ctl_create_topic(const struct image *im, struct ctl_now *now,
 {
     int rc = check_topic(im, now, t, why);
     if (rc) return rc;
-    *id_out = prng_uuid(now->prng);
+    *id_out = prng_id(now->prng);
     *parts_out = (int32_t)ctl_partitions_asked(t, now->conf);
     put_topic(im, now, t, *id_out, rs);
     return 0;

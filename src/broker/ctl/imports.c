@@ -404,7 +404,7 @@ static int begin_new(struct deciding *d, change *c, struct kp_alter_imports_resp
     }
     t.configs = configs;
     bool keeps = c->keep_id && id_is_free(d->im, c->source_topic_id);
-    o->topic_id = keeps ? c->source_topic_id : prng_uuid(d->now->prng);
+    o->topic_id = keeps ? c->source_topic_id : prng_id(d->now->prng);
     o->leader_epoch = 0;
     int rc = claim(d, slice_of(o->topic_id.b, sizeof o->topic_id.b));
     if (rc == 0) rc = conf_topic_check(d->now->conf, overrides, (size_t)t.configs_n, &d->why);

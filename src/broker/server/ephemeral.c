@@ -148,7 +148,7 @@ static bool controller_listen(struct ephemeral *e)
 static int member_format(struct ephemeral *e, const struct conf *c, struct prng *prng)
 {
     const char *dir = conf_str(c, CONF_LOG_DIRS);
-    struct meta meta = {.node_id = (int32_t)conf_i64(c, CONF_NODE_ID), .dir_id = prng_uuid(prng)};
+    struct meta meta = {.node_id = (int32_t)conf_i64(c, CONF_NODE_ID), .dir_id = prng_id(prng)};
     memcpy(meta.cluster_id, e->cluster_id, sizeof e->cluster_id);
     int rc = os_mkdir(NULL, dir);
     if (rc == 0) rc = storage_meta_write(NULL, dir, &meta);
@@ -164,7 +164,7 @@ static int ephemeral_prepare(struct ephemeral *e, const struct conf *given)
     uint64_t seed;
     os_entropy(NULL, &seed, sizeof seed);
     prng_init(&prng, seed);
-    uuid_format(prng_uuid(&prng), e->cluster_id);
+    uuid_format(prng_id(&prng), e->cluster_id);
     if (e->members_n > 1 && !controller_listen(e)) {
         strbuf_printf(&e->why, "cannot listen on 127.0.0.1: %s", os_why());
         return ERR_IO;

@@ -284,7 +284,7 @@ int storage_format(struct os *os, struct storage *st, struct node *n, struct prn
 {
     int rc = 0;
     if (!n->cluster_id[0]) {
-        uuid_format(prng_uuid(prng), n->cluster_id);
+        uuid_format(prng_id(prng), n->cluster_id);
         n->formatted = true;
         logline(LOG_INFO, "storage", "first start: formatting %s for the new cluster %s", n->dirs[0].path,
                 n->cluster_id);
@@ -297,7 +297,7 @@ int storage_format(struct os *os, struct storage *st, struct node *n, struct prn
         if (!m->found || uuid_is_zero(m->dir_id)) {
             m->node_id = n->id;
             memcpy(m->cluster_id, n->cluster_id, sizeof m->cluster_id);
-            m->dir_id = prng_uuid(prng);
+            m->dir_id = prng_id(prng);
             if ((rc = storage_meta_write(os, path, m)) != 0)
                 strbuf_printf(why, "cannot write %s/meta.properties: %s", path, os_why());
         }

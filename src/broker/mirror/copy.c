@@ -441,11 +441,14 @@ static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, stru
 }
 
 /* A source that has none of the copy's records has probably lost a disk, so the copy is the last one. But a
- * failback is meant to drop what the source never received. */
-static bool erases_copy(const struct link *l, const struct part *p, int64_t offset)
+ * failback is meant to drop what the source never received, until the source has first agreed with the log.
+ */
+static bool erases_copy(const struct link *l, const struct copy *c, const struct part *p, int64_t offset)
 {
-    return has_records(p) && offset >= 0 && offset <= log_start_offset(p->log) &&
-           log_last_epoch(p->log) >= import_of(&l->b->image, p->topic_id).shared_below;
+    const struct import x = import_of(&l->b->image, p->topic_id);
+    bool fails_back =
+        log_last_epoch(p->log) < x.shared_below && !c->agreed_below && c->current.time_ms <= x.began_ms;
+    return has_records(p) && offset >= 0 && offset <= log_start_offset(p->log) && !fails_back;
 }
 
 static void take_divergence(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
@@ -455,7 +458,7 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
         stop_rewritten(l, c, end);
         return;
     }
-    if (erases_copy(l, p, rp->diverging_offset)) {
+    if (erases_copy(l, c, p, rp->diverging_offset)) {
         c->fatal = true;
         copy_fail(l, c,
                   "the source has lost all records of partition %d, so this may be their last copy. Keep "

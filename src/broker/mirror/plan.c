@@ -434,7 +434,10 @@ void plan_stops(struct plan *p, struct kp_alter_imports_request *out)
                 c.losses = plan_grow(p, c.losses, c.losses_n, sizeof *c.losses);
                 c.losses[c.losses_n++] = (struct kp_alter_imports_request_loss){k, at->missed};
             }
-            if (at->current_ms - import_current_ms(p->im, t->id, k, at->end_offset) <= interval_ms) continue;
+            int64_t stored_ms = import_current_ms(p->im, t->id, k, at->end_offset);
+            /* A failback's first mark tells later leaders that its records are the source's. */
+            bool aligned = x.shared_below && stored_ms <= x.began_ms && at->current_ms > x.began_ms;
+            if (!aligned && at->current_ms - stored_ms <= interval_ms) continue;
             c.marks = plan_grow(p, c.marks, c.marks_n, sizeof *c.marks);
             c.marks[c.marks_n++] =
                 (struct kp_alter_imports_request_mark){k, at->current_offset, at->current_ms};

@@ -124,6 +124,7 @@ struct part {
     bool read_told;                     /* and the log says so */
     int64_t full_told_ns, read_told_ns; /* when it last did; 0: never */
     int64_t lost_told_ns;               /* when the controller was last told that it cannot be written */
+    int64_t dispensable_ns;             /* it is damaged, and enough others are in sync since then; or 0 */
 };
 
 struct parts {

@@ -31,18 +31,34 @@ static void stall_watch(struct part *p)
     p->awaited_offset = part_durable(p);
 }
 
-/* A damaged replica must neither lead nor be the one that a reassignment keeps. But it can still take new
- * records, so it stays while min.insync.replicas needs it. */
+/* A damaged replica should not be elected. But it can still take new records, so it stays while they need
+ * it for min.insync.replicas or for a second copy. */
 static bool is_dispensable(const struct part *p, const struct image_part *ip, int32_t self)
 {
     int32_t others = ip->isr_n - ids_have(ids_of(ip->isr, ip->isr_n), self);
-    return ip->leader >= 0 && others >= max_i64(p->cfg.min_insync_replicas, 1);
+    return p->fenced && ip->leader >= 0 && others >= max_i64(p->cfg.min_insync_replicas, 2);
+}
+
+/* Two damaged replicas must not count on each other and leave together. The leader goes at once, and each
+ * follower waits in proportion to its place among the replicas. */
+static bool gives_way(struct part *p, const struct image_part *ip, int32_t self)
+{
+    if (!is_dispensable(p, ip, self)) {
+        p->dispensable_ns = 0;
+        return false;
+    }
+    int64_t now = os_mono_ns(p->home->shard->os);
+    if (!p->dispensable_ns) p->dispensable_ns = now;
+    if (ip->leader == self || !ids_have(ids_of(ip->isr, ip->isr_n), self)) return true;
+    int32_t place = 1;
+    while (place < ip->replicas_n && ip->replicas[place - 1] != self) place++;
+    return (now - p->dispensable_ns) / place >= p->home->lag_max_ns / 2; /* the interval of writable_look */
 }
 
 /* Whether others shall go on without this replica. */
 static bool is_lost(const struct part *p, const struct image_part *ip, int32_t self)
 {
-    if (log_faulted(p->log) || (p->fenced && is_dispensable(p, ip, self))) return true;
+    if (log_faulted(p->log)) return true;
     if (!p->full && !is_stalled(p)) return false;
     if (uuid_eq(image_dir(ip, self), DIR_LOST)) return ip->leader >= 0;
     return ip->isr_n > 1 && ids_have(ids_of(ip->isr, ip->isr_n), self);
@@ -55,7 +71,7 @@ void writable_check(struct part *p)
     int64_t now = os_mono_ns(b->shard->os);
     if (!t || p->index >= t->parts_n || image_metadata_version(&b->image) < MV_DIRECTORIES) return;
     const struct image_part *ip = &t->parts[p->index];
-    bool lost = is_lost(p, ip, b->node->id);
+    bool lost = is_lost(p, ip, b->node->id) || gives_way(p, ip, b->node->id);
     if (lost == uuid_eq(image_dir(ip, b->node->id), DIR_LOST)) return;
     if (!lost) moves_tell(b, p->topic_id, p->index, p->dir, NULL);
     else if (!p->lost_told_ns || now - p->lost_told_ns >= TELL_AGAIN_NS) {

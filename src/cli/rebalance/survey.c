@@ -168,6 +168,7 @@ int survey_log_dirs(struct admin *a, int32_t id, struct kp_describe_log_dirs_res
     struct kp_describe_log_dirs_request q;
     kp_describe_log_dirs_request_init(&q);
     q.topics_n = -1;
+    q.with_warnings = true;
     strbuf_reset(&a->why);
     int rc = caller_call(&a->c, id, KP_API_DESCRIBE_LOG_DIRS, -1, &q, out, &a->why);
     /* Before version 3, an empty response stands for a missing permission. */
@@ -195,6 +196,17 @@ static void replica_read(struct survey *s, int32_t broker, int32_t dir, struct s
             more->arriving[more->arriving_n++] = (struct balance_replica){broker, dir, r->in_sync};
         }
     }
+}
+
+/* A damaged replica counts as out of sync, so that a plan drops it before a sound one. */
+static void damage_read(struct survey *s, int32_t broker,
+                        const struct kp_describe_log_dirs_response_replica_fault *in)
+{
+    int32_t partition = survey_partition(s, in->name, in->partition_index);
+    if (partition < 0 || !slice_eq_cstr(in->reason, "damaged")) return;
+    struct balance_partition *p = &s->cluster.partitions[partition];
+    for (struct balance_replica *r = p->replicas; r < p->replicas + p->replicas_n; r++)
+        r->in_sync &= r->broker != broker;
 }
 
 static int dirs_read(struct admin *a, struct survey *s, int32_t broker)
@@ -227,6 +239,7 @@ static int dirs_read(struct admin *a, struct survey *s, int32_t broker)
             for (int32_t i = 0; i < in->topics[t].partitions_n; i++)
                 replica_read(s, broker, d, in->topics[t].name, &in->topics[t].partitions[i]);
     }
+    for (int32_t i = 0; i < r.replica_faults_n; i++) damage_read(s, broker, &r.replica_faults[i]);
     if (!open) b->state = cordoned ? BALANCE_CORDONED : BALANCE_DOWN;
     return 0;
 }

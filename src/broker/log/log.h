@@ -77,6 +77,7 @@ struct log_listing;
 struct log_open_opts {
     bool clean;             /* stopped cleanly: trust sizes and indexes */
     int64_t recovery_point; /* unclean: everything below is sound */
+    int64_t keep_below;     /* if above the recovery point: synced up to here, although it is read again */
     int64_t start_offset;   /* from log-start-offset-checkpoint, or -1 */
     /* Whether a gap between the segments of a compacted log also counts as a loss, if it ends above
      * gaps_up_to. Recovery removes what follows a loss. */
@@ -91,6 +92,8 @@ struct log_open_opts {
     struct log_listing *listing; /* of dir, if the caller has just read it; log_open may read it again */
     char cut[160]; /* out: one sentence if recovery cut something */
 };
+/* The offset below which log_open removes nothing: damage there is not a torn write. */
+int64_t log_open_keeps_below(const struct log_open_opts *o);
 /* Opens or creates dir; the names of what it made are for the caller to sync. Blocking. */
 int log_open(struct os *os, struct log_files *files, const char *dir, const struct log_cfg *cfg,
              struct log_open_opts *o, struct log **out) MUST_USE;

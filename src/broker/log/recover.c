@@ -213,6 +213,9 @@ static int truncate_files(struct log *l, int from_seg, int64_t size, struct log_
         snprintf(o->cut, sizeof o->cut, "cut %lld bytes at position %lld of segment %020lld: %s",
                  (long long)(st.size - size), (long long)size, (long long)s->base_offset,
                  why ? why : "unsound");
+        size_t n = strlen(o->cut);
+        int later_n = l->segs_n - from_seg - 1;
+        if (later_n) snprintf(o->cut + n, sizeof o->cut - n, "; later segments removed: %d", later_n);
         /* After a power loss, new bytes could otherwise complete the torn batch that stood here. */
         rc = log_seg_truncate(s, size);
     }
@@ -251,6 +254,11 @@ static int resume(struct log_seg *s, int64_t from, bool has_txns, struct log_ope
         *next = from_here;
     }
     return rc;
+}
+
+int64_t log_open_keeps_below(const struct log_open_opts *o)
+{
+    return o->clean ? INT64_MAX : max_i64(o->recovery_point, o->keep_below);
 }
 
 /* What was synced must not be cut. */
@@ -330,7 +338,7 @@ static int open_seg(struct log *l, int i, bool verify, bool has_txns, struct log
         if (rc == 0 && o->scan_cb) rc = txn_index_rewrite(s);
         if (rc) return rc;
         s->size = end;
-        if (why && *next < o->recovery_point) return below_recovery_point(s, end, why, o);
+        if (why && *next < log_open_keeps_below(o)) return below_recovery_point(s, end, why, o);
         if (why) {
             *stop = true;
             if ((rc = truncate_files(l, i, end, o, why)) != 0) return rc;
@@ -385,7 +393,7 @@ static int create(struct log *l, int64_t base_offset)
 static bool lost_before(const struct log *l, const struct log_open_opts *o, int64_t base, int64_t next)
 {
     if (l->cfg.clean_compact && !(o->gaps_are_losses && base > o->gaps_up_to)) return false;
-    return !o->clean && base > next && base > o->recovery_point;
+    return base > next && base > log_open_keeps_below(o);
 }
 
 /* Opens each segment of the listing; *next becomes the offset after the last record. */

@@ -207,7 +207,7 @@ int part_open_log(struct part *p, const char *dir, const struct log_cfg *cfg, st
     o->scan_cb = replay;
     o->scan_arg = p;
     char cut[sizeof o->cut] = "";
-    int64_t latest = INT64_MAX;
+    int64_t latest = INT64_MAX, recovery_point = o->recovery_point;
     for (;;) {
         struct i64s files;
         struct log_listing listing = {0};
@@ -227,12 +227,14 @@ int part_open_log(struct part *p, const char *dir, const struct log_cfg *cfg, st
         i64s_fini(&files);
         if (rc || !(beyond || missed)) {
             memcpy(o->cut, cut, sizeof cut);
+            o->recovery_point = recovery_point;
             if (rc == 0 && p->snapshot_offset == log_end_offset(p->log))
                 p->snapshot_pos = log_active_segment(p->log)->size;
             return rc;
         }
         if (beyond) latest = log_end_offset(p->log);
         if (missed) {
+            o->keep_below = log_open_keeps_below(o);
             o->recovery_point =
                 o->clean ? log_txns_missed(p->log) : min_i64(o->recovery_point, log_txns_missed(p->log));
             o->clean = false;

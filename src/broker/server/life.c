@@ -584,9 +584,9 @@ static int read_checkpoints(struct server *sv, struct strbuf *why)
             logline(LOG_WARN, "storage", "cannot list %s: %s", d->path, os_why());
         snprintf(path, sizeof path, "%s/recovery-point-offset-checkpoint", d->path);
         rc = checkpoint_read(os, path, &sv->checkpoints.recovery);
-        if (rc == ERR_FORMAT) { /* without recovery points every segment is read: slower, never wrong */
-            logline(LOG_WARN, "storage", "%s is damaged and ignored; recovery reads all segments", path);
-            d->clean = false;
+        if (rc == ERR_FORMAT) {
+            logline(LOG_WARN, "storage", "%s is damaged and ignored%s", path,
+                    d->clean ? "" : "; recovery reads all segments");
             rc = 0;
         }
         snprintf(path, sizeof path, "%s/log-start-offset-checkpoint", d->path);

@@ -259,6 +259,17 @@ int log_find_max_time(struct log *l, int64_t *time_ms, struct log_range *out)
     return best < 0 ? 0 : log_find_time(l, best, out);
 }
 
+/* A time index that has lost its end still agrees with the batch that it names. */
+static bool ends_with_newer(struct log *l, struct log_seg *s)
+{
+    struct batch_head h;
+    int64_t pos;
+    if (log_index_find(s, INT64_MAX, &pos)) return false;
+    for (; head_at(l, s, pos, &h) == 0; pos += h.bytes)
+        if (h.max_time_ms > s->max_time_ms) return true;
+    return false;
+}
+
 bool log_check_max_time(struct log *l, struct log_seg *s)
 {
     struct batch_head h;
@@ -266,7 +277,7 @@ bool log_check_max_time(struct log *l, struct log_seg *s)
     if (s->max_time_ms < 0) return true;
     int rc = log_seg_open(s);
     if (rc == 0) rc = locate(l, s, s->max_time_offset, &pos, &h);
-    if (rc == 0 && h.max_time_ms == s->max_time_ms) return true;
+    if (rc == 0 && h.max_time_ms == s->max_time_ms && !ends_with_newer(l, s)) return true;
     logline(LOG_WARN, l->dir,
             "the time index of segment %020lld is damaged; using the timestamps in its records",
             (long long)s->base_offset);

@@ -265,6 +265,9 @@ int64_t log_open_keeps_below(const struct log_open_opts *o)
 static int below_recovery_point(const struct log_seg *s, int64_t pos, const char *why,
                                 struct log_open_opts *o)
 {
+    char path[LOG_PATH_MAX]; /* the next start must not trust indexes that end at the damage */
+    log_path(s->log, s->base_offset, "timeindex", path, sizeof path);
+    if (os_unlink(s->os, path)) logline(LOG_WARN, path, "cannot remove it: %s", os_why());
     snprintf(o->cut, sizeof o->cut,
              "found damage at position %lld of segment %020lld, which had already been synced: %s",
              (long long)pos, (long long)s->base_offset, why);

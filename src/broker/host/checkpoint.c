@@ -146,6 +146,16 @@ static const struct checkpoint_entry *find(const struct map *m, const char *topi
     return map_get(m, hash(k), &k, eq);
 }
 
+bool checkpoint_all(const struct map *m,
+                    bool (*cb)(void *arg, const char *topic, int32_t index, int64_t offset), void *arg)
+{
+    MAP_FOREACH(it, struct checkpoint_entry, e, m)
+    {
+        if (!cb(arg, e->topic, e->index, e->offset)) return false;
+    }
+    return true;
+}
+
 int64_t checkpoint_get(const struct map *m, const char *topic, int32_t index)
 {
     const struct checkpoint_entry *e = find(m, topic, index);

@@ -31,6 +31,9 @@ int64_t checkpoint_id_part(struct uuid id, int which);
 /* Whether the entries under this name may be those of a deleted topic. */
 bool checkpoints_are_stale(const struct checkpoints *c, const char *topic, int32_t index, struct uuid id,
                            bool clean);
+/* Calls cb for each partition until it returns false, and returns whether it never did. */
+bool checkpoint_all(const struct map *m,
+                    bool (*cb)(void *arg, const char *topic, int32_t index, int64_t offset), void *arg);
 /* -1: not there. */
 int64_t checkpoint_get(const struct map *m, const char *topic, int32_t index);
 

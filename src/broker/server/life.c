@@ -1,5 +1,6 @@
 /* The life of a broker between its threads' start and end. */
 #include "server/life.h"
+#include "log/reach.h"
 #include "tier/tier.h"
 #include "heal/healer.h"
 #include "mirror/mirror.h"
@@ -570,6 +571,22 @@ static int64_t epoch_of_last_run(struct os *os, const char *path)
     return epoch;
 }
 
+/* The epoch of a clean stop keeps this broker's replicas eligible to lead. If one of them had lost its end,
+ * the others would then be truncated to match. */
+static bool log_is_complete(void *arg, const char *topic, int32_t index, int64_t synced)
+{
+    const struct server *sv = arg;
+    if (synced <= 0) return true;
+    for (int i = 0; i < sv->node.dirs_n; i++) {
+        char path[4200];
+        snprintf(path, sizeof path, "%s/%s-%d", sv->node.dirs[i].path, topic, index);
+        if (sv->node.dirs[i].online && log_reaches(sv->shards[0].os, path, synced)) return true;
+    }
+    logline(LOG_WARN, topic,
+            "partition %d has changed since the clean stop; this broker rejoins as after a crash", index);
+    return false;
+}
+
 static int read_checkpoints(struct server *sv, struct strbuf *why)
 {
     int rc = 0;
@@ -584,6 +601,8 @@ static int read_checkpoints(struct server *sv, struct strbuf *why)
             logline(LOG_WARN, "storage", "cannot list %s: %s", d->path, os_why());
         snprintf(path, sizeof path, "%s/recovery-point-offset-checkpoint", d->path);
         rc = checkpoint_read(os, path, &sv->checkpoints.recovery);
+        if (sv->conf.others && (rc || os_stat(os, path, &(struct os_stat){0})))
+            sv->node.broker_epoch = -1; /* nothing shows that its logs are complete */
         if (rc == ERR_FORMAT) {
             logline(LOG_WARN, "storage", "%s is damaged and ignored%s", path,
                     d->clean ? "" : "; recovery reads all segments");
@@ -623,6 +642,9 @@ static int read_checkpoints(struct server *sv, struct strbuf *why)
         }
         if (rc == 0) os_prepare_mark(os, d->path);
     }
+    if (sv->conf.others && sv->node.broker_epoch >= 0 &&
+        !checkpoint_all(&sv->checkpoints.recovery, log_is_complete, sv))
+        sv->node.broker_epoch = -1;
     return rc;
 }
 

@@ -100,11 +100,28 @@ int os_listen_plain(const char *host, uint16_t port, uint16_t *port_out)
     errno = e;
     return ERR_IO;
 }
+/* Leaves a connection in TIME_WAIT on the listener's port. For a minute, the system then gives that port only
+ * to a socket that asks for it by number. */
+static void keep_port(int listener)
+{
+    struct sockaddr_storage address;
+    socklen_t n = sizeof address;
+    int client = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (client < 0) return;
+    if (getsockname(listener, (struct sockaddr *)&address, &n) == 0 &&
+        (connect(client, (struct sockaddr *)&address, n) == 0 || errno == EINPROGRESS))
+        poll(&(struct pollfd){.fd = listener, .events = POLLIN}, 1, 1000);
+    int server = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+    if (server >= 0) close(server); /* the side that closes first waits */
+    close(client);
+}
 uint16_t os_free_port(void)
 {
     uint16_t port = 0;
     int fd = os_listen_plain("127.0.0.1", 0, &port);
-    if (fd >= 0) close(fd);
+    if (fd < 0) return 0;
+    keep_port(fd);
+    close(fd);
     return port;
 }
 int os_listen(struct os *os, struct os_sock *s, const char *host, uint16_t port, uint16_t *port_out)

@@ -514,7 +514,7 @@ static void settle(struct world *w, uint64_t seed)
 }
 /* classic: so many of the clients speak the classic protocol. alike: all begin with one subscription, and
  * name no assignor. */
-static void run(uint64_t seed, int classic, bool alike)
+static struct world *world_new(uint64_t seed, int classic, bool alike)
 {
     struct world *w = xcalloc(1, sizeof *w);
     w->seed = seed;
@@ -540,6 +540,11 @@ static void run(uint64_t seed, int classic, bool alike)
         w->c[i].classic = true;
         w->c[i].id[0] = w->c[i].instance[0] = 0;
     }
+    return w;
+}
+static void run(uint64_t seed, int classic, bool alike)
+{
+    struct world *w = world_new(seed, classic, alike);
     for (int step = 0; step < 600; step++) {
         uint64_t what = below(w, 60);
         if (what == 0) change_topic(w);
@@ -575,4 +580,39 @@ TEST(classic_members_come_along)
         run(seed, 1 + (int)(seed % (CLIENTS - 1)), false);
         if (one) break;
     }
+}
+TEST(a_member_that_is_an_epoch_behind_survives_the_downgrade)
+{
+    struct world *w = world_new(1, 2, true);
+    struct client *last = &w->c[1], *behind = &w->c[CLIENTS - 1], *newcomer = &w->c[CLIENTS - 2];
+    w->counts[0] = PARTITIONS_MAX;
+    for (int i = 0; i < 10; i++) {
+        beat(w, last, false);
+        beat(w, behind, false);
+    }
+    beat(w, newcomer, false);
+    CHECK(behind->owned && behind->epoch < group(w)->consumer->epoch);
+    send(w, last, -1, false);
+    CHECK(!group(w));
+
+    int at = __builtin_ctz(behind->owned);
+    struct commit_args commit = {.group = GROUP,
+                                 .topic = names[at / PARTITIONS_MAX],
+                                 .member = slice_cstr(behind->id),
+                                 .generation = behind->epoch,
+                                 .partition = at % PARTITIONS_MAX};
+    CHECK_INT(rig_heartbeat(&w->r, GROUP, behind->epoch - 1, commit.member, NULL), KERR_ILLEGAL_GENERATION);
+    CHECK_INT(rig_heartbeat(&w->r, GROUP, behind->epoch, commit.member, NULL), KERR_REBALANCE_IN_PROGRESS);
+    CHECK_INT(committed_of(rig_offset_commit(&w->r, commit)), KERR_NONE);
+
+    for (int i = 0; i < 10; i++) {
+        beat(w, behind, false);
+        beat(w, newcomer, false);
+    }
+    CHECK(rig_state_is(&w->r, GROUP, "Stable"));
+    rig_leave(&w->r, GROUP, slice_cstr(newcomer->id), NULL, 3);
+    for (; commit.generation < behind->epoch; commit.generation++)
+        CHECK_INT(committed_of(rig_offset_commit(&w->r, commit)), KERR_ILLEGAL_GENERATION);
+    rig_fini(&w->r);
+    free(w);
 }

@@ -408,6 +408,17 @@ int grp_validate_member(const struct grp_group *g, struct slice member_id, struc
     return grp_member_find(g, member_id) ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
 }
 
+/* A downgrade makes the group's epoch the generation. A member that had not heard of that epoch still owns
+ * its partitions, and must be able to commit for them before it rejoins. */
+int grp_validate_sender(const struct grp_group *g, struct slice member_id, struct slice instance_id,
+                        int32_t generation)
+{
+    int error = grp_validate_member(g, member_id, instance_id);
+    if (error || generation == g->generation) return error;
+    int64_t known = (int64_t)g->generation - grp_member_find(g, member_id)->epochs_behind;
+    return g->state == GRP_PREPARING_REBALANCE && generation == known ? KERR_NONE : KERR_ILLEGAL_GENERATION;
+}
+
 /* ---- what the members have in common ---- */
 
 size_t grp_offers(const struct grp_group *g, struct slice protocol)

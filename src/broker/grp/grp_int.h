@@ -46,6 +46,7 @@ struct grp_member {
     struct slice assignment;
     bool is_new;       /* has not got its member id yet */
     bool pending_sync; /* joined this generation and has not sent SyncGroup */
+    int32_t epochs_behind; /* at a downgrade; 0 from the next generation on */
     struct grp_waiter *join, *sync;
     struct grp_timer heartbeat;
     const struct slice *assigned; /* while a SyncGroup's assignments are gone through; else NULL */
@@ -264,6 +265,9 @@ void grp_protocols_copy(struct grp_protocol **to, const struct grp_protocol *fro
 void grp_protocols_free(struct grp_protocol *p, size_t n);
 const struct grp_protocol *grp_protocol_find(const struct grp_member *m, struct slice name);
 int grp_validate_member(const struct grp_group *g, struct slice member_id, struct slice instance_id);
+/* Also checks the generation. */
+int grp_validate_sender(const struct grp_group *g, struct slice member_id, struct slice instance_id,
+                        int32_t generation);
 bool grp_supports(const struct grp_group *g, struct slice protocol_type,
                   const struct kp_join_group_request_protocol *p, int32_t n);
 /* How many members offer a protocol. */

@@ -230,6 +230,7 @@ static void complete_join(struct grp_ctx *c, struct grp_group *g)
         if (w) reply_joined(c, g, m, w);
         grp_heartbeat_restart(c, m);
         m->is_new = false;
+        m->epochs_behind = 0;
         m->pending_sync = true;
     }
     g->syncs_pending = g->members_n;
@@ -556,9 +557,8 @@ static bool differs(struct slice asked, struct slice is)
 static int sync_error(const struct grp_group *g, const struct kp_sync_group_request *q)
 {
     if (!g) return KERR_UNKNOWN_MEMBER_ID;
-    int error = grp_validate_member(g, q->member_id, q->group_instance_id);
+    int error = grp_validate_sender(g, q->member_id, q->group_instance_id, q->generation_id);
     if (error) return error;
-    if (q->generation_id != g->generation) return KERR_ILLEGAL_GENERATION;
     if (differs(q->protocol_type, g->protocol_type) || differs(q->protocol_name, g->protocol))
         return KERR_INCONSISTENT_GROUP_PROTOCOL;
     if (g->state == GRP_EMPTY) return KERR_UNKNOWN_MEMBER_ID;
@@ -643,9 +643,8 @@ static int heartbeat(struct grp_ctx *c, struct grp_group *g, const struct kp_hea
     if (q->group_id.n == 0) return KERR_INVALID_GROUP_ID;
     if (!g) return KERR_UNKNOWN_MEMBER_ID;
     if (g->consumer) return grp_classic_heartbeat(c, g);
-    int error = grp_validate_member(g, q->member_id, q->group_instance_id);
+    int error = grp_validate_sender(g, q->member_id, q->group_instance_id, q->generation_id);
     if (error) return error;
-    if (q->generation_id != g->generation) return KERR_ILLEGAL_GENERATION;
     if (g->state == GRP_EMPTY) return KERR_UNKNOWN_MEMBER_ID;
     grp_heartbeat_restart(c, grp_member_find(g, q->member_id));
     return g->state == GRP_PREPARING_REBALANCE ? KERR_REBALANCE_IN_PROGRESS : KERR_NONE;

@@ -367,6 +367,7 @@ void grp_downgrade(struct grp_ctx *c, struct grp_group *g)
         m->client_host = grp_own(from->client_host);
         m->rebalance_timeout_ms = from->rebalance_timeout_ms;
         m->session_timeout_ms = from->session_timeout_ms;
+        if (from->epoch > 0 && from->epoch < generation) m->epochs_behind = generation - from->epoch;
         grp_replace(&m->assignment, write_assignment(c, &c->e->arena, from));
         grp_member_protocols(g, m, from->protocols, from->protocols_n);
         list_push_back(&members, &m->in_group);

@@ -318,9 +318,8 @@ static int commit_error(const struct grp_group *g, struct slice member_id, struc
     if (g->consumer) return grp_consumer_commit_error(g, member_id, instance_id, generation, transactional);
     if (generation < 0 && g->state == GRP_EMPTY) return KERR_NONE;
     if (generation >= 0 || member_id.n || instance_id.p) {
-        int error = grp_validate_member(g, member_id, instance_id);
+        int error = grp_validate_sender(g, member_id, instance_id, generation);
         if (error) return error;
-        if (generation != g->generation) return KERR_ILLEGAL_GENERATION;
     } else if (!transactional && g->state != GRP_EMPTY) {
         return KERR_UNKNOWN_MEMBER_ID;
     }

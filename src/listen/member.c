@@ -335,6 +335,19 @@ static bool subscribe(struct member *m)
     return !err;
 }
 
+static void check_assignment(struct member *m)
+{
+    const char *group = properties_get(&m->properties, "group.id");
+    int64_t began_ms = os_now_mono_ms();
+    struct survey *survey = survey_new(&m->properties, NULL);
+    if (audit_run(&m->audit, m->rk, survey, group)) {
+        member_log(m, "WARN", AUDIT_WARNING, group);
+        subscribe(m);
+    }
+    survey_free(survey);
+    m->given_ms += os_now_mono_ms() - began_ms; /* this is not the listener's work */
+}
+
 /* Brokers that are away may come back; such as answer, and know no coordinator, never will have one. */
 static void begin_transactions(struct member *m)
 {
@@ -385,6 +398,7 @@ static void run(void *arg)
         }
         if (container_stopped(&m->core)) break;
         if (m->core.state == CONTAINER_BACKOFF) wait_round(m);
+        else if (!m->core.stopping && audit_is_due(&m->audit)) check_assignment(m);
         else if (m->want_poll) poll_round(m);
     }
     close_member(m);
@@ -427,6 +441,7 @@ struct member *member_new(const struct member_config *c, struct strbuf *why)
     if (tx) core.ack = o->on_batch ? CONTAINER_BATCH : CONTAINER_RECORD;
     m->c = *c;
     m->o = o;
+    m->properties = options_consumer_properties(o, c->index, c->retry_level);
     m->random = hash_u64((uint64_t)os_now_wall_ms() ^ (uint64_t)(uintptr_t)m);
     pthread_mutex_init(&m->lock, NULL);
     list_init(&m->inbox);
@@ -492,6 +507,7 @@ void member_free(struct member *m)
     free(m->records);
     message_headers_fini(&m->headers);
     pthread_mutex_destroy(&m->lock);
+    properties_free(&m->properties);
     free(m->why);
     free(m->fatal);
     free(m);

@@ -254,8 +254,10 @@ void member_rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
                        void *opaque)
 {
     struct member *m = opaque;
-    if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) assigned(m, parts);
-    else revoked(m, parts, rd_kafka_assignment_lost(rk));
+    if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
+        audit_schedule(&m->audit);
+        assigned(m, parts);
+    } else revoked(m, parts, rd_kafka_assignment_lost(rk));
 }
 
 /* After a transaction that was not committed: everything from the committed offsets on comes again. */

@@ -5,6 +5,7 @@
 
 #include "base/list.h"
 #include "listen/ahead.h"
+#include "listen/audit.h"
 #include "listen/member.h"
 #include "listen/message.h"
 #include "listen/template.h"
@@ -52,6 +53,8 @@ struct member {
     int polled_n, polled_cap;
     int64_t polled_bytes;
     struct ahead ahead;
+    struct audit audit;
+    struct properties properties;
     int given_n; /* records of the last poll, which the core has had since given_ms */
     int64_t given_ms;
     int64_t worked_n, worked_ms; /* those of the polls before it */

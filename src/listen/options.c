@@ -29,8 +29,8 @@ static rd_kafka_conf_t *conf_of(struct properties *p, bool producer, struct strb
     return conf;
 }
 
-static struct properties consumer_properties(const struct moldau_container_options *o, int index,
-                                             int retry_level)
+struct properties options_consumer_properties(const struct moldau_container_options *o, int index,
+                                              int retry_level)
 {
     struct properties p = {0};
     struct strbuf name = {0};
@@ -57,7 +57,7 @@ static struct properties consumer_properties(const struct moldau_container_optio
 rd_kafka_conf_t *options_consumer_conf(const struct moldau_container_options *o, int index, int retry_level,
                                        bool *reset_latest, struct strbuf *why)
 {
-    struct properties p = consumer_properties(o, index, retry_level);
+    struct properties p = options_consumer_properties(o, index, retry_level);
     const char *reset = properties_get(&p, "auto.offset.reset");
     if (reset_latest) *reset_latest = !reset || strcmp(reset, "latest") == 0;
     return conf_of(&p, false, why);
@@ -66,7 +66,7 @@ rd_kafka_conf_t *options_consumer_conf(const struct moldau_container_options *o,
 rd_kafka_conf_t *options_tracked_conf(const struct moldau_container_options *o, int index,
                                       struct skips *skips, struct tracker **tracker, struct strbuf *why)
 {
-    struct properties p = consumer_properties(o, index, -1);
+    struct properties p = options_consumer_properties(o, index, -1);
     *tracker = tracker_new(&p, skips, NULL);
     return conf_of(&p, false, why);
 }

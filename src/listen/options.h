@@ -8,6 +8,9 @@
 
 #include <librdkafka/rdkafka.h>
 
+/* The caller frees them. */
+struct properties options_consumer_properties(const struct moldau_container_options *o, int index,
+                                              int retry_level);
 /* NULL, and a sentence in why. retry_level: -1 for the main topics. *reset_latest (may be NULL): what has no
  * committed offset begins at its end. */
 rd_kafka_conf_t *options_consumer_conf(const struct moldau_container_options *o, int index, int retry_level,

@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "client/security.h"
+#include "kp/describe_groups.h"
 #include "kp/fetch.h"
 #include "kp/list_offsets.h"
 #include "kp/metadata.h"
@@ -17,6 +18,7 @@
 
 #define FETCH_BYTES (2 << 20)
 #define FETCH_VERSION 12 /* the last with topic names */
+#define DESCRIBE_VERSION 5 /* the last in which an unknown group is Dead, and no error */
 
 enum bound { BOUND_HIGH, BOUND_LOW, BOUND_STABLE };
 struct offsets_call {
@@ -290,6 +292,7 @@ static void survey_call_cb(struct client_call *call, int rc)
 
 int survey_call(struct survey *s, struct client_call *call)
 {
+    if (!s->client) return ERR_INVALID_CONFIG;
     int rc = 0;
     call->done = survey_call_cb;
     call->arg = &rc;
@@ -299,6 +302,29 @@ int survey_call(struct survey *s, struct client_call *call)
     os_linux_hand_over(s->alone.shard.os);
     call->arg = NULL;
     return rc;
+}
+
+static int16_t described_code(const struct client_call *call)
+{
+    const struct kp_describe_groups_response *r = call->resp;
+    return (int16_t)(r->groups_n == 1 ? r->groups->error_code : KERR_UNKNOWN_SERVER_ERROR);
+}
+
+int survey_describe_group(struct survey *s, const char *group, struct client_call *call,
+                          struct kp_describe_groups_response *resp)
+{
+    client_call_init(call);
+    const struct kp_describe_groups_request req = {.groups = &call->name, .groups_n = 1};
+    call->to = CLIENT_GROUP;
+    call->name = slice_cstr(group);
+    call->key = KP_API_DESCRIBE_GROUPS;
+    call->version_max = DESCRIBE_VERSION;
+    call->req = &req;
+    call->resp = resp;
+    call->code = described_code;
+    int rc = survey_call(s, call);
+    call->req = NULL;
+    return rc ? rc : err_of_kafka(described_code(call));
 }
 
 static void leader_call_init(struct client_call *call, int32_t leader, int16_t key, const void *req,

@@ -12,6 +12,7 @@
 
 #define SURVEY_CALL_MS 5000
 
+struct kp_describe_groups_response;
 struct survey;
 struct survey_partition {
     const char *topic; /* the partitions of a topic are adjacent, and share this pointer */
@@ -45,9 +46,12 @@ void survey_begin(struct survey *s, const struct survey_query *q);
 /* Returns NULL if the survey has not ended within wait_ms. The result lasts until the next one begins. */
 const struct survey_result *survey_wait(struct survey *s, int64_t wait_ms);
 
-/* ---- Single requests, which block for at most SURVEY_CALL_MS. A survey must have succeeded before. ---- */
+/* ---- Single requests, which block for at most SURVEY_CALL_MS. ---- */
 /* The caller initializes the call, sets its route and its request, and ends it. */
 int survey_call(struct survey *s, struct client_call *call) MUST_USE;
+/* On success, the response has one group. The caller ends the call, also on an error. */
+int survey_describe_group(struct survey *s, const char *group, struct client_call *call,
+                          struct kp_describe_groups_response *resp) MUST_USE;
 /* Finds the offset at which an epoch ends in the leader's log; -1 if the leader does not know. */
 int survey_epoch_end(struct survey *s, const struct survey_partition *p, int32_t epoch,
                      int64_t *out) MUST_USE;

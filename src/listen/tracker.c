@@ -330,6 +330,10 @@ static void tracker_survey_wait(struct tracker *t, int64_t wait_ms)
     if (blind) watermarks_apply(t);
     else result_apply(t, r);
     if (!r->failure && !r->n && t->policy == RESET_UNSET) tracker_keep_group(t);
+    if (!r->failure && audit_is_due(&t->audit) && audit_run(&t->audit, t->rk, t->survey, t->group)) {
+        tracker_log(t, "WARN", AUDIT_WARNING, t->group);
+        t->subscribed = false;
+    }
     int64_t pause_ms = blind && !t->reached ? BLIND_MS : IDLE_MS;
     MAP_FOREACH(it, struct tracked, p, &t->partitions)
     {
@@ -397,6 +401,7 @@ static bool tracker_is_cooperative(const struct tracker *t)
 void tracker_assign(struct tracker *t, const rd_kafka_topic_partition_list_t *parts)
 {
     rd_kafka_topic_partition_list_t *starts = rd_kafka_topic_partition_list_copy(parts);
+    audit_schedule(&t->audit);
     for (int i = 0; i < parts->cnt; i++) {
         struct tracked *p = tracker_entry(t, parts->elems[i].topic, parts->elems[i].partition);
         tracked_wait(t, p, TRACKED_ASSIGNED);

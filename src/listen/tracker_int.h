@@ -3,6 +3,7 @@
 
 #include "base/i64s.h"
 #include "base/map.h"
+#include "listen/audit.h"
 #include "listen/outage.h"
 #include "listen/survey.h"
 #include "listen/tracker.h"
@@ -55,6 +56,7 @@ struct tracker {
     bool surveying, reached; /* reached: a survey has succeeded */
     int strikes;             /* surveys that failed although librdkafka reached the cluster */
     int64_t began_ms, idle_due_ms, admit_due_ms;
+    struct audit audit;
 };
 
 /* ---- tracker.c ---- */

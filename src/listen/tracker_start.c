@@ -35,14 +35,10 @@ struct start {
 /* ---- requests to the coordinator ---- */
 static int16_t group_call_code(const struct client_call *call)
 {
-    const struct kp_describe_groups_response *described = call->resp;
     const struct kp_offset_commit_response *committed = call->resp;
     switch (call->key) {
     case KP_API_OFFSET_FETCH:
         return ((const struct kp_offset_fetch_response *)call->resp)->error_code;
-    case KP_API_DESCRIBE_GROUPS:
-        return (int16_t)(described->groups_n == 1 ? described->groups->error_code
-                                                  : KERR_UNKNOWN_SERVER_ERROR);
     case KP_API_JOIN_GROUP:
         return ((const struct kp_join_group_response *)call->resp)->error_code;
     case KP_API_OFFSET_COMMIT:
@@ -75,11 +71,9 @@ static int group_call(struct tracker *t, struct client_call *call, int16_t key, 
 
 static int group_exists(struct tracker *t, bool *out)
 {
-    struct slice name = slice_cstr(t->group);
-    const struct kp_describe_groups_request req = {.groups = &name, .groups_n = 1};
     struct kp_describe_groups_response resp = {0};
     struct client_call call;
-    int rc = group_call(t, &call, KP_API_DESCRIBE_GROUPS, 5, &req, &resp);
+    int rc = survey_describe_group(t->survey, t->group, &call, &resp);
     if (rc == 0) *out = resp.groups && !slice_eq_cstr(resp.groups->group_state, "Dead");
     client_call_fini(&call);
     return rc;

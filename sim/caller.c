@@ -27,11 +27,17 @@ bool caller_busy(const struct caller *c)
         if (c->to[i].busy || c->asks[i].busy) return true;
     return false;
 }
+/* Real clients forget a fenced broker. */
+static bool is_forgotten(const struct caller *c, int i)
+{
+    const struct machine *m = c->to[i].machine;
+    return m->paused_until_ns == SIM_FOREVER || (c->n > 1 && m->starved && c->unanswered[i]);
+}
 static int any(const struct caller *c)
 {
     int i;
     do i = c->n > 1 ? (int)world_below((uint64_t)c->n) : 0;
-    while (c->to[i].machine->paused_until_ns == SIM_FOREVER); /* real clients forget a fenced broker */
+    while (is_forgotten(c, i));
     return i;
 }
 struct probe *caller_any(struct caller *c)
@@ -52,6 +58,7 @@ static void told_leaders(struct probe *x, const void *resp)
 {
     struct caller *c = x->arg;
     const struct kp_metadata_response *r = resp;
+    c->unanswered[x - c->asks] = !r;
     bool found = r && r->topics_n == 1 && !r->topics[0].error_code;
     for (int32_t i = 0, n = found ? r->topics[0].partitions_n : 0; i < n; i++) {
         const struct kp_metadata_response_partition *p = &r->topics[0].partitions[i];
@@ -81,6 +88,7 @@ static void told_coordinator(struct probe *x, const void *resp)
 {
     struct caller *c = x->arg;
     const struct kp_find_coordinator_response *r = resp;
+    c->unanswered[x - c->asks] = !r;
     bool found = r && !r->error_code;
     if (found) c->asked->coordinator = r->node_id;
     else if (r && !kafka_error_retriable(r->error_code))

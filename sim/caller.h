@@ -13,6 +13,7 @@ typedef void caller_again(void *arg, uint64_t tag);
 
 struct caller {
     struct probe to[CALLER_NODES_MAX], asks[CALLER_NODES_MAX]; /* asks: for finding out */
+    bool unanswered[CALLER_NODES_MAX];                         /* the last of `asks` */
     int n;
     void *arg;
     const char *topic;

@@ -32,7 +32,7 @@ MUTANTS = [
     ("scrub-fences-nothing", "src/broker/part/scrub.c", "if (here && x->rc == ERR_CORRUPT_MESSAGE)", "if (here && x->rc == ERR_BUSY)", 400),
     ("gap-passed-over", "src/broker/log/read.c", "if (!log_may_lack(l, offset)) {", "if (offset < 0) {", 400),
     ("metadata-cut", "src/broker/controller/controller_start.c", "bad.sound_behind > UNSYNCED_BATCHES_MAX", "bad.sound_behind < 0", 400),
-    ("old-generation-commits", "src/broker/grp/grp_offset.c", "        if (generation != g->generation) return KERR_ILLEGAL_GENERATION;\n", "", 40),
+    ("old-generation-commits", "src/broker/grp/grp_offset.c", "sender(g, member_id, instance_id, generation)", "member(g, member_id, instance_id)", 40),
     ("sessions-without-end", "src/broker/grp/grp_join.c", "if (!m->is_new && (m->join || m->sync)) return;", "if (!m->is_new) return;", 80),
     ("commits-not-synced", "src/broker/coord/coord.c", "x->append.acks_all = true;", "x->append.acks_all = false;", 80),
     ("groups-not-loaded", "src/broker/coord/coord.c", "        if (rec.key.p)\n", "        if (!rec.key.p)\n", 40),

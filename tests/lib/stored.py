@@ -142,11 +142,12 @@ def msk(folder):
 
 @contextlib.contextmanager
 def watching(binary, broker, port, folder):
-    """The lag monitor, with the history lag.db of a folder; it keeps minutes for ten years."""
+    """The lag monitor, with the history lag.db of a folder; it keeps minutes and idle groups for ten years."""
     with tempfile.NamedTemporaryFile("w", suffix=".toml") as f:
         f.write('[cluster.local]\nclass-name = "kafka"\nservers = ["127.0.0.1:%d"]\noffset-refresh = 1\ntopic-refresh = 1\n'
                 '[consumer.local]\nclass-name = "kafka"\ncluster = "local"\nservers = ["127.0.0.1:%d"]\n'
                 '[httpserver.default]\naddress = "127.0.0.1:%d"\n'
+                '[storage.default]\nclass-name = "inmemory"\nexpire-group = 315360000\n'
                 '[history]\nfile = "%s/lag.db"\nkeep-minutes = 315360000\nkeep-ten-minutes = 315360000\nkeep-hours = 315360000\n' % (broker, broker, port, folder))
         f.flush()
         p = subprocess.Popen([binary, "lag", "--config", f.name], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)

@@ -96,7 +96,8 @@ static void faults_visit(struct spread_part *part, struct broker *there)
         if (part_fenced(p)) fault_add(to, p->topic, part_fenced(p), x);
         x.missing_from = p->missing_from;
         x.missing_to = p->missing_to;
-        if (x.missing_from < x.missing_to) fault_add(to, p->topic, "records_missing", x);
+        if (x.missing_from < x.missing_to)
+            fault_add(to, p->topic, p->missing_are_lost ? "records_lost" : "records_missing", x);
     }
     LIST_FOREACH(l, &there->unopened)
     {

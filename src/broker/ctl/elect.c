@@ -13,7 +13,8 @@
  * A replica that crashed is not eligible, since it may have lost its page cache. If none is left, Apache
  * Kafka elects the last leader, and replicas that kept more truncate their logs. Here the crashed replicas
  * are listed in last_elr, and once all of them have reported their log ends, the longest log leads
- * (recovery_leader).
+ * (recovery_leader). The other running replicas must report too. If all of last_elr have lost synced records,
+ * so must the stopped ones: with min.insync.replicas=1, one disk would otherwise erase every copy.
  *
  * Source: KIP-631, KIP-966, and what Apache Kafka 4.4 does. */
 #include "ctl/elect.h"
@@ -201,6 +202,15 @@ static int32_t longest(const struct plan *x, int32_t best)
     return best;
 }
 
+static bool all_lack_synced(const struct plan *x, struct ids replicas)
+{
+    for (int32_t i = 0; i < replicas.n; i++) {
+        log_end *end = end_of(x, replicas.v[i]);
+        if (!end || !end->lacks_synced) return false;
+    }
+    return true;
+}
+
 /* The leader after all eligible replicas have crashed, or -1 while one of them may have more. */
 static int32_t recovery_leader(const struct plan *x)
 {
@@ -210,9 +220,12 @@ static int32_t recovery_leader(const struct plan *x)
     if (!ids_have(x->replicas, led) || !alive(x, led)) return -1;
     if (x->replicas.n == 1 || !reports_ends(x, led)) return led;
     int32_t best = longest(x, led);
-    for (int32_t i = 0; i < last.n && x->w->how != ELECT_UNCLEAN; i++) {
-        log_end *end = end_of(x, last.v[i]);
-        if (reports_ends(x, last.v[i]) && (!end || longer(end, end_of(x, best)))) return -1;
+    bool awaits_all = all_lack_synced(x, last);
+    for (int32_t i = 0; i < x->replicas.n && x->w->how != ELECT_UNCLEAN; i++) {
+        int32_t id = x->replicas.v[i];
+        log_end *end = end_of(x, id);
+        bool awaited = reports_ends(x, id) && (awaits_all || ids_have(last, id) || alive(x, id));
+        if (awaited && (!end || longer(end, end_of(x, best)))) return -1;
     }
     return best;
 }

@@ -110,14 +110,24 @@ TEST(leaders_and_isr_follow_what_happens_to_brokers)
     }
 }
 
-static void report(struct rig *r, int32_t id, int32_t last_epoch, int64_t end_offset)
+static void report_end(struct rig *r, int32_t id, struct kp_broker_heartbeat_request_log_end end)
 {
-    struct kp_broker_heartbeat_request_log_end end = {.topic_id = image_topic(&r->im, slice_cstr("t"))->id,
-                                                      .leader_epoch = rig_part(r)->leader_epoch,
-                                                      .last_epoch = last_epoch,
-                                                      .end_offset = end_offset};
+    end.topic_id = image_topic(&r->im, slice_cstr("t"))->id;
+    end.leader_epoch = rig_part(r)->leader_epoch;
     r->end = &end;
     (void)rig_beat(r, id, false, false);
+}
+
+static void report(struct rig *r, int32_t id, int32_t last_epoch, int64_t end_offset)
+{
+    report_end(
+        r, id,
+        (struct kp_broker_heartbeat_request_log_end){.last_epoch = last_epoch, .end_offset = end_offset});
+}
+
+static void report_loss(struct rig *r, int32_t id)
+{
+    report_end(r, id, (struct kp_broker_heartbeat_request_log_end){.last_epoch = -1, .lacks_synced = true});
 }
 
 static void begin_reporting(struct rig *r, uint64_t reporters, const char *what)
@@ -177,6 +187,40 @@ TEST(the_last_eligible_replica_is_awaited_after_it_registers)
     report(&r, 3, 1, 100);
     CHECK_STR(rig_state(&r), "leader 3 isr 3 replicas 1,2,3 recovering");
     rig_fini(&r);
+}
+
+TEST(a_running_replica_is_awaited_until_it_reports_or_is_fenced)
+{
+    for (int reports = 0; reports < 2; reports++) {
+        struct rig r;
+        begin_reporting(&r, UINT64_MAX, "-1 -2 -3 *2 *3 +1");
+        report(&r, 2, 1, 100);
+        report(&r, 3, 1, 100);
+        CHECK(rig_part(&r)->leader == -1);
+        if (reports) report(&r, 1, 1, 101);
+        else happen(&r, "-1");
+        report(&r, 2, 1, 100);
+        report(&r, 3, 1, 100);
+        CHECK(rig_part(&r)->leader == (reports ? 1 : 3));
+        rig_fini(&r);
+    }
+}
+
+TEST(every_replica_is_awaited_if_the_last_eligible_ones_all_lack_synced_records)
+{
+    for (int both = 0; both < 2; both++) {
+        struct rig r;
+        begin_reporting(&r, UINT64_MAX, "-1 -2 -3 *2 *3");
+        report_loss(&r, 3);
+        if (both) {
+            report_loss(&r, 2);
+            happen(&r, "+1");
+            CHECK(rig_part(&r)->leader == -1);
+        }
+        report(&r, both ? 1 : 2, 1, 100);
+        CHECK(rig_part(&r)->leader == (both ? 1 : 2));
+        rig_fini(&r);
+    }
 }
 
 TEST(brokers_that_cannot_report_are_not_awaited)

@@ -62,6 +62,7 @@ static bool cp_add(struct broker *b, struct strbuf *text, int *lines)
                          !log_config(p->log)->tiered && !deletes,
              cut = p->cut_offset >= 0;
         p->claiming = log_recovery_point(p->log);
+        if (part_lacks_synced(p)) p->claiming = p->missing_to; /* the next start must know of the loss, too */
         if (cut) p->claiming = min_i64(p->claiming, p->cut_offset);
         p->claimed = max_i64(p->claimed, p->claiming);
         cuts |= cut || deletes;

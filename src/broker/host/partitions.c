@@ -14,6 +14,7 @@
 #include "host/partitions.h"
 #include "controller/controller.h"
 #include "controller/incidents.h"
+#include "host/checkpoint_write.h"
 #include "host/moves.h"
 #include "log/journal.h"
 #include "host/strays.h"
@@ -170,7 +171,10 @@ static void take_duty(struct broker *b, struct part *p, const struct image_part 
 {
     struct part_duty d = duty_of(b, ip);
     if (led && d.leader != d.self) b->hooks->resigning(b, p);
+    bool lacked = part_lacks_synced(p);
     part_take_duty(p, &d);
+    /* The checkpoint would vouch for the unsynced records that now take the lost offsets. */
+    if (lacked && part_leads(p) && b->serving) broker_ask_checkpoints(b);
     b->hooks->role_changed(b, p, led);
 }
 

@@ -153,6 +153,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     if (o->recovery_point > log_end_offset(p->log)) {
         p->missing_from = log_end_offset(p->log);
         p->missing_to = o->recovery_point;
+        p->missing_are_due = true;
         logline(LOG_ERROR, path,
                 "records are missing: the log ends at offset %lld, but was synced up to %lld",
                 (long long)p->missing_from, (long long)p->missing_to);

@@ -117,6 +117,8 @@ struct part {
     const char *fenced;                 /* what is for good, in snake_case; NULL: nothing. See part_fenced */
     int64_t awaited_ns, awaited_offset; /* appends have waited since then for a sync beyond it; 0: none has */
     int64_t missing_from, missing_to;   /* synced offsets that the log lacked when it was opened */
+    bool missing_are_due;               /* the partition has had no leader since */
+    bool missing_are_lost;              /* this replica became the leader without them */
     const char *full;                   /* what the last write lacked, likewise; the next one may find it */
     bool full_told;                     /* and the log says so */
     bool read_found;                    /* the read under way has found batches (part/read.h) */
@@ -277,6 +279,8 @@ bool part_cut_off(const struct part *p);
  * whatever waits for replicas waits in vain. */
 bool part_isolated(const struct part *p);
 bool parts_some_isolated(const struct parts *ps);
+/* Returns whether the log lacks synced records, and the partition has had no leader since it was opened. */
+bool part_lacks_synced(const struct part *p);
 /* Asks for another set of in-sync replicas if there should be one: parts.isr_wanted. */
 void part_look_at_replicas(struct part *p);
 /* Where the leader's high watermark may be by now; releases those who wait for it. */

@@ -69,6 +69,11 @@ bool parts_some_isolated(const struct parts *ps)
     return false;
 }
 
+bool part_lacks_synced(const struct part *p)
+{
+    return p->missing_are_due && log_end_offset(p->log) < p->missing_to;
+}
+
 /* ---- who waits for replicas ---- */
 /* Its client waits until the time is up; where the leader is cut off, it does better to ask elsewhere. */
 static void look_again(struct timer *t, struct shard *s)
@@ -163,6 +168,8 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         p->isr = NULL;
     }
     if (new_epoch) p->leader_start_offset = -1;
+    p->missing_are_lost |= leads && part_lacks_synced(p);
+    if (d->leader >= 0) p->missing_are_due = false;
     bool begins = new_epoch || p->leader < 0; /* a partition is opened with its epoch */
     p->leader = d->leader;
     p->leader_epoch = d->leader_epoch;

@@ -34,7 +34,8 @@ static void add(struct log_ends *e, const struct broker *b, struct uuid topic_id
         .partition = index,
         .leader_epoch = leader_epoch,
         .last_epoch = l ? log_epoch_of(l, max_i64(log_end_offset(l) - 1, log_start_offset(l))) : -1,
-        .end_offset = l ? log_end_offset(l) : -1};
+        .end_offset = l ? log_end_offset(l) : -1,
+        .lacks_synced = l && part_lacks_synced(p)};
 }
 
 static void visit(struct os_msg *m, void *owner)

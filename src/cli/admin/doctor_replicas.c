@@ -8,7 +8,19 @@
 
 typedef struct kp_describe_log_dirs_response_replica_fault replica_fault;
 
-enum fault_kind { FAULT_FAILED, FAULT_DAMAGED, FAULT_UNREADABLE, FAULT_LOST, FAULT_SHORT, FAULT_REFUSED };
+#define AFTER_LOSS                                                                                           \
+    "new records reuse their offsets, so restore them from a backup under another name, check the groups' "  \
+    "offsets, run moldau transactions find-hanging, and restart the broker to end this report"
+
+enum fault_kind {
+    FAULT_FAILED,
+    FAULT_DAMAGED,
+    FAULT_UNREADABLE,
+    FAULT_LOST,
+    FAULT_ELECTED,
+    FAULT_SHORT,
+    FAULT_REFUSED
+};
 static const struct {
     enum problem problem; /* PROBLEMS_N: it gets a note, because it may be over */
     const char *before, *after;
@@ -20,10 +32,11 @@ static const struct {
     [FAULT_UNREADABLE] = {PROBLEM_REPLICA_DAMAGED, "could not complete its last read of",
                           "check the disk that its log names"},
     [FAULT_LOST] = {PROBLEM_RECORDS_MISSING, "started without synced records of the only replica of",
-                    "new records reuse their offsets, so restore them from a backup under another name, "
-                    "check the groups' offsets, and restart the broker to end this report"},
-    [FAULT_SHORT] = {PROBLEMS_N, "started without synced records of",
-                     "it copies them if another replica has them, but check what removed its files"},
+                    AFTER_LOSS},
+    [FAULT_ELECTED] = {PROBLEM_RECORDS_MISSING, "became the leader without synced records of", AFTER_LOSS},
+    [FAULT_SHORT] =
+        {PROBLEMS_N, "started without synced records of",
+         "it copies those that the leader has, and any others are lost; check what removed its files"},
     [FAULT_REFUSED] = {PROBLEMS_N, "lacked disk space or file descriptors for its last write to",
                        "writes resume by themselves once there is enough"},
 };
@@ -46,6 +59,7 @@ static enum fault_kind fault_kind_of(const struct exam *x, const replica_fault *
     if (slice_eq_cstr(r->reason, "damaged")) return FAULT_DAMAGED;
     if (slice_eq_cstr(r->reason, "read_error")) return FAULT_UNREADABLE;
     if (slice_eq_cstr(r->reason, "records_missing")) return is_only_replica(x, r) ? FAULT_LOST : FAULT_SHORT;
+    if (slice_eq_cstr(r->reason, "records_lost")) return is_only_replica(x, r) ? FAULT_LOST : FAULT_ELECTED;
     if (slice_eq_cstr(r->reason, "disk_full") || slice_eq_cstr(r->reason, "no_files")) return FAULT_REFUSED;
     return FAULT_FAILED;
 }

@@ -236,3 +236,21 @@ void ctl_take_over(const struct image *im, const struct ctl_now *now, bool crash
             take_partition(im, now, t, i, crashed && !import_runs(&x), where, arg, rs);
     }
 }
+
+void ctl_raise_epochs(const struct image *im, const struct ctl_now *now, struct ctl_records *rs)
+{
+    int16_t version = ctl_partition_version(image_metadata_version(im));
+    MAP_FOREACH(it, struct image_topic, t, &im->by_id)
+    {
+        const struct import x = import_of(im, t->id);
+        for (int32_t i = 0; i < t->parts_n && !import_runs(&x); i++) {
+            struct kp_partition_change_record r;
+            if (t->parts[i].leader != now->node_id) continue;
+            kp_partition_change_record_init(&r);
+            r.partition_id = i;
+            r.topic_id = t->id;
+            r.leader = now->node_id;
+            ctl_put(rs, &kp_partition_change_record_message, version, &r);
+        }
+    }
+}

@@ -220,6 +220,44 @@ static void listen_all(struct server *sv)
     if (listen_some(sv, false)) ready(sv);
 }
 
+static bool reuses_offsets(const struct server *sv)
+{
+    for (int i = 0; i < sv->shards_n; i++)
+        if (sv->boots[i].reuses_offsets) return true;
+    return false;
+}
+
+static void raise_epochs_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now,
+                               struct ctl_records *rs)
+{
+    (void)op;
+    ctl_raise_epochs(&zero->image, now, rs);
+}
+
+static void raise_epochs_done(struct ctl_op *op, struct shard *zero)
+{
+    struct server *sv = CONTAINER_OF(op, struct server, raise_epochs);
+    if (sv->stop_asked) return;
+    if (op->err) {
+        const struct slice why = ctl_op_why(op);
+        logline(LOG_ERROR, "server", "cannot begin new leader epochs: %.*s", (int)why.n, (const char *)why.p);
+        sv->failed = true;
+        stop_asked(&sv->stop, zero);
+        return;
+    }
+    for (int i = 0; i < sv->shards_n; i++) sv->boots[i].reuses_offsets = false;
+    broker_write_checkpoints(zero->broker); /* the old ones vouch for offsets that will be written again */
+    listen_all(sv);
+}
+
+/* Only a new leader epoch tells consumers that their offsets now name other records. */
+static void listen_alone(struct server *sv)
+{
+    sv->raise_epochs = (struct ctl_op){.build = raise_epochs_build, .done = raise_epochs_done};
+    if (reuses_offsets(sv)) ctl_submit(&sv->brokers[0], &sv->raise_epochs);
+    else listen_all(sv);
+}
+
 static void end_journals_run(struct os_job *j)
 {
     struct server *sv = CONTAINER_OF(j, struct server, end_journals);
@@ -282,7 +320,7 @@ static void decides(void *arg)
     struct broker *b = &sv->brokers[0];
     if (!controller_decides(b) || sv->stop_asked) return;
     b->on_metadata = watch_voters;
-    listen_all(sv);
+    listen_alone(sv);
 }
 
 static void serve_alone(struct server *sv)
@@ -290,7 +328,7 @@ static void serve_alone(struct server *sv)
     struct broker *b = &sv->brokers[0];
     limits_changed(sv);
     if (sv->conf.solo) {
-        listen_all(sv);
+        listen_alone(sv);
         return;
     }
     (void)listen_some(sv, true); /* it is said */
@@ -320,9 +358,11 @@ static void open_shard(struct boot *k)
     if (!sv->lifecycle) k->shard->broker->parts.session_ends_ns = INT64_MAX; /* it is the only controller */
     k->failed = broker_open_partitions(k->shard->broker, &sv->checkpoints);
     k->open = true;
+    struct parts *ps = &k->shard->broker->parts;
+    MAP_FOREACH(it, const struct part, p, &ps->map)
+    k->reuses_offsets |= p->missing_are_lost && !sv->lifecycle;
     k->msg.run = shard_opened;
     shard_send(k->shard, 0, &k->msg);
-    struct parts *ps = &k->shard->broker->parts;
     ps->paid = parts_paid;
     ps->paid_arg = k;
     parts_pay(ps);
@@ -711,7 +751,7 @@ int server_close(struct server *sv)
             failed++;
             break;
         }
-        if (awaits_recovery(sv, i)) continue;
+        if (awaits_recovery(sv, i) || reuses_offsets(sv)) continue;
         snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", sv->node.dirs[i].path);
         int n =
             snprintf(text, sizeof text, "{\"version\":0,\"brokerEpoch\":%lld}", (long long)epoch_to_keep(sv));

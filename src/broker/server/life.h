@@ -4,6 +4,7 @@
 #define MOLDAU_LIFE_H
 
 #include "broker/broker.h"
+#include "controller/controller.h"
 #include "host/checkpoint.h"
 #include "membership/introduce.h"
 #include "membership/lifecycle.h"
@@ -25,6 +26,7 @@ struct boot {
     struct shard *shard;
     int failed;
     bool open; /* its partitions are: nothing is known of them before */
+    bool reuses_offsets; /* a lone node leads a log that has lost its end, and the epoch has yet to rise */
 };
 struct server {
     struct node node;
@@ -57,6 +59,7 @@ struct server {
     struct log_ends log_ends;
     struct sizes sizes;
     struct cordons_recorder cordons;
+    struct ctl_op raise_epochs;
     struct lifecycle *lifecycle;       /* of a broker among others; NULL: it is alone, or only a controller */
     struct token_keys *token_keys[NET_LISTENERS_MAX];
     struct limits limits;

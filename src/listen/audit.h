@@ -6,7 +6,9 @@
 
 #include "listen/survey.h"
 
-#define AUDIT_WARNING "some partitions are assigned to no member of group %s; rejoining"
+#define AUDIT_WARNING                                                                                        \
+    "some partitions are assigned to no member of group %s; rejoining. If this repeats, allow every member " \
+    "to describe all topics of the group"
 
 struct audit {
     int64_t due_ms; /* 0: there is nothing to check */

@@ -73,8 +73,10 @@ ifeq ($(V),release)
 # The programs do not depend on the directory that they were built in.
 CFLAGS += -fdebug-prefix-map="$$PWD"=.
 # Optimized for size: what mostly waits for a cluster or a person, and the codecs of administration.
-$(foreach room,cli registry watch/services watch/cloudwatch kafka/spring kafka/accounts broker/server broker/membership broker/heal, \
+$(foreach room,cli registry watch/services watch/cloudwatch kafka/spring kafka/accounts kafka/rk kafka/state kafka/health \
+	broker/server broker/membership broker/heal, \
 	$(eval $(B)/o/src/$(room)/%.o: CFLAGS += -Os -g1))
+$(patsubst %.c,$(B)/o/%.o,$(wildcard src/console/*.c)): CFLAGS += -Os -g1
 BUSY_CODECS := kp_api request_header response_header produce fetch metadata list_offsets %heartbeat %_txn %offset_commit offset_% \
 	share_% join_group sync_group transaction_log% partition_%
 $(B)/gen/%.o: CFLAGS += -g1 $(if $(filter $(BUSY_CODECS),$(basename $(@F))),,-Os)

@@ -134,7 +134,7 @@ typedef struct uuid ctl_where_cb(void *arg, const struct image_topic *t, int32_t
  */
 void ctl_take_over(const struct image *im, const struct ctl_now *now, bool crashed, ctl_where_cb *where,
                    void *arg, struct ctl_records *rs);
-/* Raises the same leader epochs later, if that node finds records missing after a clean stop. */
+/* Raises the same leader epochs later, if that node finds records missing when it opens its logs. */
 void ctl_raise_epochs(const struct image *im, const struct ctl_now *now, struct ctl_records *rs);
 void ctl_register_broker(const struct image *im, const struct ctl_now *now, struct uuid incarnation,
                          int64_t epoch, struct ctl_records *rs);

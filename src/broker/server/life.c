@@ -751,6 +751,7 @@ int server_close(struct server *sv)
             failed++;
             break;
         }
+        /* Without the marker, the next start raises the epochs that this one has not. */
         if (awaits_recovery(sv, i) || reuses_offsets(sv)) continue;
         snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", sv->node.dirs[i].path);
         int n =

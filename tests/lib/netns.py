@@ -13,9 +13,10 @@ def run(*cmd):
 def possible():
     """Why there can be none, or None: it takes an administrator of networks."""
     p = subprocess.run(["unshare", "-n", "nft", "add", "table", "inet", "t"], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-    q = subprocess.run(["ip", "netns", "add", "moldau-try"], stderr=subprocess.PIPE, text=True)
+    name = f"moldau-try-{os.getpid()}"  # other tests may be asking at the same moment
+    q = subprocess.run(["ip", "netns", "add", name], stderr=subprocess.PIPE, text=True)
     if q.returncode == 0:
-        run("ip", "netns", "del", "moldau-try")
+        run("ip", "netns", "del", name)
     return (p.stderr or q.stderr).strip().split("\n")[-1] or None
 
 

@@ -66,17 +66,20 @@ class Node:
 
 class Cluster:
     """brokers of their own and controllers of their own; without the latter every node is both. java: ids of nodes that are
-    Apache Kafka's. net: a netns.Net that each node has a host of its own in. release: whose features it begins with."""
+    Apache Kafka's. net: a netns.Net that each node has a host of its own in. release: whose features it begins with.
+    voters: how many of the brokers are controllers too, if not all."""
 
-    def __init__(self, brokers=3, controllers=0, binary=MOLDAU, racks=(), java=(), net=None, release=None, cluster_id=CLUSTER_ID, **settings):
+    def __init__(self, brokers=3, controllers=0, binary=MOLDAU, racks=(), java=(), net=None, release=None, cluster_id=CLUSTER_ID, voters=None,
+                 **settings):
         self.dir, self.binary = tempfile.mkdtemp(prefix="moldau-cluster-"), binary
         replicas = min(brokers, 3)
         settings = {"offsets_topic_replication_factor": replicas, "transaction_state_log_replication_factor": replicas,
                     "transaction_state_log_min_isr": min(replicas, 2), "offsets_topic_num_partitions": 5, "transaction_state_log_num_partitions": 5,
                     "group_initial_rebalance_delay_ms": 0, "broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 500, **settings}
-        self.brokers = [Node(self, i + 1, "broker" if controllers else "broker,controller", free_port(), free_port(),
+        both = 0 if controllers else voters or brokers
+        self.brokers = [Node(self, i + 1, "broker,controller" if i < both else "broker", free_port(), free_port(),
                              **({"broker_rack": racks[i]} if racks else {}), **settings) for i in range(brokers)]
-        self.controllers = [Node(self, 100 + i, "controller", 0, free_port(), **settings) for i in range(controllers)] or self.brokers
+        self.controllers = [Node(self, 100 + i, "controller", 0, free_port(), **settings) for i in range(controllers)] or self.brokers[:both]
         self.nodes = self.brokers + (self.controllers if controllers else [])
         for n in self.nodes if net else ():
             n.host, n.inside = net.join(n.id)

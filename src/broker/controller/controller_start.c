@@ -22,6 +22,7 @@
 #include "controller/kraft.h"
 #include "controller/stored.h"
 #include "ctl/feature.h"
+#include "ctl/ids.h"
 #include "kp/abort_transaction_record.h"
 #include "kp/batch.h"
 #include "kp/leader_change_message.h"
@@ -256,6 +257,14 @@ static int read_epoch(struct controller *c, struct strbuf *why)
     return rc;
 }
 
+static bool shares_a_partition(const struct image *im, int32_t self)
+{
+    MAP_FOREACH(it, const struct image_topic, t, &im->by_id)
+    for (const struct image_part *p = t->parts; p < t->parts + t->parts_n; p++)
+        if (p->replicas_n > 1 && ids_have(ids_of(p->replicas, p->replicas_n), self)) return true;
+    return false;
+}
+
 int controller_open(struct broker *zero, struct image **images, int n, const char *dir, struct strbuf *why)
 {
     struct os *os = zero->shard->os;
@@ -306,6 +315,8 @@ int controller_open(struct broker *zero, struct image **images, int n, const cha
     if (!images[0]->features_n && (rc = load_bootstrap(c, dir, why)) != 0) return rc;
     for (int i = 0; i < images[0]->brokers_n; i++) /* they go on while this node was away */
         c->joins |= images[0]->brokers[i].id != zero->node->id && !images[0]->brokers[i].fenced;
+    /* A stopped broker may have records that this one has lost, and only an election compares the logs. */
+    c->joins |= !zero->conf.solo && shares_a_partition(images[0], zero->node->id);
     c->joins |=
         zero->conf.bootstrap_n && c->election.leader_id >= 0 && c->election.leader_id != zero->node->id;
     for (int i = 0; i < n; i++) images[i]->kraft_version = c->quorum.kraft_version;

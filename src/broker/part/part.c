@@ -158,6 +158,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
                 "records are missing: the log ends at offset %lld, but was synced up to %lld",
                 (long long)p->missing_from, (long long)p->missing_to);
     }
+    p->is_blank = !marked && log_end_offset(p->log) == 0;
     p->high_watermark = log_flushed_offset(p->log);
     producers_committed(&p->producers, p->high_watermark);
     part_name_in_root(p);

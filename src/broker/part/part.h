@@ -119,6 +119,8 @@ struct part {
     int64_t missing_from, missing_to;   /* synced offsets that the log lacked when it was opened */
     bool missing_are_due;               /* the partition has had no leader since */
     bool missing_are_lost;              /* this replica became the leader without them */
+    bool is_blank;                      /* it found no files, and the partition has had no leader since */
+    int64_t dropped_from, dropped_to;   /* span the committed offsets that it discarded for a leader */
     const char *full;                   /* what the last write lacked, likewise; the next one may find it */
     bool full_told;                     /* and the log says so */
     bool read_found;                    /* the read under way has found batches (part/read.h) */
@@ -281,6 +283,9 @@ bool part_isolated(const struct part *p);
 bool parts_some_isolated(const struct parts *ps);
 /* Returns whether the log lacks synced records, and the partition has had no leader since it was opened. */
 bool part_lacks_synced(const struct part *p);
+/* The leader has other records from offset on. Below the high watermark, that shows a loss which the leader
+ * may not know of. */
+void part_note_divergence(struct part *p, int64_t offset);
 /* Asks for another set of in-sync replicas if there should be one: parts.isr_wanted. */
 void part_look_at_replicas(struct part *p);
 /* Where the leader's high watermark may be by now; releases those who wait for it. */

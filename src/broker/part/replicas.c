@@ -169,7 +169,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     }
     if (new_epoch) p->leader_start_offset = -1;
     p->missing_are_lost |= leads && part_lacks_synced(p);
-    if (d->leader >= 0) p->missing_are_due = false;
+    if (d->leader >= 0) p->missing_are_due = p->is_blank = false;
     bool begins = new_epoch || p->leader < 0; /* a partition is opened with its epoch */
     p->leader = d->leader;
     p->leader_epoch = d->leader_epoch;
@@ -345,6 +345,17 @@ bool part_reopen(struct part *p)
     if (rc) (void)part_failed(p, rc, "reopening the log");
     else part_room_again(p);
     return rc == 0;
+}
+
+void part_note_divergence(struct part *p, int64_t offset)
+{
+    int64_t from = max_i64(offset, log_start_offset(p->log)), to = p->high_watermark;
+    if (p->cfg.importing || from >= to || (from >= p->dropped_from && to <= p->dropped_to)) return;
+    p->dropped_from = p->dropped_to ? min_i64(p->dropped_from, from) : from;
+    p->dropped_to = max_i64(p->dropped_to, to);
+    logline(LOG_WARN, log_directory(p->log),
+            "discarding the committed records at offsets %lld to %lld, which the leader lacks",
+            (long long)from, (long long)to - 1);
 }
 
 int part_truncate(struct part *p, int64_t offset)

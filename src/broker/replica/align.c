@@ -28,6 +28,8 @@ int align_truncate(struct part *p, int32_t epoch, int64_t end)
     if (own == epoch) offset = min_i64(end, offset);
     /* A follower that shares no epoch starts over. A mirror may hold the only copy, and refuses. */
     if (part_leads(p)) return part_import_truncate(p, offset);
+    /* Not `offset`: that is also lower if compaction has removed an epoch from one of the logs. */
+    if (end >= 0) part_note_divergence(p, end);
     offset = own < 0 ? log_start_offset(p->log) : min_i64(offset, log_end_offset(p->log));
     /* If this cut empties the log, no epoch is left for a further comparison. */
     return part_truncate(p, end < 0 ? offset : min_i64(offset, end));

@@ -35,7 +35,7 @@ static void add(struct log_ends *e, const struct broker *b, struct uuid topic_id
         .leader_epoch = leader_epoch,
         .last_epoch = l ? log_epoch_of(l, max_i64(log_end_offset(l) - 1, log_start_offset(l))) : -1,
         .end_offset = l ? log_end_offset(l) : -1,
-        .lacks_synced = l && part_lacks_synced(p)};
+        .lacks_synced = l && (part_lacks_synced(p) || p->is_blank)};
 }
 
 static void visit(struct os_msg *m, void *owner)

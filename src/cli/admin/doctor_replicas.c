@@ -18,6 +18,7 @@ enum fault_kind {
     FAULT_UNREADABLE,
     FAULT_LOST,
     FAULT_ELECTED,
+    FAULT_DISCARDED,
     FAULT_SHORT,
     FAULT_REFUSED
 };
@@ -34,6 +35,8 @@ static const struct {
     [FAULT_LOST] = {PROBLEM_RECORDS_MISSING, "started without synced records of the only replica of",
                     AFTER_LOSS},
     [FAULT_ELECTED] = {PROBLEM_RECORDS_MISSING, "became the leader without synced records of", AFTER_LOSS},
+    [FAULT_DISCARDED] = {PROBLEM_RECORDS_MISSING, "discarded committed records, which the leader lacks, of",
+                         AFTER_LOSS},
     [FAULT_SHORT] =
         {PROBLEMS_N, "started without synced records of",
          "it copies those that the leader has, and any others are lost; check what removed its files"},
@@ -60,6 +63,7 @@ static enum fault_kind fault_kind_of(const struct exam *x, const replica_fault *
     if (slice_eq_cstr(r->reason, "read_error")) return FAULT_UNREADABLE;
     if (slice_eq_cstr(r->reason, "records_missing")) return is_only_replica(x, r) ? FAULT_LOST : FAULT_SHORT;
     if (slice_eq_cstr(r->reason, "records_lost")) return is_only_replica(x, r) ? FAULT_LOST : FAULT_ELECTED;
+    if (slice_eq_cstr(r->reason, "records_discarded")) return FAULT_DISCARDED;
     if (slice_eq_cstr(r->reason, "disk_full") || slice_eq_cstr(r->reason, "no_files")) return FAULT_REFUSED;
     return FAULT_FAILED;
 }

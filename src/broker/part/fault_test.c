@@ -92,9 +92,9 @@ TEST(without_files_appends_are_refused_and_go_on_later)
     CHECK(mkdtemp(root) != NULL);
     shard_init(&shard, 0, 1, peers, os);
     parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX, 1);
-    CHECK_INT(part_open(&parts, root, 0, (struct uuid){{8}}, "t", 0, &cfg, 0, &o, &p), 0);
+    CHECK_INT(part_open(&parts, root, 0, (struct uuid){{8}}, "t", 0, &cfg, 0, false, &o, &p), 0);
     o = (struct log_open_opts){.clean = true, .start_offset = -1};
-    CHECK_INT(part_open(&parts, root, 0, (struct uuid){{9}}, "q", 0, &cfg, 0, &o, &q), 0);
+    CHECK_INT(part_open(&parts, root, 0, (struct uuid){{9}}, "q", 0, &cfg, 0, false, &o, &q), 0);
     anew_init(&other, q, NULL); /* one file is all that may be open: this closes that of p */
     part_append(q, &other.append);
     parts_end_of_turn(&parts);
@@ -144,7 +144,7 @@ TEST(what_passes_does_not_leave_a_fence)
     CHECK(mkdtemp(root) != NULL);
     shard_init(&shard, 0, 1, peers, os);
     parts_init(&parts, &shard, PART_SYNC_NEVER, INT64_MAX, 8);
-    CHECK_INT(part_open(&parts, root, 0, (struct uuid){{9}}, "t", 0, &cfg, 0, &o, &p), 0);
+    CHECK_INT(part_open(&parts, root, 0, (struct uuid){{9}}, "t", 0, &cfg, 0, false, &o, &p), 0);
     int orders = 1;
     for (int i = 0; i < EVENTS; i++) orders *= KINDS;
     for (int order = 0; order < orders; order++) play(p, order);
@@ -177,7 +177,7 @@ static void stage_init(struct stage *t, int32_t segment_bytes)
     shard_init(&t->shard, 0, 1, t->peers, os_linux_new(t->pool));
     parts_init(&t->parts, &t->shard, PART_SYNC_NEVER, INT64_MAX, 16);
     t->parts.files.dropped = NULL;
-    CHECK_INT(part_open(&t->parts, t->root, 0, (struct uuid){{8}}, "t", 0, &cfg, 0, &o, &t->p), 0);
+    CHECK_INT(part_open(&t->parts, t->root, 0, (struct uuid){{8}}, "t", 0, &cfg, 0, false, &o, &t->p), 0);
 }
 
 static void stage_fini(struct stage *t)

@@ -49,7 +49,7 @@ static bool open_part(bool clean, int64_t recovery_point)
 {
     struct conf_topic cfg = part_test_conf(3000, 400);
     struct log_open_opts o = {.clean = clean, .recovery_point = recovery_point, .start_offset = m.start};
-    return part_open(&parts, root, 0, id, "t", 0, &cfg, m.leader_epoch, &o, &part) == 0 && !o.cut[0];
+    return part_open(&parts, root, 0, id, "t", 0, &cfg, m.leader_epoch, false, &o, &part) == 0 && !o.cut[0];
 }
 
 /* err of the append; a new batch is noted in the model, all but its sender. */

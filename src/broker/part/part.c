@@ -103,8 +103,8 @@ static void log_cfg_of(const struct part *p, struct log_cfg *c)
 }
 
 int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id, const char *topic,
-              int32_t index, const struct conf_topic *cfg, int32_t leader_epoch, struct log_open_opts *o,
-              struct part **out)
+              int32_t index, const struct conf_topic *cfg, int32_t leader_epoch, bool leaderless,
+              struct log_open_opts *o, struct part **out)
 {
     char path[4096];
     struct part *p = xcalloc(1, sizeof *p);
@@ -141,7 +141,10 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     bool marked;
     int rc = part_dir_claim(ps->shard->os, path, topic_id, &marked);
     if (rc == 0) rc = part_open_log(p, path, &lc, o);
-    if (rc == 0 && !marked) rc = part_dir_mark(ps->shard->os, path, topic_id);
+    /* A blank directory stays unmarked until there is a leader, so that the next start finds it blank, too.
+     */
+    p->is_blank = rc == 0 && leaderless && !marked && log_end_offset(p->log) == 0;
+    if (rc == 0 && !marked && !p->is_blank) rc = part_dir_mark(ps->shard->os, path, topic_id);
     if (rc) {
         log_free(p->log);
         producers_fini(&p->producers);
@@ -158,7 +161,6 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
                 "records are missing: the log ends at offset %lld, but was synced up to %lld",
                 (long long)p->missing_from, (long long)p->missing_to);
     }
-    p->is_blank = !marked && log_end_offset(p->log) == 0;
     p->high_watermark = log_flushed_offset(p->log);
     producers_committed(&p->producers, p->high_watermark);
     part_name_in_root(p);

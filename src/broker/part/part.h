@@ -249,8 +249,8 @@ void parts_pay(struct parts *ps);
 /* Opens or creates the partition's directory under root. Blocking (files); cut gets a sentence if recovery
  * cut. */
 int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id, const char *topic,
-              int32_t index, const struct conf_topic *cfg, int32_t leader_epoch, struct log_open_opts *o,
-              struct part **out) MUST_USE;
+              int32_t index, const struct conf_topic *cfg, int32_t leader_epoch, bool leaderless,
+              struct log_open_opts *o, struct part **out) MUST_USE;
 void part_configure(struct part *p, const struct conf_topic *cfg);
 void part_append(struct part *p, struct part_append *a);
 

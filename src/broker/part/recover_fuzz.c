@@ -34,7 +34,7 @@ static int open_part(bool clean, int64_t from, struct part **out)
 {
     struct conf_topic cfg = part_test_conf(1 << 20, 1);
     struct log_open_opts o = {.clean = clean, .recovery_point = from, .start_offset = -1};
-    return part_open(&parts, root, 0, id, "t", 0, &cfg, 0, &o, out);
+    return part_open(&parts, root, 0, id, "t", 0, &cfg, 0, false, &o, out);
 }
 
 static void finish(struct part *p, struct batch_builder *b, bool internal)

@@ -15,6 +15,7 @@
 #include "base/grow.h"
 #include "base/logline.h"
 #include "log/txn_index.h"
+#include "part/dir.h"
 #include "part/remote.h"
 #include "part/snapshot.h"
 
@@ -152,6 +153,14 @@ int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offs
     return 0;
 }
 
+static void mark_blank_directory(struct part *p)
+{
+    p->is_blank = false;
+    if (log_faulted(p->log)) return;
+    int rc = part_dir_mark(p->home->shard->os, log_directory(p->log), p->topic_id);
+    (void)part_failed(p, rc, "writing partition.metadata");
+}
+
 void part_take_duty(struct part *p, const struct part_duty *d)
 {
     bool leads = d->leader == d->self,
@@ -169,7 +178,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     }
     if (new_epoch) p->leader_start_offset = -1;
     p->missing_are_lost |= leads && part_lacks_synced(p);
-    if (d->leader >= 0) p->missing_are_due = p->is_blank = false;
+    if (d->leader >= 0) p->missing_are_due = false;
     bool begins = new_epoch || p->leader < 0; /* a partition is opened with its epoch */
     p->leader = d->leader;
     p->leader_epoch = d->leader_epoch;
@@ -186,6 +195,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         free(p->isr);
         p->isr = NULL;
     }
+    if (p->is_blank && d->leader >= 0) mark_blank_directory(p);
     part_advance(p);
     if (new_epoch) part_fire_watches(p);
     else part_publish(p);

@@ -201,11 +201,13 @@ static void tell_offline(const struct exam *x, struct group *g, struct findings 
     for (int32_t i = 0; i < g->brokers.n; i++)
         if (!is_live(x, g->brokers.v[i])) id_set_add(&down, g->brokers.v[i]);
     bool live = g->brokers.n && !down.n;
-    strbuf_add_cstr(&help, live ? "restore the log directory that the log of " : "start ");
+    strbuf_add_cstr(&help, live ? "an election may be under way, so check again in a few seconds. If this "
+                                  "lasts, restore the files that the log of "
+                                : "start ");
     if (g->brokers.n) add_brokers(&help, live ? &g->brokers : &down);
     else strbuf_add_cstr(&help, "their brokers");
     free(down.v);
-    strbuf_add_cstr(&help, live ? " reports as missing" : " again");
+    strbuf_add_cstr(&help, live ? " reports as missing or damaged" : " again");
     if (g->electable)
         strbuf_printf(&help,
                       ", or, if that is impossible, accept the possible loss of records and run `moldau "

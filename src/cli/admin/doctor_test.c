@@ -122,7 +122,9 @@ TEST(partitions_without_a_leader_wait_for_those_that_have_the_records)
     struct patient p;
     patient_init(&p);
     p.parts[2].leader_id = -1, p.parts[2].isr_nodes_n = 1; /* broker 3 */
-    CHECK(says(&p, 1, "(t-2): restore the log directory that the log of broker 3 reports as missing, or"));
+    CHECK(says(&p, 1,
+               "(t-2): an election may be under way, so check again in a few seconds. If this lasts, restore "
+               "the files that the log of broker 3 reports as missing or damaged, or"));
     p.x.brokers_n = 2;
     CHECK(says(&p, 1,
                "1 partition has no leader and can neither be read nor written (t-2): start broker 3 again"));

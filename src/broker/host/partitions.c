@@ -25,6 +25,7 @@
 #include "ctl/ids.h"
 #include "kp/partition_change_record.h"
 #include "host/preferred_dirs.h"
+#include "part/dir.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,6 +66,14 @@ static int hashed_dir(const struct broker *b, const struct image_topic *t, int32
     return cordoned;
 }
 
+static bool has_directory(const struct broker *b, int dir, const struct image_topic *t, int32_t index)
+{
+    char path[4096];
+    struct os_stat st;
+    snprintf(path, sizeof path, "%s/%s-%d", b->node->dirs[dir].path, t->name, index);
+    return os_stat(b->shard->os, path, &st) == 0;
+}
+
 /* The log directory that the partition's record names. Where it names none, or one that this node no longer
  * has, the one that has the partition's files, else the preferred one or one by its hash. -1: the files are
  * missing, and nobody else is known to have the records. anew: the replica lost its files and begins with an
@@ -74,8 +83,6 @@ static int choose_dir(struct broker *b, const struct image_topic *t, int32_t ind
     const struct node *node = b->node;
     const struct image_part *p = &t->parts[index];
     struct uuid told = image_dir(p, b->node->id);
-    char path[4096];
-    struct os_stat st;
     bool offline = false, lost = p->dirs && uuid_eq(told, DIR_LOST);
     *anew = false;
     for (int i = 0; i < node->dirs_n; i++) {
@@ -84,14 +91,25 @@ static int choose_dir(struct broker *b, const struct image_topic *t, int32_t ind
     }
     bool elsewhere = p->dirs && image_metadata_version(&b->image) >= MV_DIRECTORIES && !unassigned(b, p);
     if (elsewhere && offline) return -1; /* in the one that is missing */
-    for (int i = 0; (node->dirs_n > 1 || elsewhere || lost) && i < node->dirs_n; i++) {
-        snprintf(path, sizeof path, "%s/%s-%d", node->dirs[i].path, t->name, index);
-        if (node->dirs[i].online && os_stat(b->shard->os, path, &st) == 0) return i;
-    }
+    for (int i = 0; (node->dirs_n > 1 || elsewhere || lost) && i < node->dirs_n; i++)
+        if (node->dirs[i].online && has_directory(b, i, t, index)) return i;
     if (lost && offline) return -1; /* it may lie there */
     *anew = elsewhere || (lost && p->replicas_n > 1);
     if (*anew && !others_have(b, p)) return -1;
     return preferred >= 0 ? preferred : hashed_dir(b, t, index);
+}
+
+/* After a clean stop, checkpoints with another topic ID count only if this topic has a directory. */
+static bool are_stale(struct broker *b, const struct checkpoints *cp, const struct image_topic *t,
+                      const struct unopened *u)
+{
+    char path[4096];
+    bool marked;
+    if (!checkpoints_are_stale(cp, u->topic, u->index, u->topic_id, false)) return false;
+    if (checkpoints_are_stale(cp, u->topic, u->index, u->topic_id, b->node->dirs[u->dir].clean)) return true;
+    snprintf(path, sizeof path, "%s/%s-%d", b->node->dirs[u->dir].path, u->topic, u->index);
+    return part_dir_claim(b->shard->os, path, u->topic_id, &marked) == 0 &&
+           !has_directory(b, u->dir, t, u->index);
 }
 
 /* What an earlier run's checkpoints, or an earlier try, know of its files. */
@@ -231,8 +249,10 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
         return ERR_IO;
     }
     if (anew) cp = NULL, u.recovery_point = 0;
-    else if (!cp || !checkpoints_are_stale(cp, t->name, index, t->id, b->node->dirs[u.dir].clean))
-        recall(&u, cp, before);
+    else if (!cp || !are_stale(b, cp, t, &u)) recall(&u, cp, before);
+    /* With a recovery point, part_open reports the missing offsets. */
+    bool vanished =
+        cp && !u.recovery_point && !others_have(b, &t->parts[index]) && !has_directory(b, u.dir, t, index);
     struct log_open_opts o = {.clean = b->node->dirs[u.dir].clean,
                               .recovery_point = u.recovery_point,
                               .start_offset = u.start_offset,
@@ -256,6 +276,11 @@ static int open_part(struct broker *b, struct image_topic *t, int32_t index, con
     else if (before && before->dir < 0 && log_end_offset(p->log) == 0)
         logline(LOG_WARN, t->name,
                 "partition %d starts empty in %s; the records in its missing log directory are abandoned",
+                index, b->node->dirs[u.dir].path);
+    else if (vanished && log_end_offset(p->log) == 0)
+        logline(LOG_WARN, t->name,
+                "partition %d has no directory in %s and starts empty; any records that only this replica "
+                "had are lost",
                 index, b->node->dirs[u.dir].path);
     else if (before)
         logline(LOG_INFO, t->name, "partition %d is open%s", index,

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define METADATA_LOG "__cluster_metadata-0"
+
 /* -1: not a number of 0 to 2147483647. */
 static int32_t number(const char *s)
 {
@@ -156,6 +158,34 @@ static struct storage *storage_new(const struct conf *c, struct node *n)
     return st;
 }
 
+static bool path_has(struct os *os, const char *dir, const char *name)
+{
+    char path[4200];
+    struct os_stat s;
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    return os_stat(os, path, &s) == 0;
+}
+
+/* Returns the first log directory that has this file, or NULL. */
+static const char *log_dir_with(struct os *os, const struct node *n, const char *name)
+{
+    for (int i = 0; i < n->dirs_n; i++)
+        if (n->dirs[i].online && path_has(os, n->dirs[i].path, name)) return n->dirs[i].path;
+    return NULL;
+}
+
+/* A new order of log.dirs must not make a controller begin an empty metadata log. */
+static int metadata_log_check(struct os *os, const struct conf *c, const struct node *n, struct strbuf *why)
+{
+    if (!c->is_controller || path_has(os, n->meta_dir, METADATA_LOG)) return 0;
+    const char *found = log_dir_with(os, n, METADATA_LOG);
+    if (!found) return 0;
+    strbuf_printf(why,
+                  "the metadata log is in %s, but these settings expect it in %s; set metadata.log.dir=%s",
+                  found, n->meta_dir, found);
+    return ERR_INVALID_CONFIG;
+}
+
 int storage_check(struct os *os, const struct conf *c, struct node *n, struct storage **out,
                   struct strbuf *why)
 {
@@ -191,7 +221,7 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
         strbuf_add_cstr(why, "none of the log directories can be used");
         rc = ERR_IO;
     }
-    return rc;
+    return rc ? rc : metadata_log_check(os, c, n, why);
 }
 
 static void storage_free(struct storage *st)
@@ -226,6 +256,19 @@ static bool place_inspect(struct os *os, struct place *p, struct node *n, const 
     return rc == 0;
 }
 
+static void metadata_log_inspect(struct os *os, const struct conf *c, const struct node *n,
+                                 const struct inspection *out)
+{
+    if (metadata_log_check(os, c, n, out->problems)) strbuf_add_cstr(out->problems, "\n");
+    else if (conf_alone(c) && !path_has(os, n->meta_dir, METADATA_LOG) &&
+             log_dir_with(os, n, "recovery-point-offset-checkpoint"))
+        strbuf_printf(
+            out->notes,
+            "This node has run before, but %s has no metadata log, so it would start without topics; "
+            "see metadata.log.dir\n",
+            n->meta_dir);
+}
+
 bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const struct inspection *out)
 {
     struct storage *st = storage_new(c, n);
@@ -249,6 +292,8 @@ bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const 
     }
     if (!online && out->problems->n == problems_n)
         strbuf_add_cstr(out->problems, "none of the log directories can be used\n");
+    if (meta_readable || os_stat(os, n->meta_dir, &(struct os_stat){0}) == ERR_NOENT)
+        metadata_log_inspect(os, c, n, out);
     if (meta_readable && !n->cluster_id[0] && !conf_alone(c))
         strbuf_printf(out->notes, "%s is not formatted; run `moldau storage format` before the start\n",
                       n->meta_dir);
@@ -269,10 +314,7 @@ void storage_undo(struct os *os, struct storage *st)
 
 static void identity_loss_warn(struct os *os, const struct node *n)
 {
-    char path[4200];
-    struct os_stat s;
-    snprintf(path, sizeof path, "%s/__cluster_metadata-0", n->meta_dir);
-    if (os_stat(os, path, &s) == 0)
+    if (path_has(os, n->meta_dir, METADATA_LOG))
         logline(
             LOG_WARN, "storage",
             "%s has a metadata log but no meta.properties, so the cluster's id changes; backups and mirrors "

@@ -90,6 +90,10 @@ static void dirs_done(struct spread *s)
         kp_describe_log_dirs_response_result_init(o);
         o->log_dir =
             slice_cstr(b->node->dirs[i].absolute ? b->node->dirs[i].absolute : b->node->dirs[i].path);
+        if (!b->node->dirs[i].online) {
+            o->error_code = KERR_KAFKA_STORAGE_ERROR;
+            continue;
+        }
         o->is_cordoned = image_metadata_version(&b->image) >= MV_CORDON && cordons_have(b, i);
         if (os_disk_usage(b->shard->os, b->node->dirs[i].path, &o->total_bytes, &o->usable_bytes))
             o->total_bytes = o->usable_bytes = -1;
@@ -165,6 +169,11 @@ static void alter_visit(struct spread_part *x, struct broker *there)
     struct part *p;
     int rc = hosted_part(there, x->topic_id, x->index, -1, false, &p);
     const struct image_topic *t = image_topic_by_id(&there->image, x->topic_id);
+    /* A cordon does not keep a replica from staying where it is, which is how a move is cancelled. */
+    if (cordons_have(there, dir) && (rc || p->dir != dir)) {
+        o->error_code = KERR_INVALID_REPLICA_ASSIGNMENT;
+        return;
+    }
     if (rc && t) preferred_dir_set(there, slice_cstr(t->name), x->index, dir);
     if (rc == 0) mover_request(&there->mover, p, dir, there->node->dirs[dir].path);
     else o->error_code = rc == ERR_KAFKA_STORAGE_ERROR ? err_kafka(rc) : KERR_REPLICA_NOT_AVAILABLE;
@@ -190,8 +199,8 @@ static int16_t check_move(const struct broker *b, const struct image_topic *t, s
     if (name.n + (size_t)digits + PART_DIR_TAIL_BYTES > NAME_BYTES_MAX) return KERR_INVALID_TOPIC_EXCEPTION;
     if (dir < 0) return KERR_LOG_DIR_NOT_FOUND;
     if (!b->node->dirs[dir].online) return KERR_KAFKA_STORAGE_ERROR;
-    if (cordons_have(b, dir)) return KERR_INVALID_REPLICA_ASSIGNMENT;
-    if (!t || index < 0 || index >= t->parts_n) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (!t || index < 0 || index >= t->parts_n)
+        return cordons_have(b, dir) ? KERR_INVALID_REPLICA_ASSIGNMENT : KERR_UNKNOWN_TOPIC_OR_PARTITION;
     /* Without directories in the metadata log a crash could bring the old copy back. */
     return image_metadata_version(&b->image) < MV_DIRECTORIES ? KERR_UNSUPPORTED_VERSION : 0;
 }

@@ -197,10 +197,55 @@ static int32_t drain_hidden(const struct drain *d)
     return n;
 }
 
+/* A broker does not list a replica whose files it cannot use, so that one may be in any directory. Returns a
+ * sentence about such replicas, or NULL. */
+static const char *drain_unlisted(const struct drain *d)
+{
+    const struct balance_cluster *c = &d->job.survey.cluster;
+    const struct balance_partition *last = NULL;
+    int32_t n = 0;
+    for (const struct balance_partition *p = c->partitions; d->dir && p < c->partitions + c->partitions_n;
+         p++) {
+        const struct balance_replica *r = balance_find(p->replicas, p->replicas_n, d->broker);
+        if (!r || r->dir >= 0) continue;
+        last = p;
+        n++;
+    }
+    if (!last) return NULL;
+    return arena_printf(
+        &d->job.admin->c.arena,
+        "broker %d does not say where it keeps %d replica%s, including %.*s-%d, so %s may not be "
+        "empty; see `moldau doctor`",
+        d->id, n, n == 1 ? "" : "s", TEXT(last->topic), last->index, d->dir);
+}
+
+/* Returns "holds" or "may hold" if the directory is needed for the metadata log, or NULL. */
+static const char *drain_metadata_risk(struct drain *d)
+{
+    static const char *const names[] = {"metadata.log.dir", "log.dirs", "log.dir"};
+    const char *path = "";
+    if (admin_quorum(d->job.admin, &(struct kp_describe_quorum_response){0}) == ERR_UNSUPPORTED_VERSION)
+        return NULL; /* ZooKeeper has the metadata */
+    for (size_t i = 0; i < NELEMS(names) && !*path; i++)
+        if (setting_get(d, names[i], &path)) break;
+    if (*path != '/') return "may hold";
+    size_t n = strlen(d->dir);
+    while (n && d->dir[n - 1] == '/') n--;
+    return strncmp(path, d->dir, n) == 0 && strchr("/, ", path[n]) ? "holds" : NULL;
+}
+
 static void drain_conclude(struct drain *d)
 {
     struct job *j = &d->job;
-    if (d->dir)
+    const char *risk = d->dir ? drain_metadata_risk(d) : NULL;
+    if (risk)
+        job_say(
+            j,
+            "%s has no replicas, but it %s the metadata log. Stop the broker, copy __cluster_metadata-0 and "
+            "meta.properties from there to a new directory, and name that in metadata.log.dir. Only then "
+            "remove it from log.dirs, start the broker, and run `moldau drain --broker %d --undo`.",
+            d->what, risk, d->id);
+    else if (d->dir)
         job_say(j,
                 "%s has no replicas. Remove it from log.dirs, restart the broker, and run `moldau drain "
                 "--broker %d --undo`.",
@@ -241,9 +286,12 @@ static int drain_execute(struct drain *d)
         if (job_interrupted()) return job_fail(j, "interrupted");
         if ((rc = job_plan(j)) != 0) break;
         int32_t hidden = drain_hidden(d);
+        const char *unlisted = drain_unlisted(d);
         if (j->plan.moves_n || j->survey.moving_n) rc = job_run(j);
-        else if (!hidden) break;
-        else if (os_now_mono_ms() >= until)
+        else if (!hidden && !unlisted) break;
+        else if (os_now_mono_ms() < until) continue;
+        else if (unlisted) rc = job_fail(j, "%s", unlisted);
+        else
             rc = job_fail(j, "%s %s %d replicas of topics that you may not describe", d->what,
                           d->broker >= 0 && j->survey.brokers[d->broker].live ? "still has"
                                                                               : "may share partitions with",
@@ -251,6 +299,13 @@ static int drain_execute(struct drain *d)
     }
     if (rc == 0) drain_conclude(d);
     return rc;
+}
+
+static int drain_preview(struct drain *d)
+{
+    const char *unlisted = drain_unlisted(d);
+    if (unlisted) job_say(&d->job, "Warning: %s.", unlisted);
+    return job_run(&d->job);
 }
 
 int drain_main(int argc, char **argv)
@@ -279,7 +334,7 @@ int drain_main(int argc, char **argv)
         d.what = arena_printf(&a.c.arena, "%s%sbroker %d", d.dir ? d.dir : "", d.dir ? " of " : "", d.id);
     if (rc == 0 && cli_given(o, "undo")) rc = drain_undo(&d);
     else if (rc == 0 && (rc = job_plan(&d.job)) == 0)
-        rc = d.job.execute ? drain_execute(&d) : job_run(&d.job);
+        rc = d.job.execute ? drain_execute(&d) : drain_preview(&d);
     rc = job_end(&d.job, rc);
     admin_close(&a);
     cli_options_free(o);

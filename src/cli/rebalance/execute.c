@@ -373,18 +373,51 @@ static int tasks_cancel(struct run *r, int32_t *cancelled)
     int32_t n = 0;
     *cancelled = 0;
     for (const struct task *t = r->tasks; t < r->tasks + r->tasks_n; t++) {
-        const struct balance_partition *p = task_partition(r, t);
         if (t->state != RUNNING) continue;
         ++*cancelled;
         if (t->reassigns) r->batch[n++] = (struct balance_move){.partition = t->move.partition};
-        for (const struct copy *c = t->copies; c < t->copies + t->copies_n; c++) {
-            const struct balance_replica *was = balance_find(p->replicas, p->replicas_n, c->to.broker);
-            /* This is refused if the old directory is cordoned. The copy then finishes by itself. */
-            if (!c->new_broker && was && was->dir >= 0 && request_dir(r->job, t->move.partition, was))
-                job_say(r->job, "Warning: %s", strbuf_cstr(&r->job->admin->why));
-        }
     }
     return request_moves(r->job, r->batch, n);
+}
+
+/* Cancels the copies between the directories of one broker. Those that have finished stay. */
+static int broker_copies_cancel(struct run *r, int32_t broker)
+{
+    bool polled = false;
+    for (const struct task *t = r->tasks; t < r->tasks + r->tasks_n; t++) {
+        const struct balance_partition *p = task_partition(r, t);
+        const struct balance_replica *was = balance_find(p->replicas, p->replicas_n, broker);
+        for (const struct copy *c = t->copies; t->state == RUNNING && c < t->copies + t->copies_n; c++) {
+            if (c->to.broker != broker || c->new_broker || !was || was->dir < 0) continue;
+            r->live[broker] = true;
+            int rc = polled ? 0 : poll_dirs(r, broker);
+            polled = true;
+            if (rc == 0 && c->future_dir >= 0) rc = request_dir(r->job, t->move.partition, was);
+            /* Apache Kafka and earlier releases refuse while the old directory is cordoned. */
+            if (rc == ERR_INVALID_REPLICA_ASSIGNMENT)
+                return job_fail(r->job,
+                                "cannot cancel the move of %.*s-%d out of a cordoned directory until "
+                                "`moldau drain --broker %d --undo` has lifted the cordon",
+                                TEXT(p->topic), p->index, r->survey->cluster.brokers[broker].id);
+            if (rc) return rc;
+        }
+    }
+    return 0;
+}
+
+/* Tries every broker, and reports the last failure. */
+static int copies_cancel(struct run *r)
+{
+    const char *why = NULL;
+    int rc = 0;
+    for (int32_t b = 0; b < r->survey->cluster.brokers_n; b++) {
+        int failed = broker_copies_cancel(r, b);
+        if (!failed) continue;
+        rc = failed;
+        why = arena_printf(&r->arena, "%s", strbuf_cstr(&r->job->admin->why));
+    }
+    if (rc) (void)job_fail(r->job, "%s", why);
+    return rc;
 }
 
 /* ---- the loop ---- */
@@ -471,6 +504,7 @@ int execute_plan(struct job *j, int32_t *skipped)
         int32_t n;
         /* Moves that cannot be cancelled keep their throttle. Without the permission, none was started. */
         int failed = tasks_cancel(&r, &n);
+        if (!failed) failed = copies_cancel(&r);
         if (failed == ERR_CLUSTER_AUTHORIZATION_FAILED && rc == failed) failed = n = 0;
         if (failed || throttles_remove(j))
             job_say(j, "Warning: %s. `moldau balance --cancel` cleans up.", strbuf_cstr(&j->admin->why));
@@ -505,6 +539,11 @@ int execute_cancel(struct job *j, int32_t broker, int32_t *cancelled)
     run_init(&r, j, j->survey.moving_n, false);
     tasks_of_survey(&r, broker);
     int rc = tasks_cancel(&r, cancelled);
+    /* The drain of a broker goes on regardless, and waits for such a copy. */
+    if (rc == 0 && (rc = copies_cancel(&r)) != 0 && broker >= 0) {
+        job_say(j, "Warning: %s.", strbuf_cstr(&j->admin->why));
+        rc = *cancelled = 0;
+    }
     /* A plan from older metadata would take the old and the new replicas together for the replication factor.
      */
     for (int64_t until = os_now_mono_ms() + j->patience_ms; rc == 0 && r.tasks_n; os_sleep_ms(POLL_MS_MIN)) {

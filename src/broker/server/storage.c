@@ -136,6 +136,24 @@ static bool place_is_dispensable(const struct storage *st, int i, int online, co
     return !last && strcmp(st->places[i].path, n->meta_dir) != 0;
 }
 
+static size_t length_without_last_slashes(const char *path)
+{
+    size_t n = strlen(path);
+    while (n && path[n - 1] == '/') n--;
+    return n;
+}
+
+static bool paths_are_one(const char *a, const char *b)
+{
+    if (slice_eq(slice_of(a, length_without_last_slashes(a)), slice_of(b, length_without_last_slashes(b))))
+        return true;
+    char *real_a = os_real_path(a), *real_b = os_real_path(b);
+    bool same = real_a && real_b && strcmp(real_a, real_b) == 0;
+    free(real_a);
+    free(real_b);
+    return same;
+}
+
 static struct storage *storage_new(const struct conf *c, struct node *n)
 {
     size_t dirs_n;
@@ -151,7 +169,11 @@ static struct storage *storage_new(const struct conf *c, struct node *n)
     for (size_t i = 0; i < dirs_n; i++) {
         struct log_dir *d = &n->dirs[n->dirs_n++];
         d->path = xstrndup(dirs[i].p, dirs[i].n);
-        own &= strcmp(d->path, n->meta_dir) != 0;
+        if (own && paths_are_one(d->path, n->meta_dir)) {
+            own = false;
+            free(n->meta_dir);
+            n->meta_dir = xstrdup(d->path);
+        }
         st->places[st->n++] = (struct place){.dir = d, .path = d->path};
     }
     if (own) st->places[st->n++] = (struct place){.path = n->meta_dir};
@@ -263,7 +285,7 @@ static void metadata_log_inspect(struct os *os, const struct conf *c, const stru
     else if (conf_alone(c) && !path_has(os, n->meta_dir, METADATA_LOG) &&
              log_dir_with(os, n, "recovery-point-offset-checkpoint"))
         strbuf_printf(
-            out->notes,
+            out->problems,
             "This node has run before, but %s has no metadata log, so it would start without topics; "
             "see metadata.log.dir\n",
             n->meta_dir);

@@ -6,6 +6,7 @@
 
 static int balance_cancel(struct job *j)
 {
+    const struct survey *s = &j->survey;
     int32_t n = 0;
     int rc = survey_take(j->admin, &j->survey);
     if (rc == 0) rc = execute_cancel(j, -1, &n);
@@ -13,7 +14,15 @@ static int balance_cancel(struct job *j)
     job_say(j, "Cancelled %d move%s.", n, n == 1 ? "" : "s");
     if (j->report) json_object_set_new(j->report, "cancelled", json_integer(n));
     j->execute = true;
-    return throttles_remove(j);
+    for (int32_t b = 0; b < s->cluster.brokers_n; b++)
+        if (!s->brokers[b].live)
+            job_say(j,
+                    "Warning: broker %d is down, and resumes any move between its directories when it "
+                    "starts. Run this again then.",
+                    s->cluster.brokers[b].id);
+    if ((rc = throttles_remove(j)) != 0 || !s->hidden_moves_n) return rc;
+    return job_fail(j, "cannot cancel %d move%s of topics that you may not describe", s->hidden_moves_n,
+                    s->hidden_moves_n == 1 ? "" : "s");
 }
 
 static void balance_conclude(const struct job *j)

@@ -219,37 +219,37 @@ static const char *drain_unlisted(const struct drain *d)
         d->id, n, n == 1 ? "" : "s", TEXT(last->topic), last->index, d->dir);
 }
 
-/* Returns "holds" or "may hold" if the directory is needed for the metadata log, or NULL. */
-static const char *drain_metadata_risk(struct drain *d)
+/* Says how to remove the directory. Only the broker's machine knows whether two paths share a disk. */
+static void drain_conclude_dir(struct drain *d)
 {
-    static const char *const names[] = {"metadata.log.dir", "log.dirs", "log.dir"};
-    const char *path = "";
-    if (admin_quorum(d->job.admin, &(struct kp_describe_quorum_response){0}) == ERR_UNSUPPORTED_VERSION)
-        return NULL; /* ZooKeeper has the metadata */
-    for (size_t i = 0; i < NELEMS(names) && !*path; i++)
-        if (setting_get(d, names[i], &path)) break;
-    if (*path != '/') return "may hold";
-    size_t n = strlen(d->dir);
-    while (n && d->dir[n - 1] == '/') n--;
-    return strncmp(path, d->dir, n) == 0 && strchr("/, ", path[n]) ? "holds" : NULL;
+    const char *set = "", *dirs = "";
+    bool has_log =
+        admin_quorum(d->job.admin, &(struct kp_describe_quorum_response){0}) != ERR_UNSUPPORTED_VERSION;
+    int rc = setting_get(d, "metadata.log.dir", &set);
+    if (rc == 0 && !*set) rc = setting_get(d, "log.dirs", &dirs);
+    if (rc == 0 && !*set && !*dirs) (void)setting_get(d, "log.dir", &dirs);
+    const char *path = *set ? set : arena_strndup(&d->job.admin->c.arena, dirs, strcspn(dirs, ","));
+    bool is_here = strcmp(path, d->dir) == 0;
+    /* The log is in another log directory if the broker describes one under that name. */
+    if (!has_log || (!is_here && survey_dir(&d->job.survey, d->broker, slice_cstr(path)) >= 0))
+        job_say(&d->job,
+                "%s has no replicas. Remove it from log.dirs, restart the broker, and run `moldau drain "
+                "--broker %d --undo`.",
+                d->what, d->id);
+    else
+        job_say(
+            &d->job,
+            "%s has no replicas, but the metadata log is in %s. %s the broker, copy __cluster_metadata-0 and "
+            "meta.properties from there to a new directory, and name that in metadata.log.dir. Then "
+            "remove %s from log.dirs, restart the broker, and run `moldau drain --broker %d --undo`.",
+            d->what, *path ? path : "metadata.log.dir, or else the first of log.dirs",
+            is_here ? "Stop" : "If that is on the same disk, stop", d->dir, d->id);
 }
 
 static void drain_conclude(struct drain *d)
 {
     struct job *j = &d->job;
-    const char *risk = d->dir ? drain_metadata_risk(d) : NULL;
-    if (risk)
-        job_say(
-            j,
-            "%s has no replicas, but it %s the metadata log. Stop the broker, copy __cluster_metadata-0 and "
-            "meta.properties from there to a new directory, and name that in metadata.log.dir. Only then "
-            "remove it from log.dirs, start the broker, and run `moldau drain --broker %d --undo`.",
-            d->what, risk, d->id);
-    else if (d->dir)
-        job_say(j,
-                "%s has no replicas. Remove it from log.dirs, restart the broker, and run `moldau drain "
-                "--broker %d --undo`.",
-                d->what, d->id);
+    if (d->dir) drain_conclude_dir(d);
     else if (d->broker < 0)
         job_say(j, "Broker %d has no replicas, and the cluster does not list it any more.", d->id);
     else if (!j->survey.brokers[d->broker].registered)

@@ -34,6 +34,7 @@ struct survey {
     struct survey_broker *brokers;
     struct survey_partition *partitions;
     int32_t moving_n;        /* partitions that are being moved */
+    int32_t hidden_moves_n;  /* moves of topics that the user may not describe */
     struct slice *throttled; /* topics that list throttled replicas, other than by "*" */
     int32_t throttled_n;
     bool own_throttle; /* one of the lists was written by these commands */

@@ -184,6 +184,7 @@ static void replica_read(struct survey *s, int32_t broker, int32_t dir, struct s
     int32_t partition = survey_partition(s, topic, in->partition_index);
     s->brokers[broker].hidden_n += partition < 0;
     s->brokers[broker].hidden[dir] += partition < 0;
+    s->hidden_moves_n += partition < 0 && in->is_future_key;
     if (partition < 0) return;
     struct balance_partition *p = &s->cluster.partitions[partition];
     struct survey_partition *more = &s->partitions[partition];
@@ -321,6 +322,7 @@ int survey_take(struct admin *a, struct survey *s)
             int32_t p =
                 survey_partition(s, moves.topics[t].name, moves.topics[t].partitions[i].partition_index);
             if (p >= 0) reassignment_read(s, p, &moves.topics[t].partitions[i]);
+            else s->hidden_moves_n++;
         }
     for (int32_t b = 0; rc == 0 && b < s->cluster.brokers_n; b++)
         if (s->brokers[b].live) rc = dirs_read(a, s, b);

@@ -113,7 +113,9 @@ int throttles_remove(struct job *j)
     struct kp_describe_cluster_response now;
     bool any = s->throttled_n > 0;
     int rc = admin_cluster(a, false, &now);
-    for (int32_t i = 0; rc == 0 && i < now.brokers_n; i++) {
+    if (rc == 0 && s->hidden_moves_n)
+        job_say(j, "The brokers keep any throttle for the moves of topics that you may not describe.");
+    for (int32_t i = 0; rc == 0 && !s->hidden_moves_n && i < now.brokers_n; i++) {
         if (!j->rates_written && !rates_present(a, now.brokers[i].broker_id, s->throttled_n > 0)) continue;
         rc = rates_put(a, now.brokers[i].broker_id, NULL);
         if (rc == ERR_CLUSTER_AUTHORIZATION_FAILED && !j->rates_written)
@@ -131,7 +133,7 @@ int throttles_remove(struct job *j)
     }
     for (int32_t i = 0; rc == 0 && i < s->throttled_n; i++) rc = lists_put(a, s->throttled[i], NULL, NULL);
     if (rc) return rc;
-    if (any) job_say(j, "Removed the throttle.");
+    if (any && !s->hidden_moves_n) job_say(j, "Removed the throttle.");
     s->throttled_n = 0;
     s->own_throttle = j->throttling = j->rates_written = false;
     return 0;

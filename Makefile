@@ -77,6 +77,7 @@ $(foreach room,cli registry watch/services watch/cloudwatch kafka/spring kafka/a
 	broker/server broker/membership broker/heal, \
 	$(eval $(B)/o/src/$(room)/%.o: CFLAGS += -Os -g1))
 $(patsubst %.c,$(B)/o/%.o,$(wildcard src/console/*.c)): CFLAGS += -Os -g1
+$(B)/o/src/cli/perf/producer_perf.o: CFLAGS += -O2 # at -Os, making its payload takes twice as long
 BUSY_CODECS := kp_api request_header response_header produce fetch metadata list_offsets %heartbeat %_txn %offset_commit offset_% \
 	share_% join_group sync_group transaction_log% partition_%
 $(B)/gen/%.o: CFLAGS += -g1 $(if $(filter $(BUSY_CODECS),$(basename $(@F))),,-Os)

@@ -133,14 +133,16 @@ enum lag_taken lag_store_log_end(struct lag_store *s, int cluster, struct slice 
                                  int32_t partitions_n, int64_t offset)
 {
     if (partitions_n > s->config.partitions_max) return LAG_FULL;
-    struct lag_topic *t = topic_find(s, cluster, topic);
+    struct lag_cluster *c = cluster_at(s, cluster);
+    if (!c->refreshing || !has_name(c->refreshing, &topic)) c->refreshing = topic_find(s, cluster, topic);
+    struct lag_topic *t = c->refreshing;
     if (partition < 0 || partition >= (t && t->partitions_n > partitions_n ? t->partitions_n : partitions_n))
         return LAG_NO_LOG_END;
     if (!t) {
         t = xcalloc(1, sizeof *t);
         t->name = lag_name_get(s, topic);
         t->retention_ms = -1;
-        map_put(&cluster_at(s, cluster)->topics, t->name->hash, t);
+        map_put(&c->topics, t->name->hash, t);
     }
     topic_grow(s, t, partitions_n);
     int64_t *ends = t->ends + (size_t)partition * (size_t)s->config.intervals;
@@ -168,6 +170,12 @@ uint64_t lag_current(const struct lag_partition *p, struct lag_log_ends ends)
     int64_t end = ends.v[ends.n - 1], offset = p->commits[p->commits_n - 1].offset;
     if (p->unread && p->unread->looked_at == offset && p->unread->markers_end >= end) return 0;
     return p->share_refreshes ? p->share_lag : behind(end, offset);
+}
+
+void lag_prefetch_commits(const struct lag_group_topic *t)
+{
+    for (const struct lag_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
+        if (p->commits_n) __builtin_prefetch(&p->commits[p->commits_n - 1]);
 }
 
 /* ---- groups ---- */
@@ -417,6 +425,7 @@ void lag_store_delete_topic(struct lag_store *s, int cluster, struct slice topic
     MAP_FOREACH(it, struct lag_group, g, &c->groups)
     group_drop_topic(s, g, topic);
     struct lag_topic *t = map_del(&c->topics, name_hash(s, topic), &topic, has_name);
+    c->refreshing = NULL;
     if (t) topic_free(s, t);
 }
 
@@ -507,6 +516,7 @@ void lag_store_refreshed(struct lag_store *s, int cluster, int64_t now_ms)
     MAP_FOREACH(at, struct lag_group, g, &c->groups)
     for (int i = 0; i < g->topics_n; i++) {
         const struct lag_topic *t = topic_find(s, cluster, lag_name_slice(g->topics[i].name));
+        lag_prefetch_commits(&g->topics[i]);
         for (int32_t k = 0; t && k < g->topics[i].partitions_n; k++)
             partition_refreshed(s, t, &g->topics[i].partitions[k], k, now_ms);
     }

@@ -88,6 +88,7 @@ struct lag_cluster {
     char *name;
     struct map topics; /* struct lag_topic by name */
     struct map groups; /* struct lag_group by name */
+    struct lag_topic *refreshing; /* got the last log end, and will probably get the next; may be NULL */
 };
 
 typedef bool lag_wants_cb(const void *arg, struct slice group);
@@ -211,6 +212,9 @@ int64_t lag_unread_time(const struct lag_topic *t, const struct lag_partition *p
 /* Messages between the last commit and the newest log end; 0 where one of them is missing, or where a look at
  * the log has found nothing but markers of transactions. */
 uint64_t lag_current(const struct lag_partition *p, struct lag_log_ends ends);
+/* Call this before a pass over all partitions. Their newest commits lie far apart and have left the CPU's
+ * cache since the last pass, so loading them together is faster than waiting for each in turn. */
+void lag_prefetch_commits(const struct lag_group_topic *t);
 
 /* A group's lag over a topic's partitions, what Amazon MSK calls SumOffsetLag; -1: it has no commit in the
  * topic, so there is no such metric. */

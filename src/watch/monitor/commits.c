@@ -58,6 +58,8 @@ struct commits {
     int64_t told_ns;     /* of garbage */
     bool denied, missed; /* missed: by the last record */
     bool unlisted;       /* that one names a topic that is not known */
+    /* The arena's first block. On the stack, the hardened build would clear it for each record. */
+    uint8_t memory[4096];
 };
 
 static void garbage(struct commits *c)
@@ -193,10 +195,9 @@ static int assignment_told(struct commits *c, struct kp_reader *key, struct kp_r
 void watch_commits_record(struct commits *c, struct slice key, struct slice value, int64_t order)
 {
     struct kp_reader k = kp_reader_of(key), v = kp_reader_of(value), *vp = value.p ? &v : NULL;
-    uint8_t memory[4096];
     int16_t type = kp_read_i16(&k);
     int rc = k.err ? ERR_FORMAT : 0;
-    arena_init_with(&c->arena, memory, sizeof memory);
+    arena_init_with(&c->arena, c->memory, sizeof c->memory);
     if (rc == 0 && (type == 0 || type == KP_OFFSET_COMMIT_KEY_TYPE)) /* 0: the same, of old brokers */
         rc = commit_told(c, &k, vp, order);
     else if (rc == 0 && type == KP_GROUP_METADATA_KEY_TYPE) rc = generation_told(c, &k, vp);

@@ -29,6 +29,7 @@ bool rule_metrics(const struct lag_store *store, int cluster, const struct lag_g
     const struct lag_topic *ends = lag_store_topic(store, cluster, lag_name_slice(t->name));
     double sum = 0, most = 0;
     bool committed = false;
+    lag_prefetch_commits(t);
     for (int32_t i = 0; ends && i < t->partitions_n; i++) {
         double lag = (double)lag_current(&t->partitions[i], lag_topic_ends(store, ends, i));
         committed |= t->partitions[i].commits_n > 0;

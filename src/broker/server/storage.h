@@ -17,7 +17,8 @@ int storage_meta_read(struct os *os, const char *dir, struct meta *m, struct str
 int storage_meta_write(struct os *os, const char *dir, const struct meta *m) MUST_USE;
 /* In three steps, each with a sentence in why when it fails:
  * storage_check makes missing directories, locks all and reads their meta.properties; one that the disk
- * refuses is logged and left offline, unless it is the last or holds the metadata log. */
+ * refuses is logged and left offline, unless it is the last or holds the metadata log. A controller is
+ * refused if its metadata log lies in another log directory than the settings say. */
 struct storage;
 int storage_check(struct os *os, const struct conf *c, struct node *n, struct storage **out,
                   struct strbuf *why) MUST_USE;
@@ -31,7 +32,7 @@ void storage_unlock(struct os *os, struct node *n);
 
 /* The findings of `moldau server --check` about the directories, one on each line. */
 struct inspection {
-    struct strbuf *problems; /* the start would fail, or a setting would not work */
+    struct strbuf *problems; /* the start would fail or find no topics, or a setting would not work */
     struct strbuf *notes;    /* it would only warn, or this cannot be told from here */
 };
 /* Predicts storage_check without changing or locking anything, and fills n like it. Returns true if the

@@ -123,7 +123,7 @@ bool plan_leftovers(struct plan *p, int32_t *it, struct kp_mirror_status_request
  */
 bool plan_group_would_skip(struct plan *p, const struct kp_mirror_status_request_group *g);
 /* Makes the memos equal to the positions of the share groups among these. Without `complete`, none is
- * removed; without `moves`, none is replaced. */
+ * removed; without `moves`, only those at the start of their log are replaced. */
 void plan_shares(struct plan *p, const struct census_group *groups, int32_t n, bool complete, bool moves,
                  struct kp_alter_mirror_request *out);
 

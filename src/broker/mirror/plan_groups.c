@@ -145,6 +145,28 @@ static bool predates_failback(const struct plan *p, position *here)
            here->offset > at->shared_end;
 }
 
+/* Without an epoch, nothing shows whether a commit during a failback follows a new record or a dropped one.
+ */
+static bool may_follow_dropped(const struct plan *p, position *here)
+{
+    const struct kp_mirror_status_response_progress *at =
+        progress_of(plan_find_id(p, here->topic_id), here->index);
+    return p->mirror.failback && here->leader_epoch < 0 && here->offset != here->copied && at &&
+           at->shared_end >= 0 && here->offset > at->shared_end && !predates_failback(p, here);
+}
+
+static void note_may_skip(struct plan *p, const struct plan_topic *t, position *here)
+{
+    if (!may_follow_dropped(p, here)) return;
+    plan_say(
+        &p->notes,
+        "Topic %.*s: group %.*s has committed offset %lld of partition %d during the failback, without a "
+        "leader epoch. If its consumer had read dropped records, reset it to offset %lld, or it skips "
+        "others.",
+        TEXT(t->name), TEXT(here->group_id), (long long)here->offset, here->index,
+        (long long)progress_of(t, here->index)->shared_end);
+}
+
 /* The group has committed here: beyond the source's offset, or after that offset was copied. */
 static bool is_newer(const struct plan *p, position *here, int64_t offset)
 {
@@ -213,8 +235,12 @@ bool plan_offsets(struct plan *p, const struct census_group *source,
             o.metadata = here->metadata;
         }
         if (here) o.replaces = here->offset;
-        if (here && is_newer(p, here, o.offset)) kept = true;
-        else if (!here || !is_fresh(p, here, &o)) offset_add(p, o, out);
+        if (here && is_newer(p, here, o.offset)) {
+            kept = true;
+            note_may_skip(p, t, here);
+        } else if (!here || !is_fresh(p, here, &o)) {
+            offset_add(p, o, out);
+        }
     }
     if (kept && !p->mirror.id) /* earlier releases did not mark the offsets that they copied */
         plan_say(&p->notes,
@@ -257,6 +283,7 @@ bool plan_leftovers(struct plan *p, int32_t *it, struct kp_mirror_status_request
         any = true;
         if (at->shared_end >= 0 && here->offset >= 0 && predates_failback(p, here))
             leftover_lower(p, t, here, at->shared_end, out);
+        note_may_skip(p, t, here);
     }
     if (any)
         plan_say(&p->notes, "Group %.*s has offsets that the source does not show.%s", TEXT(out->group_id),
@@ -283,14 +310,16 @@ static int name_order(const void *a, const void *b)
     return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-/* Like any position, a stored one advances only in a confirmed copy. */
-static int64_t share_offset(const struct plan_topic *t, const struct census_position *x, struct slice memo)
+/* Returns the position to store. Like any other, it advances only in a confirmed copy, and until then a new
+ * group stays at the start. It leaves the start at once, also without `moves`. */
+static int64_t share_offset(const struct plan_topic *t, const struct census_position *x, struct slice memo,
+                            bool moves)
 {
     const struct kp_mirror_status_response_progress *at = progress_of(t, x->partition);
-    int64_t stored;
-    if (at && plan_is_confirmed(&t->partitions[x->partition])) return x->offset;
-    if (memo.p && text_i64(memo, &stored)) return min_i64(stored, x->offset);
-    return at && at->fatal ? at->start_offset : x->offset;
+    int64_t start = at ? at->start_offset : 0, stored;
+    if (!memo.p || !text_i64(memo, &stored)) stored = min_i64(start, x->offset);
+    if (!moves && stored > start) return stored;
+    return at && plan_is_confirmed(&t->partitions[x->partition]) ? x->offset : min_i64(stored, x->offset);
 }
 
 void plan_shares(struct plan *p, const struct census_group *groups, int32_t n, bool complete, bool moves,
@@ -309,11 +338,8 @@ void plan_shares(struct plan *p, const struct census_group *groups, int32_t n, b
                                                         x->partition, TEXT(groups[g].name)));
             names = plan_grow(p, names, names_n, sizeof name);
             names[names_n++] = name;
-            struct slice memo = image_config(p->mirror.stored, name);
-            if (moves || !memo.p)
-                plan_memo(p, name,
-                          slice_cstr(arena_printf(p->arena, "%lld", (long long)share_offset(t, x, memo))),
-                          out);
+            int64_t offset = share_offset(t, x, image_config(p->mirror.stored, name), moves);
+            plan_memo(p, name, slice_cstr(arena_printf(p->arena, "%lld", (long long)offset)), out);
         }
     if (names) qsort(names, (size_t)names_n, sizeof *names, name_order);
     for (int i = 0; complete && i < p->mirror.stored->n; i++) {

@@ -190,6 +190,10 @@ static bool side_read(struct admin *a, const char *where, struct kp_backup_point
         printf("Not compared: %s, %s cannot be read.\n", where, parts[i]);
         x->withheld[out - x->sides][i] = true;
     }
+    if (state_omits(out, STATE_HIDDEN_GROUPS))
+        printf("Not compared: %s, " STATE_HIDDEN_GROUPS ", because the login does not see " LISTING_TOPIC
+               ".\n",
+               where);
     return rc == 0;
 }
 

@@ -6,6 +6,7 @@
 
 #include "copies/shared.h"
 #include "state/census.h"
+#include "state/listing.h"
 #include "state/state.h"
 
 /* The metadata of the offsets that a backup commits for itself begins like this, and goes on with "TIME URL".
@@ -19,6 +20,7 @@
 #define STATE_GROUP_SETTINGS "the settings of some groups"
 #define STATE_UNUSED_GROUPS "the settings of groups that have never run"
 #define STATE_DOUBTED_GROUPS "perhaps some groups"
+#define STATE_HIDDEN_GROUPS "the groups of any broker that is down"
 bool state_omits(const struct kp_backup_point *point, const char *what);
 
 /* Carries out a census, whose results last until cluster_forget. It sets the arena and the cluster. */

@@ -58,7 +58,7 @@ static int reading_ask(struct reading *r, unsigned parts, int32_t n, struct cens
 {
     struct slice *names = arena_zalloc(&r->admin->c.arena, (size_t)n, sizeof *names);
     for (int32_t i = 0; i < n; i++) names[i] = r->point->topics[r->at + i].name;
-    *out = (struct census){.parts = parts, .topics = names, .topics_n = n};
+    *out = (struct census){.parts = parts, .topics = names, .topics_n = n, .checks_coordinators = true};
     return state_census(r->admin, out);
 }
 
@@ -271,6 +271,7 @@ static int groups_attempt(struct reading *r)
         return state_refused(r->admin, c.groups_result, STATE_UNLISTED);
     if (c.groups_result.status == CENSUS_DOUBTFUL)
         omit(r, arena_printf(c.arena, STATE_DOUBTED_GROUPS ", because %s", c.groups_result.why));
+    if (c.coordinators_hidden) omit(r, STATE_HIDDEN_GROUPS ", because the login does not see " LISTING_TOPIC);
     return rc;
 }
 

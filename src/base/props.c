@@ -3,6 +3,8 @@
 #include "base/percent.h"
 #include "base/text.h"
 
+#include <strings.h>
+
 void props_init(struct props *p, struct slice file)
 {
     *p = (struct props){.lines = 1};
@@ -139,4 +141,10 @@ struct slice java_trim(struct slice s)
     while (s.n && s.p[0] <= ' ') s = slice_of(s.p + 1, s.n - 1);
     while (s.n && s.p[s.n - 1] <= ' ') s.n--;
     return s;
+}
+
+bool java_says(const char *value, const char *word)
+{
+    struct slice s = java_trim(slice_cstr(value));
+    return value && s.n == strlen(word) && strncasecmp((const char *)s.p, word, s.n) == 0;
 }

@@ -21,5 +21,7 @@ int props_next(struct props *p) MUST_USE;
 
 /* Java's String.trim: the value without blanks and control characters around it. */
 struct slice java_trim(struct slice s);
+/* Whether a value, which may be NULL, is this word, apart from its case and what java_trim removes. */
+bool java_says(const char *value, const char *word);
 
 #endif

@@ -1,16 +1,11 @@
 #include "access/access.h"
+#include "base/props.h"
 #include "kp/access_control_entry_record.h"
-
-#include <strings.h>
 
 static bool ends_with(const char *s, const char *tail)
 {
     size_t n = strlen(s), m = strlen(tail);
     return n >= m && strcmp(s + n - m, tail) == 0;
-}
-static bool is_true(const char *s)
-{
-    return s && strcasecmp(s, "true") == 0;
 }
 
 int access_check(const struct conf *c, struct strbuf *why)
@@ -22,7 +17,7 @@ int access_check(const struct conf *c, struct strbuf *why)
                       "authorizer.class.name: %s cannot be loaded; this broker supports only "
                       "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                       name);
-    else if (open && !is_true(open) && strcasecmp(open, "false") != 0)
+    else if (open && !java_says(open, "true") && !java_says(open, "false"))
         strbuf_printf(why, "allow.everyone.if.no.acl.found: %s is neither true nor false", open);
     else
         for (const char *s = users; s && *s && !why->n;) {
@@ -40,7 +35,7 @@ void access_init(struct access *a, const struct conf *c, uint64_t seed)
     a->on = *conf_str(c, CONF_AUTHORIZER_CLASS_NAME) != 0;
     acls_init(&a->acls, seed);
     acls_super_users(&a->acls, conf_extra(c, "super.users"));
-    a->acls.allow_unlisted = is_true(conf_extra(c, "allow.everyone.if.no.acl.found"));
+    a->acls.allow_unlisted = java_says(conf_extra(c, "allow.everyone.if.no.acl.found"), "true");
 }
 void access_fini(struct access *a)
 {

@@ -1,5 +1,6 @@
 /* DescribeConfigs, AlterConfigs, IncrementalAlterConfigs, ListConfigResources. */
 #include "api/handlers.h"
+#include "auth/jaas.h"
 #include "base/topic_name.h"
 #include "controller/controller.h"
 #include "membership/cordons.h"
@@ -463,6 +464,39 @@ static int network_check(const struct broker *zero, const struct conf_override *
     return why->n > at ? ERR_INVALID_REQUEST : 0;
 }
 
+/* A running node would keep its users, but the next start would have none. */
+static int login_check(const struct conf_override *set, struct strbuf *why)
+{
+    const struct conf_def *d = conf_def_of_resource(RESOURCE_BROKER, set->name);
+    if (!d || d->id != CONF_SASL_JAAS_CONFIG || !set->value.n || memmem(set->value.p, set->value.n, "${", 2))
+        return 0;
+    struct jaas j = {0};
+    int rc = jaas_read(set->value, &j, why);
+    jaas_fini(&j);
+    return rc ? ERR_INVALID_REQUEST : 0;
+}
+
+/* Apache Kafka may have stored names and values that are not valid here. They are ignored, and must not keep
+ * the resource's other settings from changing. */
+static bool is_in_effect(const struct broker *zero, const struct alter_resource *x,
+                         const struct conf_override *o)
+{
+    struct strbuf ignored = {0};
+    int rc = x->type == RESOURCE_TOPIC ? conf_topic_validate(o->name, o->value, &ignored)
+             : x->type == RESOURCE_BROKER
+                 ? conf_set_check(&zero->conf, o->name, o->value, layer_of(x->name), &ignored)
+                 : 0;
+    strbuf_fini(&ignored);
+    return rc == 0;
+}
+
+/* The controller judges by this value which replicas are complete, and cannot see the brokers' files. */
+static bool must_stay(const struct broker *zero, const struct alter_resource *x, struct slice name)
+{
+    return x->type == RESOURCE_BROKER && !x->name.n && slice_eq_cstr(name, "min.insync.replicas") &&
+           elect_keeps_elr(&zero->image) && zero->image.brokers_n > 1;
+}
+
 static int alter_one(struct broker *zero, struct altering *al, struct alter_resource *x,
                      struct ctl_records *rs, struct strbuf *why)
 {
@@ -537,7 +571,7 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
     if (rc == 0 && x->type == RESOURCE_TOPIC) rc = protected_topic_check(zero, &change, why);
     if (rc == 0 && x->type == RESOURCE_BROKER) rc = protected_broker_check(zero, &change, why);
     for (int32_t i = 0; rc == 0 && x->type == RESOURCE_BROKER && i < x->n; i++)
-        rc = network_check(zero, &set[i], &change, why);
+        if ((rc = network_check(zero, &set[i], &change, why)) == 0) rc = login_check(&set[i], why);
     if (rc || al->validate_only) return rc;
     for (int32_t i = 0; i < x->n; i++) {
         struct slice had = image_config(now, set[i].name);

@@ -330,7 +330,9 @@ static void join(struct server *sv)
 
 void server_open_shard(struct server *sv, int i)
 {
-    if (i == 0) sv->reload = reload_new(&sv->shards[0], &sv->secure_conf, &sv->node, sv->listeners, sv->listeners_n);
+    if (i == 0)
+        sv->reload = reload_new(&sv->shards[0], &sv->secure_conf, sv->damage.file != NULL, &sv->node,
+                                sv->listeners, sv->listeners_n);
     if (conf_alone(&sv->conf)) open_shard(&sv->boots[i]);
     else if (i == 0) join(sv);
 }
@@ -407,7 +409,7 @@ void server_prepare(struct server *sv, struct os *os)
     if (sv->prepared) return;
     sv->prepared = true;
     settings_log_file(&sv->conf);
-    settings_for_start(os, &sv->conf, &sv->secure_conf);
+    settings_for_start(os, &sv->conf, &sv->secure_conf, &sv->damage);
 }
 
 int server_open(struct server *sv, struct os **loops, int n, struct strbuf *why)
@@ -432,8 +434,15 @@ int server_open(struct server *sv, struct os **loops, int n, struct strbuf *why)
     }
     sv->node.incarnation = prng_uuid(&prng);
     struct client_security *brokers, *controllers;
-    if ((rc = peers_security(loops[0], &sv->secure_conf, PEERS_FAILS_FIRST_START, &brokers, &controllers,
-                             why)) != 0) {
+    rc = sv->damage.unresolved.n ? ERR_INVALID_CONFIG
+                                 : peers_security(loops[0], &sv->secure_conf, PEERS_FAILS_FIRST_START,
+                                                  &brokers, &controllers, why);
+    /* The node has to reach its controller, or it would never learn of a correction. */
+    if (rc && sv->damage.file) {
+        strbuf_reset(why);
+        rc = peers_security(loops[0], sv->damage.file, PEERS_FAILS_FIRST_START, &brokers, &controllers, why);
+    }
+    if (rc) {
         storage_undo(loops[0], st);
         return rc;
     }
@@ -480,6 +489,7 @@ void server_fini(struct server *sv, struct os *os)
     reload_free(sv->reload);
     limits_fini(&sv->limits);
     conf_fini(&sv->secure_conf);
+    strbuf_fini(&sv->damage.unresolved);
     checkpoints_release(sv);
     journal_fini(&sv->journal);
     for (int i = 0; i < sv->journal_files.n; i++) free(sv->journal_files.v[i]);

@@ -14,6 +14,7 @@
 #include "server/wiring.h"
 #include "log/journal.h"
 #include "server/limits.h"
+#include "server/secure.h"
 #include "server/storage.h"
 #include "server/tiers.h"
 #include "server/linger.h"
@@ -32,6 +33,7 @@ struct server {
     struct node node;
     struct conf conf; /* filled in before server_open */
     struct conf secure_conf; /* conf with the stored settings for TLS and SASL; set by server_prepare */
+    struct secure_damage damage; /* of those stored settings */
     bool prepared;
     int shards_n;
     int log_files_max; /* open at a time, of all shards together; filled in before server_open */

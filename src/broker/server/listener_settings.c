@@ -34,6 +34,31 @@ const char *listener_client_auth(const struct conf *c, const char *listener)
     return exempt ? "none" : conf_listener_str(c, listener, NULL, CONF_SSL_CLIENT_AUTH);
 }
 
+static bool listener_has_own(const struct conf *c, const char *listener, enum conf_id id)
+{
+    struct strbuf name = {0};
+    listener_setting_name(&name, listener, NULL, id);
+    const char *text = conf_extra(c, name.s);
+    strbuf_fini(&name);
+    return text && *text;
+}
+
+const char *listener_setting(const struct conf *c, const char *listener, const char *mechanism,
+                             enum conf_id id)
+{
+    static const enum conf_id rivals[][2] = {
+        {CONF_SSL_TRUSTSTORE_LOCATION, CONF_SSL_TRUSTSTORE_CERTIFICATES},
+        {CONF_SSL_KEYSTORE_LOCATION, CONF_SSL_KEYSTORE_KEY},
+        {CONF_SSL_KEYSTORE_LOCATION, CONF_SSL_KEYSTORE_CERTIFICATE_CHAIN},
+    };
+    for (size_t i = 0; i < NELEMS(rivals); i++)
+        for (int k = 0; k < 2; k++)
+            if (rivals[i][k] == id && listener_has_own(c, listener, rivals[i][!k]) &&
+                !listener_has_own(c, listener, id))
+                return NULL;
+    return conf_listener_str(c, listener, mechanism, id);
+}
+
 bool listener_enables(const struct conf *c, const char *listener, const char *mechanism)
 {
     const char *p = conf_listener_str(c, listener, NULL, CONF_SASL_ENABLED_MECHANISMS);

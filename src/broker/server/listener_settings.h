@@ -9,6 +9,10 @@
 void listener_setting_name(struct strbuf *out, const char *listener, const char *mechanism, enum conf_id id);
 /* As in Apache Kafka, ssl.client.auth applies to a SASL_SSL listener only with its prefix (KIP-684). */
 const char *listener_client_auth(const struct conf *c, const char *listener);
+/* As conf_listener_str. But a key or trust store is either a file or PEM text, so if the listener has one
+ * form with its own prefix, the node's setting for the other form is NULL. */
+const char *listener_setting(const struct conf *c, const char *listener, const char *mechanism,
+                             enum conf_id id);
 
 /* Takes each sasl.jaas.config that is not set from the JAAS file of KAFKA_OPTS. Call it after conf_finish.
  * With strict settings, it fails if a setting that Apache Kafka ignores overrides the file. Blocks. */

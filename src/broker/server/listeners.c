@@ -71,7 +71,8 @@ static int64_t chosen(const struct conf *c, enum conf_id id, int64_t best)
 
 int listeners_make(struct server *sv, struct os *os, struct strbuf *why)
 {
-    int rc = secure_iam(os, &sv->secure_conf, &sv->iam, NULL, why);
+    const struct secure_damage *damaged = sv->damage.file ? &sv->damage : NULL;
+    int rc = secure_iam(os, damaged ? damaged->file : &sv->secure_conf, &sv->iam, NULL, why);
     sv->listeners = xcalloc(sv->conf.listeners_n, sizeof *sv->listeners);
     for (size_t i = 0; i < sv->conf.listeners_n && rc == 0; i++) {
         const struct conf_listener *l = &sv->conf.listeners[i];
@@ -88,10 +89,19 @@ int listeners_make(struct server *sv, struct os *os, struct strbuf *why)
             strbuf_printf(why, "listeners: at most %d are allowed", NET_LISTENERS_MAX);
             return ERR_INVALID_CONFIG;
         }
-        rc = secure_open(os, &sv->secure_conf, l->security, n, &sv->logins[n->index], why);
-        if (rc == 0)
-            rc = token_keys_open(os, &sv->secure_conf, n, sv->logins[n->index], &sv->token_keys[n->index],
-                                 why);
+        rc = secure_open(os, &sv->secure_conf, damaged, l->security, n, &sv->logins[n->index], why);
+        if (rc) return rc;
+
+        struct token_keys **keys = &sv->token_keys[n->index];
+        rc = token_keys_open(os, &sv->secure_conf, n, sv->logins[n->index], keys, why);
+        if (rc && damaged) {
+            logline(LOG_ERROR, n->name, "nobody can log in with a token until the next start: %s",
+                    strbuf_cstr(why));
+            strbuf_reset(why);
+            token_keys_free(*keys);
+            *keys = NULL;
+            rc = 0;
+        }
     }
     return rc;
 }

@@ -27,8 +27,8 @@ static const char *setting(const void *arg, const char *name)
     if (strcmp(name, "sasl.mechanism") == 0) return p->mechanism;
     if (!d) return NULL;
     if (p->tokenless && d->id == CONF_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL) return "file:/dev/null";
-    return conf_listener_str(p->c, p->listener,
-                             conf_prefix_of(d->id) == CONF_PREFIX_MECHANISM ? p->mechanism : NULL, d->id);
+    return listener_setting(p->c, p->listener,
+                            conf_prefix_of(d->id) == CONF_PREFIX_MECHANISM ? p->mechanism : NULL, d->id);
 }
 
 /* Returns false if this node makes no such connections. */

@@ -18,7 +18,6 @@
 #include "server/settings.h"
 
 #include <stdlib.h>
-#include <strings.h>
 
 /* Lines for the log, from this check and from the one before. */
 struct report {
@@ -103,22 +102,6 @@ static uint64_t stamp_logins(const struct conf *c, const char *listener)
     return h;
 }
 
-/* Whether one of conf_resolve's errors is about a setting of this family that applies to the listener. Such a
- * setting may still hold its placeholder, which must not become a password. */
-static bool errors_concern(struct slice errors, const char *listener, const char *family)
-{
-    static const char prefix[] = "listener.name.";
-    while (errors.n) {
-        struct slice line = text_take_until(&errors, '\n'), name = text_take_until(&line, ':');
-        const char *text = (const char *)name.p;
-        if (!memmem(name.p, name.n, family, strlen(family))) continue;
-        if (strncmp(text, prefix, strlen(prefix)) != 0) return true;
-        text += strlen(prefix);
-        if (strncasecmp(text, listener, strlen(listener)) == 0 && text[strlen(listener)] == '.') return true;
-    }
-    return false;
-}
-
 /* A broken key store must not keep a removed authority trusted, so this goes on with the key in use. */
 static void trust_reload(struct reload *r, struct reload_listener *l)
 {
@@ -138,16 +121,16 @@ static void listener_reload(struct reload *r, struct reload_listener *l, struct 
         struct report *faults = &l->certificate_faults;
         uint64_t stamp = stamp_certificates(os, &r->conf, name);
         bool due = stamp != l->certificates || r->forced || faults->before.n;
-        if (errors_concern(errors, name, "ssl.")) strbuf_add_cstr(&faults->now, unresolved);
+        if (secure_is_unresolved(errors, name, "ssl.")) strbuf_add_cstr(&faults->now, unresolved);
         else if (due && secure_tls(os, &r->conf, name, NULL, &l->fresh, &faults->now) == 0)
             l->certificates = stamp;
-        if (faults->now.n && !errors_concern(errors, name, "ssl.truststore.")) trust_reload(r, l);
+        if (faults->now.n && !secure_is_unresolved(errors, name, "ssl.truststore.")) trust_reload(r, l);
     }
     if (l->rules) {
         struct report *faults = &l->login_faults;
         uint64_t stamp = stamp_logins(&r->conf, name);
         bool due = stamp != l->logins || faults->before.n;
-        if (errors_concern(errors, name, "sasl.")) strbuf_add_cstr(&faults->now, unresolved);
+        if (secure_is_unresolved(errors, name, "sasl.")) strbuf_add_cstr(&faults->now, unresolved);
         else if (due && secure_sasl(os, &r->conf, name, l->rules, &l->fresh_rules, &faults->now) == 0)
             l->logins = stamp;
     }
@@ -292,8 +275,8 @@ void reload_now(struct reload *r, const struct conf *c, bool forced)
     begin(r, forced);
 }
 
-struct reload *reload_new(struct shard *s, const struct conf *c, const struct node *node, struct net_listener *l,
-                          int n)
+struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, const struct node *node,
+                          struct net_listener *l, int n)
 {
     struct reload *r = xcalloc(1, sizeof *r + (size_t)n * sizeof r->v[0]);
     for (int i = 0; i < n; i++) {
@@ -302,6 +285,7 @@ struct reload *reload_new(struct shard *s, const struct conf *c, const struct no
         struct reload_listener *to = &r->v[r->n++];
         to->listener = &l[i];
         to->rules = sasl_rules_hold(rules);
+        if (damaged) continue; /* the first check then loads everything, and reports what fails */
         to->certificates = stamp_certificates(s->os, c, l[i].name);
         if (rules) to->logins = stamp_logins(c, l[i].name);
     }
@@ -319,7 +303,7 @@ struct reload *reload_new(struct shard *s, const struct conf *c, const struct no
     r->job.lengthy = conf_bool(c, CONF_MOLDAU_CLOSE_REVOKED_CONNECTIONS);
     r->timer.fire = due;
     /* The first check notes the placeholders' values, and logs the warnings. */
-    timer_set_ms(s, &r->timer, r->iam || conf_has_placeholders(c) ? 0 : secure_reload_ms(c));
+    timer_set_ms(s, &r->timer, damaged || r->iam || conf_has_placeholders(c) ? 0 : secure_reload_ms(c));
     return r;
 }
 

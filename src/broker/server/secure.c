@@ -4,6 +4,7 @@
 #include "auth/kerberos.h"
 #include "auth/names.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "conf/conf_listener.h"
 #include "server/listener_settings.h"
 #include "server/token_keys.h"
@@ -11,8 +12,28 @@
 #include "tls/store.h"
 
 #include <stdlib.h>
+#include <strings.h>
+
+bool secure_is_unresolved(struct slice errors, const char *listener, const char *family)
+{
+    static const char prefix[] = "listener.name.";
+    while (errors.n) {
+        struct slice line = text_take_until(&errors, '\n'), name = text_take_until(&line, ':');
+        const char *text = (const char *)name.p;
+        if (!memmem(name.p, name.n, family, strlen(family))) continue;
+        if (strncmp(text, prefix, strlen(prefix)) != 0) return true;
+        text += strlen(prefix);
+        if (strncasecmp(text, listener, strlen(listener)) == 0 && text[strlen(listener)] == '.') return true;
+    }
+    return false;
+}
 
 /* ---- TLS ---- */
+static bool given(const char *text)
+{
+    return text && *text;
+}
+
 int secure_trust_check(const struct conf *c, const char *listener, const struct tls_context *context,
                        struct strbuf *why)
 {
@@ -29,25 +50,37 @@ int secure_trust_check(const struct conf *c, const char *listener, const struct 
 
 static void tls_settings_warn(const char *listener, const struct tls_conf *t)
 {
-    if (t->client_auth != TLS_CLIENT_NONE && !t->truststore && !(t->trusted && *t->trusted))
+    if (t->client_auth != TLS_CLIENT_NONE && !t->truststore && !given(t->trusted))
         logline(
             LOG_WARN, listener,
             "without a trust store, ssl.client.auth=%s; set ssl.truststore.location, or ssl.client.auth=none",
             t->client_auth == TLS_CLIENT_REQUIRED ? "required admits no client"
                                                   : "requested admits no client that sends a certificate");
-    if (t->protocols && !strstr(t->protocols, "TLSv1.3") && t->ciphers && *t->ciphers &&
+    if (given(t->protocols) && !strstr(t->protocols, "TLSv1.3") && t->ciphers && *t->ciphers &&
         !ciphers_have_tls12(t->ciphers))
         logline(LOG_WARN, listener,
                 "ssl.cipher.suites names no suite of TLS 1.2, so the default suites apply; add one, or add "
                 "TLSv1.3 to ssl.enabled.protocols");
 }
 
-int secure_tls(struct os *os, const struct conf *c, const char *l, const struct tls_context *key_from,
-               struct tls_context **out, struct strbuf *why)
+static int tls_stores_check(const char *listener, const struct tls_conf *t, struct strbuf *why)
 {
-#define S(id) conf_listener_str(c, l, NULL, CONF_SSL_##id)
+    const char *fault =
+        given(t->truststore) && given(t->trusted)
+            ? "set either ssl.truststore.location or ssl.truststore.certificates"
+        : t->key_from                         ? NULL
+        : given(t->keystore) && given(t->key) ? "set either ssl.keystore.location or ssl.keystore.key"
+        : given(t->key) && !given(t->chain)   ? "ssl.keystore.key needs ssl.keystore.certificate.chain"
+                                              : NULL;
+    if (fault) strbuf_printf(why, "listener %s: %s", listener, fault);
+    return fault ? ERR_INVALID_CONFIG : 0;
+}
+
+static struct tls_conf tls_conf_of(const struct conf *c, const char *l, const struct tls_context *key_from)
+{
+#define S(id) listener_setting(c, l, NULL, CONF_SSL_##id)
     const char *wants = listener_client_auth(c, l);
-    const struct tls_conf t = {
+    return (struct tls_conf){
         .keystore = S(KEYSTORE_LOCATION),
         .keystore_password = S(KEYSTORE_PASSWORD),
         .key_password = S(KEY_PASSWORD),
@@ -64,8 +97,15 @@ int secure_tls(struct os *os, const struct conf *c, const char *l, const struct 
         .ciphers = S(CIPHER_SUITES),
     };
 #undef S
+}
+
+int secure_tls(struct os *os, const struct conf *c, const char *l, const struct tls_context *key_from,
+               struct tls_context **out, struct strbuf *why)
+{
+    const struct tls_conf t = tls_conf_of(c, l, key_from);
     struct tls_context *context = NULL;
-    int rc = tls_context_new(os, &t, true, &context, why);
+    int rc = tls_stores_check(l, &t, why);
+    if (rc == 0) rc = tls_context_new(os, &t, true, &context, why);
     if (rc == 0 && t.client_auth != TLS_CLIENT_NONE) rc = secure_trust_check(c, l, context, why);
     if (rc == 0 && !key_from) tls_settings_warn(l, &t);
     if (rc) tls_context_put(context);
@@ -108,7 +148,9 @@ static int aws_keys_check(const struct conf *c, const char *l, const struct sasl
 static int kerberos(const struct conf *c, const char *l, struct sasl_rules *r, struct strbuf *why)
 {
     size_t dirs_n;
-    const struct slice dir = conf_log_dirs(c, &dirs_n)[0];
+    /* The node can lose any other directory and still run. */
+    const char *meta = conf_str(c, CONF_METADATA_LOG_DIR);
+    const struct slice dir = meta ? slice_cstr(meta) : conf_log_dirs(c, &dirs_n)[0];
     const char *text = conf_listener_str(c, l, "GSSAPI", CONF_SASL_JAAS_CONFIG);
     struct jaas j = {0};
     struct strbuf fault, replays;
@@ -149,8 +191,19 @@ static int enable(const char *l, struct slice name, struct sasl_rules *r, struct
                       l, (int)name.n, (const char *)name.p);
     return m >= 0 ? 0 : ERR_INVALID_CONFIG;
 }
-int secure_sasl(struct os *os, const struct conf *c, const char *l, const struct sasl_rules *before,
-                struct sasl_rules **out, struct strbuf *why)
+
+static int mechanism_load(const struct conf *c, const char *l, enum sasl_mechanism m, struct sasl_rules *r,
+                          struct strbuf *why)
+{
+    if (m == SASL_PLAIN) return plain_users(c, l, r, why);
+    if (m == SASL_GSSAPI) return kerberos(c, l, r, why);
+    int rc = m == SASL_OAUTHBEARER ? token_rules(c, l, r, why) : 0;
+    return rc == 0 && (m == SASL_OAUTHBEARER || m == SASL_AWS_MSK_IAM) ? aws_keys_check(c, l, r, why) : rc;
+}
+
+/* With `damaged`, a mechanism that cannot be loaded is switched off instead. */
+static int sasl_load(struct os *os, const struct conf *c, const char *l, const struct secure_damage *damaged,
+                     struct sasl_rules **out, struct strbuf *why)
 {
     struct sasl_rules *r = xcalloc(1, sizeof *r);
     r->refs = 1;
@@ -163,19 +216,33 @@ int secure_sasl(struct os *os, const struct conf *c, const char *l, const struct
     const char *names = conf_listener_str(c, l, NULL, CONF_SASL_ENABLED_MECHANISMS);
     for (const char *p = names; p && *p && rc == 0;) {
         size_t n = strcspn(p, ", ");
-        if (n) rc = enable(l, slice_of(p, n), r, why);
+        if (n && enable(l, slice_of(p, n), r, why) && !damaged) rc = ERR_INVALID_CONFIG;
         p += n + (p[n] != 0);
     }
-    if (rc == 0 && r->enabled[SASL_PLAIN]) rc = plain_users(c, l, r, why);
-    if (rc == 0 && r->enabled[SASL_GSSAPI]) rc = kerberos(c, l, r, why);
-    if (rc == 0 && r->enabled[SASL_OAUTHBEARER]) rc = token_rules(c, l, r, why);
-    if (rc == 0 && (r->enabled[SASL_AWS_MSK_IAM] || r->enabled[SASL_OAUTHBEARER]))
-        rc = aws_keys_check(c, l, r, why);
+
+    bool unresolved = damaged && secure_is_unresolved(strbuf_slice(&damaged->unresolved), l, "sasl.");
+    for (enum sasl_mechanism m = 0; m < SASL_MECHANISMS_N && rc == 0; m++) {
+        if (!r->enabled[m]) continue;
+        bool has_settings = m == SASL_PLAIN || m == SASL_GSSAPI || m == SASL_OAUTHBEARER;
+        rc = unresolved && has_settings ? ERR_INVALID_CONFIG : mechanism_load(c, l, m, r, why);
+        if (rc == 0 || !damaged) continue;
+        logline(LOG_ERROR, l, "nobody can log in with %s until its stored settings are corrected",
+                sasl_mechanism_name(m));
+        r->enabled[m] = false;
+        rc = 0;
+    }
     os_entropy(os, r->decoy, sizeof r->decoy);
-    if (before)
-        memcpy(r->decoy, before->decoy, sizeof r->decoy); /* or a user that is not there could be told */
     if (rc == 0) *out = r;
     else sasl_rules_put(r);
+    return rc;
+}
+
+int secure_sasl(struct os *os, const struct conf *c, const char *l, const struct sasl_rules *before,
+                struct sasl_rules **out, struct strbuf *why)
+{
+    int rc = sasl_load(os, c, l, NULL, out, why);
+    /* With another decoy, a client could tell that a user does not exist. */
+    if (rc == 0) memcpy((*out)->decoy, before->decoy, sizeof before->decoy);
     return rc;
 }
 
@@ -219,21 +286,64 @@ int64_t secure_reload_ms(const struct conf *c)
     return conf_bool(c, CONF_MOLDAU_CLOSE_REVOKED_CONNECTIONS) ? 3000 : 10000;
 }
 
-int secure_open(struct os *os, const struct conf *c, enum conf_security security, struct net_listener *l,
-                struct sasl_rules **rules, struct strbuf *why)
+/* The file's key may stand in for a stored one. Its trust store may not, since the stored one may have
+ * retired an authority. */
+static int tls_load_damaged(struct os *os, const struct conf *c, const struct secure_damage *damaged,
+                            struct net_listener *l, struct strbuf *why)
+{
+    struct slice unresolved = strbuf_slice(&damaged->unresolved);
+    if (!secure_is_unresolved(unresolved, l->name, "ssl.") &&
+        secure_tls(os, c, l->name, NULL, &l->tls, why) == 0)
+        return 0;
+    strbuf_reset(why);
+
+    struct tls_context *key = NULL;
+    int rc = secure_tls(os, damaged->file, l->name, NULL, &key, why);
+    if (rc) return rc;
+    logline(LOG_ERROR, l->name, "using the key of the file until the stored settings are corrected");
+    if (secure_is_unresolved(unresolved, l->name, "ssl.truststore.") ||
+        secure_tls(os, c, l->name, key, &l->tls, why)) {
+        struct tls_conf t = tls_conf_of(damaged->file, l->name, key);
+        t.truststore = t.trusted = NULL;
+        t.client_auth = tls_conf_of(c, l->name, key).client_auth;
+        if (t.client_auth != TLS_CLIENT_NONE)
+            logline(LOG_ERROR, l->name,
+                    "no client certificate is trusted until the stored settings are corrected");
+        strbuf_reset(why);
+        rc = tls_context_new(os, &t, true, &l->tls, why);
+    }
+    tls_context_put(key);
+    return rc;
+}
+
+static int names_load(const struct conf *c, const struct secure_damage *damaged, struct net_listener *l,
+                      struct strbuf *why)
+{
+    const char *names = conf_listener_str(c, l->name, NULL, CONF_SSL_PRINCIPAL_MAPPING_RULES);
+    struct strbuf what = {0};
+    int rc = strcmp(names, "DEFAULT") == 0 ? 0 : name_rules_new(names, &l->names, &what);
+    if (rc && damaged) {
+        logline(LOG_ERROR, l->name,
+                "no client certificate is accepted until ssl.principal.mapping.rules is corrected and the "
+                "node restarts");
+        rc = name_rules_new("RULE:(?!)//", &l->names, &what);
+    }
+    if (rc) strbuf_printf(why, "ssl.principal.mapping.rules: %s", strbuf_cstr(&what));
+    strbuf_fini(&what);
+    return rc;
+}
+
+int secure_open(struct os *os, const struct conf *c, const struct secure_damage *damaged,
+                enum conf_security security, struct net_listener *l, struct sasl_rules **rules,
+                struct strbuf *why)
 {
     int rc = 0;
     if (security == CONF_SSL || security == CONF_SASL_SSL)
-        rc = secure_tls(os, c, l->name, NULL, &l->tls, why);
-    const char *names = conf_listener_str(c, l->name, NULL, CONF_SSL_PRINCIPAL_MAPPING_RULES);
-    if (rc == 0 && l->tls && strcmp(names, "DEFAULT") != 0) {
-        struct strbuf what;
-        strbuf_init(&what);
-        rc = name_rules_new(names, &l->names, &what);
-        if (rc) strbuf_printf(why, "ssl.principal.mapping.rules: %s", strbuf_cstr(&what));
-        strbuf_fini(&what);
-    }
+        rc = damaged ? tls_load_damaged(os, c, damaged, l, why)
+                     : secure_tls(os, c, l->name, NULL, &l->tls, why);
+    if (rc == 0 && l->tls) rc = names_load(c, damaged, l, why);
     l->logs_in = security == CONF_SASL_PLAINTEXT || security == CONF_SASL_SSL;
-    if (rc == 0 && l->logs_in) rc = secure_sasl(os, c, l->name, NULL, rules, why);
+    if (rc == 0 && l->logs_in) rc = sasl_load(os, c, l->name, damaged, rules, why);
+    if (rc == 0) strbuf_reset(why);
     return rc;
 }

@@ -5,9 +5,21 @@
 #include "conf/conf.h"
 #include "net/net.h"
 
-/* Reads the files that the settings name; blocks. *rules: NULL if nobody logs in. why: one sentence. */
-int secure_open(struct os *os, const struct conf *c, enum conf_security security, struct net_listener *l,
-                struct sasl_rules **rules, struct strbuf *why) MUST_USE;
+/* Describes a start at which some of the settings that were stored at run time cannot be used. The file's
+ * values must not simply take their place, since that would bring back removed users and authorities. */
+struct secure_damage {
+    const struct conf *file;  /* the settings without the stored ones; NULL if nothing is damaged */
+    struct strbuf unresolved; /* conf_resolve's errors */
+};
+/* Whether one of conf_resolve's errors is about a setting of this family that applies to the listener. Such a
+ * setting may still hold its placeholder, which must not become a password. */
+bool secure_is_unresolved(struct slice errors, const char *listener, const char *family);
+
+/* Reads the files that the settings name; blocks. *rules: NULL if nobody logs in. why: one sentence. Unless
+ * `damaged` is NULL, a part that cannot be loaded is logged and admits nobody, and the others work. */
+int secure_open(struct os *os, const struct conf *c, const struct secure_damage *damaged,
+                enum conf_security security, struct net_listener *l, struct sasl_rules **rules,
+                struct strbuf *why) MUST_USE;
 /* The context alone, of the listener named l. key_from, unless NULL, replaces its key store. Blocks. */
 int secure_tls(struct os *os, const struct conf *c, const char *l, const struct tls_context *key_from,
                struct tls_context **out, struct strbuf *why) MUST_USE;
@@ -15,8 +27,7 @@ int secure_tls(struct os *os, const struct conf *c, const char *l, const struct 
  * would. Call it only for a context that verifies its peers. */
 int secure_trust_check(const struct conf *c, const char *listener, const struct tls_context *context,
                        struct strbuf *why) MUST_USE;
-/* Who may log in at the listener l, held once for the caller. before: what held until now, or NULL. Blocks.
- */
+/* Who may log in at the listener l, held once for the caller. before: what held until now. Blocks. */
 int secure_sasl(struct os *os, const struct conf *c, const char *l, const struct sasl_rules *before,
                 struct sasl_rules **out, struct strbuf *why) MUST_USE;
 
@@ -39,9 +50,10 @@ int64_t secure_reload_ms(const struct conf *c);
  * settings. */
 struct reload;
 struct node;
-/* On shard 0; returns NULL if the node uses neither TLS nor SASL. c: what the listeners were opened with. */
-struct reload *reload_new(struct shard *s, const struct conf *c, const struct node *node, struct net_listener *l,
-                          int n);
+/* On shard 0; returns NULL if the node uses neither TLS nor SASL. c: what the listeners were opened with,
+ * and `damaged` says that they lack parts of it. */
+struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, const struct node *node,
+                          struct net_listener *l, int n);
 /* Goes on with these settings. forced: the certificates are read even if their files look the same. */
 void reload_now(struct reload *r, const struct conf *c, bool forced);
 /* After the loop and the pool have ended. */

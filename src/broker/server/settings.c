@@ -118,7 +118,7 @@ static int security_try(struct os *os, const struct conf *c, enum peers_refusal 
     for (size_t i = 0; i < c->listeners_n && rc == 0; i++) {
         struct net_listener l = {.name = c->listeners[i].name};
         struct sasl_rules *rules = NULL;
-        rc = secure_open(os, c, c->listeners[i].security, &l, &rules, why);
+        rc = secure_open(os, c, NULL, c->listeners[i].security, &l, &rules, why);
         if (rc == 0) rc = token_keys_check(os, c, &l, rules, why);
         tls_context_put(l.tls);
         name_rules_free(l.names);
@@ -136,7 +136,7 @@ int settings_try_security(struct os *os, const struct conf *c, struct strbuf *wa
     return security_try(os, c, PEERS_FAILS, warnings, why);
 }
 
-void settings_for_start(struct os *os, const struct conf *c, struct conf *out)
+void settings_for_start(struct os *os, const struct conf *c, struct conf *out, struct secure_damage *damage)
 {
     struct stored x = {.conf = out};
     struct strbuf why = {0};
@@ -146,13 +146,15 @@ void settings_for_start(struct os *os, const struct conf *c, struct conf *out)
     struct slice dir = meta ? slice_cstr(meta) : conf_log_dirs(c, &n)[0];
     if (uses_security(c))
         stored_broker_settings(os, dir, (int32_t)conf_i64(c, CONF_NODE_ID), &x, stored_take);
-    if (x.any &&
-        (settings_resolve(os, out, NULL, &why) || security_try(os, out, PEERS_UNASKED, NULL, &why))) {
-        logline(LOG_ERROR, "config",
-                "the stored settings for TLS and SASL cannot be used, so those of the file are: %.*s",
-                (int)strcspn(strbuf_cstr(&why), "\n"), strbuf_cstr(&why));
-        conf_fini(out);
-        conf_copy(out, c);
+    if (x.any && (settings_resolve(os, out, NULL, &damage->unresolved) ||
+                  security_try(os, out, PEERS_UNASKED, NULL, &why))) {
+        const char *cause = strbuf_cstr(why.n ? &why : &damage->unresolved);
+        logline(
+            LOG_ERROR, "config",
+            "the stored settings for TLS and SASL cannot all be used; correct them with moldau configs, if "
+            "necessary through a further listener: %.*s",
+            (int)strcspn(cause, "\n"), cause);
+        damage->file = c;
     }
     strbuf_reset(&why);
     listeners_warn(out, &why);

@@ -17,9 +17,10 @@ void settings_provider_paths(const struct conf *c, void *arg,
                              void (*found)(void *arg, const char *path, bool is_dir));
 
 /* Initializes out with the settings that the node's certificates and logins start from: those of c, and above
- * them those that were set for this node at run time. The latter are left out, with an error in the log, if
- * they cannot be used. Blocks, and changes no file. */
-void settings_for_start(struct os *os, const struct conf *c, struct conf *out);
+ * them those that were set for this node at run time. If the latter cannot all be used, it logs that and
+ * fills in `damage`, which must be zeroed. Blocks, and changes no file. */
+struct secure_damage;
+void settings_for_start(struct os *os, const struct conf *c, struct conf *out, struct secure_damage *damage);
 
 /* Loads the certificates, keys and logins of the listeners and of the connections to other nodes, and
  * discards them. Blocks. */

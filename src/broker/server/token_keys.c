@@ -9,6 +9,7 @@
 #include "base/backoff.h"
 #include "base/logline.h"
 #include "base/percent.h"
+#include "base/props.h"
 #include "broker/broker.h"
 #include "http/http.h"
 #include "server/secure.h"
@@ -30,15 +31,20 @@ static int64_t number(const struct conf *c, const char *listener, enum conf_id i
 {
     return strtoll(setting(c, listener, id), NULL, 10);
 }
+static bool is_true(const struct conf *c, const char *listener, enum conf_id id)
+{
+    return java_says(setting(c, listener, id), "true");
+}
 /* A list of words, each on the heap. */
 static int words(const char *text, const char *between, char ***out)
 {
     int n = 0;
     for (const char *p = text; p && *p;) {
         size_t len = strcspn(p, between);
-        if (len) {
+        struct slice word = java_trim(slice_of(p, len));
+        if (word.n) {
             *out = xrealloc(*out, (size_t)(n + 1) * sizeof **out);
-            (*out)[n++] = xstrndup((const uint8_t *)p, len);
+            (*out)[n++] = xstrndup(word.p, word.n);
         }
         p += len + (p[len] != 0);
     }
@@ -69,7 +75,26 @@ static int unsecured(const struct conf *c, const char *listener, struct jwt_rule
     jaas_fini(&j);
     return rc;
 }
-static void by_keys(const struct conf *c, const char *listener, struct jwt_rules *t)
+
+/* Apache Kafka does not start if a claim is neither expected nor waived. Earlier releases of moldau did, so
+ * this fails only if the settings themselves forbid the waiver. */
+static int claim_check(const struct conf *c, const char *listener, enum conf_id expected, enum conf_id waiver,
+                       struct strbuf *why)
+{
+    const char *waived = setting(c, listener, waiver);
+    if (setting(c, listener, expected) || is_true(c, listener, waiver)) return 0;
+    struct strbuf advice = {0};
+    strbuf_printf(&advice, "tokens that were issued for others may be accepted; set %s, or %s=true",
+                  conf_def(expected)->name, conf_def(waiver)->name);
+    bool forbidden =
+        c->settings[waiver].text[CONF_LAYER_STATIC].p || waived != c->settings[waiver].value.text;
+    if (forbidden) strbuf_printf(why, "listener %s: %s", listener, advice.s);
+    else logline(LOG_WARN, listener, "%s", advice.s);
+    strbuf_fini(&advice);
+    return forbidden ? ERR_INVALID_CONFIG : 0;
+}
+
+static int by_keys(const struct conf *c, const char *listener, struct jwt_rules *t, struct strbuf *why)
 {
     const char *issuer = setting(c, listener, CONF_SASL_OAUTHBEARER_EXPECTED_ISSUER);
     t->subject_claim =
@@ -77,10 +102,17 @@ static void by_keys(const struct conf *c, const char *listener, struct jwt_rules
     t->scope_claim =
         xstrdup(conf_listener_str(c, listener, "OAUTHBEARER", CONF_SASL_OAUTHBEARER_SCOPE_CLAIM_NAME));
     t->issuer = issuer ? xstrdup(issuer) : NULL;
-    t->audiences_n =
-        words(setting(c, listener, CONF_SASL_OAUTHBEARER_EXPECTED_AUDIENCE), ", ", &t->audiences);
+    t->audiences_n = words(setting(c, listener, CONF_SASL_OAUTHBEARER_EXPECTED_AUDIENCE), ",", &t->audiences);
+    t->any_audience =
+        !t->audiences_n && is_true(c, listener, CONF_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE);
     t->skew_ms = number(c, listener, CONF_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS) * 1000;
+    int rc = claim_check(c, listener, CONF_SASL_OAUTHBEARER_EXPECTED_ISSUER,
+                         CONF_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER, why);
+    return rc ? rc
+              : claim_check(c, listener, CONF_SASL_OAUTHBEARER_EXPECTED_AUDIENCE,
+                            CONF_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE, why);
 }
+
 int token_rules(const struct conf *c, const char *listener, struct sasl_rules *r, struct strbuf *why)
 {
     const char *class = setting(c, listener, CONF_SASL_SERVER_CALLBACK_HANDLER_CLASS);
@@ -98,7 +130,7 @@ int token_rules(const struct conf *c, const char *listener, struct sasl_rules *r
     r->tokens = xcalloc(1, sizeof *r->tokens);
     int rc = jansson_load(&r->tokens->json, why);
     if (rc == 0 && open) rc = unsecured(c, listener, r->tokens, why);
-    else if (rc == 0) by_keys(c, listener, r->tokens);
+    else if (rc == 0) rc = by_keys(c, listener, r->tokens, why);
     return rc;
 }
 
@@ -186,7 +218,7 @@ static int trust(struct token_keys *k, const struct conf *c, struct strbuf *why)
 static int keys_open(struct os *os, const struct conf *c, const struct net_listener *l,
                      const struct sasl_rules *r, bool fetch, struct token_keys **out, struct strbuf *why)
 {
-    if (!r || !r->tokens || r->tokens->unsecured) return 0;
+    if (!r || !r->enabled[SASL_OAUTHBEARER] || !r->tokens || r->tokens->unsecured) return 0;
     const char *url = setting(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL);
     struct token_keys *k = *out = xcalloc(1, sizeof *k);
     bool http = strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0;

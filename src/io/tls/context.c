@@ -24,11 +24,12 @@ static int own_key(struct tls_context *c, struct os *os, const struct tls_conf *
     int rc = 0;
     strbuf_init(&b);
     strbuf_init(&what);
-    if (f->chain && f->key) strbuf_printf(&b, "%s\n%s\n", f->key, f->chain);
+    bool text = f->chain && f->key && *f->key;
+    if (text) strbuf_printf(&b, "%s\n%s\n", f->key, f->chain);
     else if (f->keystore) rc = read_store(os, f->keystore, &b, why);
     if (rc == 0 && (b.n || f->keystore))
         rc = store_use_key(c, strbuf_slice(&b), f->keystore_password, f->key_password, &what);
-    tell(f->chain && f->key ? NULL : f->keystore, &what, why);
+    tell(text ? NULL : f->keystore, &what, why);
     if (b.n) c->o.OPENSSL_cleanse(b.s, b.n);
     strbuf_fini(&b);
     return rc;
@@ -63,7 +64,7 @@ static int trusted(struct tls_context *c, struct os *os, const struct tls_conf *
 /* TLSv1.2,TLSv1.3: the library wants the least and the most. */
 static int protocols(struct tls_context *c, const char *list, struct strbuf *why)
 {
-    bool two = !list || strstr(list, "TLSv1.2"), three = !list || strstr(list, "TLSv1.3");
+    bool any = !list || !*list, two = any || strstr(list, "TLSv1.2"), three = any || strstr(list, "TLSv1.3");
     if (!two && !three) {
         strbuf_printf(why, "ssl.enabled.protocols: %s has neither TLSv1.2 nor TLSv1.3", list);
         return ERR_INVALID_CONFIG;
@@ -128,7 +129,7 @@ int tls_context_new(struct os *os, const struct tls_conf *f, bool server, struct
                  : f->client_auth == TLS_CLIENT_REQUESTED ? SSL_VERIFY_PEER
                                                           : SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     o->SSL_CTX_set_verify(c->ctx, verify, NULL);
-    if (rc == 0 && server && !f->keystore && !f->key && !f->key_from) {
+    if (rc == 0 && server && !f->keystore && !(f->key && *f->key) && !f->key_from) {
         strbuf_add_cstr(why, "a TLS listener needs a certificate: ssl.keystore.location, or "
                              "ssl.keystore.certificate.chain and "
                              "ssl.keystore.key");

@@ -263,7 +263,7 @@ static enum jwt_result check_claims(const struct jwt_rules *r, const json_t *cla
     if (!wrong && !r->unsecured) {
         if (r->issuer && (!issuer || strcmp(issuer, r->issuer) != 0))
             wrong = r->wrong_issuer ? r->wrong_issuer : "its iss is not sasl.oauthbearer.expected.issuer";
-        if (!wrong) wrong = wrong_audience(r, claims);
+        if (!wrong && !r->any_audience) wrong = wrong_audience(r, claims);
         if (!wrong) wrong = wrong_scopes(r, claims);
     }
     if (wrong)

@@ -14,6 +14,7 @@ struct jwt_rules {
     char *issuer;                              /* NULL: any */
     char **audiences, **scopes;                /* one of these audiences; all of these scopes, if unsecured */
     int audiences_n, scopes_n;                 /* no audiences: the token must not have any either */
+    bool any_audience;                         /* `aud` is not looked at */
     int64_t skew_ms;                           /* of the clocks */
     const char *wrong_issuer, *wrong_audience; /* the reasons to give; NULL names the broker's settings */
 };

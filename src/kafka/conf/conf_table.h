@@ -27,7 +27,6 @@
     X(OPENSSL, UNNEEDED, "moldau uses OpenSSL, with the versions in ssl.enabled.protocols")                  \
     X(ANY_KEY_STORE, UNNEEDED, "moldau accepts any valid key store at run time")                             \
     X(KINIT, UNNEEDED, "moldau gets its tickets through the Kerberos library")                               \
-    X(OPTIONAL_CLAIMS, UNNEEDED, "moldau starts without an expected audience or issuer")                     \
     X(EARLY_START, UNNEEDED, "controller listeners open first, and the others once the ACLs are loaded")     \
     X(MOVE_RATE, UNNEEDED, "moldau paces these moves without sampling windows")                              \
     X(METRICS, UNNEEDED, "moldau serves its metrics on moldau.metrics.listener")                             \

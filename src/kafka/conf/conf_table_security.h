@@ -60,8 +60,8 @@
     X(SASL_KERBEROS_TICKET_RENEW_JITTER, "sasl.kerberos.ticket.renew.jitter", DOUBLE, "0.05", ANY, PER_BROKER, EFFECT, "Random jitter added to the renewal time of a ticket.") \
     X(SASL_KERBEROS_TICKET_RENEW_WINDOW_FACTOR, "sasl.kerberos.ticket.renew.window.factor", DOUBLE, "0.8", ANY, PER_BROKER, EFFECT, "Fraction of a ticket's lifetime after which it is renewed.") \
     X(SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, "sasl.oauthbearer.clock.skew.seconds", INT, "30", ANY, READ_ONLY, EFFECT, "Clock skew allowed when validating a token.") \
-    X(SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE, "sasl.oauthbearer.allow.unverified.audience", BOOLEAN, "false", ANY, READ_ONLY, NONE(OPTIONAL_CLAIMS), "Lets Apache Kafka start without sasl.oauthbearer.expected.audience.") \
-    X(SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER, "sasl.oauthbearer.allow.unverified.issuer", BOOLEAN, "false", ANY, READ_ONLY, NONE(OPTIONAL_CLAIMS), "Lets Apache Kafka start without sasl.oauthbearer.expected.issuer.") \
+    X(SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE, "sasl.oauthbearer.allow.unverified.audience", BOOLEAN, "false", ANY, READ_ONLY, EFFECT, "Accepts tokens for any audience if sasl.oauthbearer.expected.audience is not set.") \
+    X(SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER, "sasl.oauthbearer.allow.unverified.issuer", BOOLEAN, "false", ANY, READ_ONLY, EFFECT, "Confirms that tokens of any issuer are wanted if sasl.oauthbearer.expected.issuer is not set.") \
     X(SASL_OAUTHBEARER_EXPECTED_AUDIENCE, "sasl.oauthbearer.expected.audience", LIST, "", LIST(NULL), READ_ONLY, EFFECT, "Accepted audiences; a token must contain at least one.") \
     X(SASL_OAUTHBEARER_EXPECTED_ISSUER, "sasl.oauthbearer.expected.issuer", STRING, NULL, ANY, READ_ONLY, EFFECT, "Issuer a token must carry.") \
     X(SASL_OAUTHBEARER_JWKS_ENDPOINT_URL, "sasl.oauthbearer.jwks.endpoint.url", STRING, NULL, ANY, READ_ONLY, EFFECT, "URL of the token signing keys.") \

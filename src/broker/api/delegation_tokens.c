@@ -100,6 +100,8 @@ static int16_t wrong_creation(struct create *x)
         bytes += sizeof "User:" + x->in.renewers[i].principal_name.n;
     }
     if (!may_ask(x->r)) return KERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
+    /* A session's principal ends at a zero byte, so the token would belong to somebody else. */
+    if (memchr(x->owner.p, 0, x->owner.n)) return KERR_INVALID_PRINCIPAL_TYPE;
     if (!slice_eq(x->owner, x->requester) && !api_authorize(x->r, ACL_CREATE_TOKENS, ACL_USER, x->owner))
         return KERR_DELEGATION_TOKEN_AUTHORIZATION_FAILED;
     return !users_only ? KERR_INVALID_PRINCIPAL_TYPE : bytes > NAMES_BYTES_MAX ? KERR_POLICY_VIOLATION : 0;

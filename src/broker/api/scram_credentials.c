@@ -154,6 +154,8 @@ static void judge(struct alter *x)
         else if (n > CHANGES_MAX)
             refuse(o, KERR_POLICY_VIOLATION, "Unable to perform excessively large batch operation.");
         else if (user.n == 0) refuse(o, KERR_UNACCEPTABLE_CREDENTIAL, "Username must not be empty");
+        else if (up && memchr(user.p, 0, user.n))
+            refuse(o, KERR_UNACCEPTABLE_CREDENTIAL, "Username must not contain a zero byte");
         else if (m < 1 || m > MECHANISMS_N)
             refuse(o, KERR_UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism");
         else if (up && iterations < ITERATIONS_MIN)

@@ -173,7 +173,9 @@ SASL_STEP(plain_step)
             well = password.n && secret_eq(&r->crypto, password, slice_cstr(r->users[i].password));
     if (!well) {
         strbuf_add_cstr(out, "Authentication failed: Invalid username or password");
-        strbuf_printf(why, " for user %.*s", (int)min_size(user.n, 100), (const char *)user.p);
+        /* If a field is missing, the password stands in the user's place. */
+        if (password.n)
+            strbuf_printf(why, " for user %.*s", (int)min_size(user.n, 100), (const char *)user.p);
         return SASL_REFUSED;
     }
     if (act.n && !slice_eq(act, user)) {

@@ -507,8 +507,7 @@ struct log_search controller_log_search(const struct image *im, const struct ima
                                .named = !chosen                 ? NAMED_NONE
                                         : uuid_eq(id, DIR_LOST) ? NAMED_LOST
                                                                 : NAMED_ABSENT,
-                               .dir_id = id,
-                               .replicated = p->replicas_n > 1};
+                               .dir_id = id};
 }
 
 static struct uuid where(void *arg, const struct image_topic *t, int32_t index, struct uuid told)

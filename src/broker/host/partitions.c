@@ -157,7 +157,9 @@ static void stays_unopened(struct broker *b, struct unopened *u, const struct un
     if (state == LOG_MISSING) return;
 
     bool joined = b->serving && !b->conf.solo && b->image.brokers_n > 1;
-    if (!before && (joined || !conf_alone(&b->conf))) moves_tell_lost(b, u->topic_id, u->index);
+    /* An only replica that was given up is never created again without an operator's consent. */
+    bool waits = u->no_room && image_topic_by_id(&b->image, u->topic_id)->parts[u->index].replicas_n == 1;
+    if (!before && !waits && (joined || !conf_alone(&b->conf))) moves_tell_lost(b, u->topic_id, u->index);
     if (u->no_room) timer_set_ms(b->shard, &b->reopen, REOPEN_MS);
     if (state == LOG_UNREADABLE) repair_schedule(b);
 }

@@ -226,3 +226,14 @@ int part_dir_mark(struct os *os, const char *path, struct uuid topic_id)
     if (err_passes(rc) && os_unlink(os, file)) rc = ERR_IO; /* not a half one */
     return rc;
 }
+
+int part_dir_sync_mark(struct os *os, const char *path)
+{
+    char file[4200];
+    snprintf(file, sizeof file, "%s/partition.metadata", path);
+    int fd = os_open(os, file, OS_WRITE);
+    if (fd < 0) return fd == ERR_NOENT ? 0 : fd;
+    int rc = os_fdatasync(os, fd) ? ERR_IO : 0; /* whatever the reason, it must not be retried */
+    os_close(os, fd);
+    return rc;
+}

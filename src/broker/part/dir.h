@@ -30,5 +30,7 @@ int part_dir_set_aside(struct os *os, const char *path, const char *why) MUST_US
 int part_dir_claim(struct os *os, const char *path, struct uuid topic_id, bool *marked) MUST_USE;
 /* Writes partition.metadata unless it is there. */
 int part_dir_mark(struct os *os, const char *path, struct uuid topic_id) MUST_USE;
+/* Syncs that file, if it exists. Blocks. */
+int part_dir_sync_mark(struct os *os, const char *path) MUST_USE;
 
 #endif

@@ -22,8 +22,7 @@ static struct log_location move_failed(const struct log_dir *dirs, int named, co
 struct log_location locate_log(struct os *os, const struct log_dir *dirs, int dirs_n,
                                const struct log_search *x)
 {
-    struct place_evidence e = {
-        .named = x->named, .alone = x->alone, .replicated = x->replicated, .spare = x->spare};
+    struct place_evidence e = {.named = x->named, .alone = x->alone, .spare = x->spare};
     int named = -1, other = -1;
     for (int i = 0; i < dirs_n; i++) {
         e.some_offline |= !dirs[i].online;

@@ -21,7 +21,7 @@ struct log_search {
     int32_t index;
     enum named_dir named; /* NAMED_ABSENT stands for any real ID, which is then in dir_id */
     struct uuid dir_id;
-    bool alone, replicated, spare; /* as in struct place_evidence */
+    bool alone, spare; /* as in struct place_evidence */
 };
 
 struct log_location {

@@ -9,6 +9,7 @@
  *
  *   part_start_sync --a place is free--> sync_run, on the pool -> sync_done -> part_release_synced
  *                  \-> waiting in its lane --next_syncs--> part_start_sync */
+#include "part/dir.h"
 #include "part/part_int.h"
 #include "base/logline.h"
 #include "part/snapshot.h"
@@ -157,6 +158,8 @@ static void sync_run(struct os_job *j)
         y->rc = log_sync_index(y->os, y->dir, y->segs[i]->base_offset);
     if (y->rc == 0 && y->txns) y->rc = sync_txns(y);
     if (y->rc == 0 && y->upkeep) keep_state(y);
+    /* Without the topic's ID, a later topic of this name would adopt these records. */
+    if (y->rc == 0 && y->parent) y->rc = part_dir_sync_mark(y->os, y->dir);
     if (y->rc == 0 && (y->name_made || y->parent)) y->rc = sync_names(y->os, y->dir, y->parent);
     if (y->rc) snprintf(y->why, sizeof y->why, "%s", os_why());
     if (y->rc && !err_passes(y->rc)) os_mark_unsettled(y->os, y->root);

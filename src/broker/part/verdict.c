@@ -22,7 +22,7 @@ enum log_place_verdict verdict_place(const struct place_evidence *e)
 
     /* In a cluster, a replica without a directory is new, or an operator has abandoned its records. */
     if (e->some_offline && (e->named == NAMED_LOST || e->alone)) return PLACE_MISSING;
-    if (e->named == NAMED_NONE || (e->named == NAMED_LOST && !e->replicated)) return PLACE_NEW;
+    if (e->named == NAMED_NONE) return PLACE_NEW;
     return e->spare ? PLACE_REPLACED : PLACE_MISSING;
 }
 

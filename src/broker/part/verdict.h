@@ -54,7 +54,6 @@ struct place_evidence {
     bool in_named, in_other; /* which directories have a log of that name */
     bool some_offline;       /* a log directory could not be searched */
     bool alone;              /* this start writes the metadata, so that no request can be under way */
-    bool replicated;
     bool spare; /* other replicas have all that was acknowledged */
 };
 

@@ -4,7 +4,7 @@
 
 TEST_MAIN
 
-enum { FLAGS_N = 6, PLACINGS_N = NAMED_DIRS_N * MOVE_COPIES_N << FLAGS_N };
+enum { FLAGS_N = 5, PLACINGS_N = NAMED_DIRS_N * MOVE_COPIES_N << FLAGS_N };
 
 /* Returns false for evidence that cannot be: only a directory that is online has files. */
 static bool placing(int i, struct place_evidence *e)
@@ -15,10 +15,8 @@ static bool placing(int i, struct place_evidence *e)
                                  .in_other = i & 2,
                                  .some_offline = i & 4,
                                  .alone = i & 8,
-                                 .replicated = i & 16,
-                                 .spare = i & 32};
-    return (e->named == NAMED_ONLINE || (!e->in_named && e->copy == COPY_NONE)) &&
-           (e->replicated || !e->spare);
+                                 .spare = i & 16};
+    return e->named == NAMED_ONLINE || (!e->in_named && e->copy == COPY_NONE);
 }
 
 #define EACH_PLACING(e)                                                                                      \
@@ -50,7 +48,7 @@ TEST(a_missing_directory_is_replaced_only_if_others_have_the_records)
         CHECK(e.spare || verdict_place(&e) != PLACE_REPLACED);
         if (e.named == NAMED_ABSENT) CHECK(verdict_place(&e) != PLACE_NEW);
         if (e.named == NAMED_ABSENT && e.some_offline) CHECK_INT(verdict_place(&e), PLACE_MISSING);
-        if (e.named == NAMED_LOST && e.replicated) CHECK(verdict_place(&e) != PLACE_NEW);
+        if (e.named == NAMED_LOST) CHECK(verdict_place(&e) != PLACE_NEW);
         if (e.named == NAMED_LOST && e.some_offline) CHECK(!creates(&e));
         if (e.named == NAMED_NONE && e.some_offline && e.alone) CHECK(!creates(&e));
     }
@@ -72,7 +70,7 @@ TEST(a_replica_stays_offline_only_while_a_directory_may_have_its_records)
     struct place_evidence e;
     EACH_PLACING(e)
     {
-        bool given_up = e.named == NAMED_ABSENT || (e.named == NAMED_LOST && e.replicated);
+        bool given_up = e.named == NAMED_ABSENT || e.named == NAMED_LOST;
         if (!e.some_offline)
             CHECK_INT(verdict_place(&e) == PLACE_MISSING, given_up && !e.in_other && !e.spare);
         if (e.named == NAMED_NONE && !e.alone) CHECK(verdict_place(&e) != PLACE_MISSING);

@@ -12,15 +12,23 @@ struct leftover {
     struct trash *trash;
     struct log_dir *dir;
 };
+
+/* TOPIC-PARTITION.HEX-delete, as moldau and Apache Kafka write it. */
+static bool is_deleted_name(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    return dot && strspn(dot + 1, "0123456789abcdef") == 32 && strcmp(dot + 33, "-delete") == 0;
+}
+
 /* Directories of deleted partitions that the last run left behind. Removing thousands can take minutes, so
  * the start does not wait for it. Copies of moves are noted for moves_resume. */
 static int remove_leftover(void *arg, const char *name, bool is_dir)
 {
     struct leftover *x = arg;
-    size_t n = strlen(name), topic_n;
+    size_t topic_n;
     int32_t index;
     x->dir->moves |= is_dir && mover_name(name, &topic_n, &index);
-    if (!is_dir || n < 8 || strcmp(name + n - 7, "-delete") != 0) return 0;
+    if (!is_dir || !is_deleted_name(name)) return 0;
     char path[4200];
     snprintf(path, sizeof path, "%s/%s", x->dir->path, name);
     trash_add(x->trash, xstrdup(path), true, 0);
@@ -132,6 +140,7 @@ static bool log_is_complete(void *arg, const char *topic, int32_t index, int64_t
 int last_run_read_checkpoints(struct server *sv, struct strbuf *why)
 {
     int rc = 0;
+    bool epoch_known = false;
     struct os *os = sv->shards[0].os;
     sv->checkpoints = xcalloc((size_t)sv->node.dirs_n, sizeof *sv->checkpoints);
     for (int i = 0; i < sv->node.dirs_n; i++) checkpoints_init(&sv->checkpoints[i]);
@@ -148,13 +157,17 @@ int last_run_read_checkpoints(struct server *sv, struct strbuf *why)
                     d->clean ? "" : "; recovery reads all segments");
             rc = 0;
         }
+        if (rc) {
+            strbuf_printf(why, "cannot read %s: %s", path, os_why());
+            return rc;
+        }
         snprintf(path, sizeof path, "%s/log-start-offset-checkpoint", d->path);
         int r = checkpoint_read(os, path, &sv->checkpoints[i].start);
         if (r == ERR_FORMAT) {
             logline(LOG_WARN, "storage", "%s is damaged; log starts fall back to the first segments", path);
             r = 0;
         }
-        if (rc == 0) rc = r;
+        rc = r;
         if (rc) strbuf_printf(why, "cannot read %s: %s", path, os_why());
         snprintf(path, sizeof path, "%s/cleaner-offset-checkpoint", d->path);
         if (checkpoint_read(os, path, &sv->checkpoints[i].clean)) /* compaction does some of its work again */
@@ -172,8 +185,12 @@ int last_run_read_checkpoints(struct server *sv, struct strbuf *why)
         if (checkpoint_read_txns(os, path, &sv->checkpoints[i].ids))
             logline(LOG_WARN, "storage", "%s is damaged and ignored", path);
         snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", d->path);
-        if (sv->conf.others && sv->node.broker_epoch >= 0) /* -1: it may lack what it had acknowledged */
-            sv->node.broker_epoch = d->clean ? marker_number(os, path, "\"brokerEpoch\":") : -1;
+        /* -1: it may lack what it had acknowledged. A disk with another epoch has missed a run. */
+        if (sv->conf.others && sv->node.broker_epoch >= 0) {
+            int64_t epoch = d->clean ? marker_number(os, path, "\"brokerEpoch\":") : -1;
+            sv->node.broker_epoch = !epoch_known || epoch == sv->node.broker_epoch ? epoch : -1;
+            epoch_known = true;
+        }
         /* From here on a crash is a crash. */
         r = rc == 0 && d->clean ? os_unlink(os, path) : 0;
         if (r == 0 && rc == 0 && d->clean) r = os_fsync_dir(os, d->path);

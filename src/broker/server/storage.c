@@ -110,6 +110,21 @@ static int place_check_owner(const struct place *p, struct node *n, struct strbu
     return 0;
 }
 
+/* The metadata names a partition's directory by its ID, so a twin would hide the partitions of the other. */
+static int twins_check(const struct storage *st, struct strbuf *why)
+{
+    for (const struct place *p = st->places; p < st->places + st->n; p++)
+        for (const struct place *q = st->places; q < p; q++) {
+            if (!p->dir || uuid_is_zero(p->meta.dir_id) || !uuid_eq(p->meta.dir_id, q->meta.dir_id)) continue;
+            strbuf_printf(why,
+                          "the log directories %s and %s have the same directory.id; remove that line from "
+                          "the meta.properties of the newer one",
+                          q->path, p->path);
+            return ERR_INVALID_CONFIG;
+        }
+    return 0;
+}
+
 static int check_place(struct os *os, struct place *p, struct node *n, struct strbuf *why)
 {
     int rc = os_mkdir_p(os, p->path);
@@ -253,6 +268,7 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
         strbuf_add_cstr(why, "none of the log directories can be used");
         rc = ERR_IO;
     }
+    if (rc == 0) rc = twins_check(st, why);
     return rc ? rc : metadata_log_check(os, c, n, c->bootstrap_n > 0, why);
 }
 
@@ -311,6 +327,7 @@ bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const 
     }
     if (!online && out->problems->n == problems_n)
         strbuf_add_cstr(out->problems, "none of the log directories can be used\n");
+    if (twins_check(st, out->problems)) strbuf_add_cstr(out->problems, "\n");
     if ((meta_readable || os_stat(os, n->meta_dir, &(struct os_stat){0}) == ERR_NOENT) &&
         metadata_log_check(os, c, n, false, out->problems))
         strbuf_add_cstr(out->problems, "\n");

@@ -276,6 +276,7 @@ static int write_records(struct controller *c, const struct ctl_records *rs)
 static void commit_batch(struct controller *c)
 {
     c->op_end = log_end_offset(c->log);
+    c->op_epoch = c->epoch;
     kraft_log_grew(c->kraft);
     kraft_run(c->kraft);
 }
@@ -354,7 +355,7 @@ static void decide(struct controller *c, int64_t applied)
 {
     const struct log *l = c->log;
     bool there = log_start_offset(l) < c->op_end && c->op_end <= log_end_offset(l) &&
-                 log_epoch_of(l, c->op_end - 1) == c->epoch;
+                 log_epoch_of(l, c->op_end - 1) == c->op_epoch;
     if (!there || applied >= c->op_end) undecided_home(c, there ? 0 : ERR_NOT_CONTROLLER);
 }
 

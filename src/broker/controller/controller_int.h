@@ -51,6 +51,7 @@ struct controller {
     struct kraft *kraft;      /* NULL: this node decides alone */
     bool active;              /* with others: it is the one that decides */
     int64_t op_end;           /* then, where the change under way ends in the log */
+    int32_t op_epoch;         /* its epoch; `epoch` follows the next leader's records */
     struct ctl_op *undecided; /* the change that was under way when `active` ended; NULL: none */
     struct timer undecided_timer;
     struct ctl_op first; /* of a new leader */

@@ -139,8 +139,11 @@ struct broker {
     struct list changes; /* of partitions, that the image has and this shard is about to have */
     struct os_msg changes_msg, *after_changes;
     /* Opens and removes partitions, a few per turn, until the shard matches its image. Then sends `home` to
-     * shard 0. Only one call may be under way. */
+     * shard 0. Only one call may be under way. If `removing` was set, it stops after the removals, and
+     * follow_rest does the remainder once every shard has come that far. */
     void (*follow_image)(struct broker *b, struct os_msg *home);
+    void (*follow_rest)(struct broker *b, struct os_msg *home);
+    bool removing;       /* a topic has left the image, and another shard may need its name */
     struct timer reopen; /* armed while one of them waits for room */
     struct timer repair; /* host/repair.h */
     struct timer checkpoint_soon;

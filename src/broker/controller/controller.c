@@ -30,6 +30,7 @@ struct apply {
     int64_t
         snapshot_end; /* they are a snapshot, which stands for all records below; -1: batches of the log */
     int16_t kraft_version;
+    bool removing; /* as in struct broker */
 };
 
 _Noreturn void controller_die(const char *what, const char *why)
@@ -91,13 +92,39 @@ static void finish(struct controller *c)
     if (!c->busy) controller_snapshot_maybe(c);
 }
 
+static void applied(struct os_msg *m, void *owner);
+
+static void apply_rest(struct os_msg *m, void *owner)
+{
+    struct broker *b = ((struct shard *)owner)->broker;
+    m->run = applied;
+    b->follow_rest(b, m);
+}
+
+static void apply_send(struct controller *c, struct apply to_each)
+{
+    struct shard *s = c->zero->shard;
+    c->applying = s->n;
+    c->removing = false;
+    for (int i = 0; i < s->n; i++) {
+        struct apply *a = xmalloc(sizeof *a);
+        *a = to_each;
+        a->c = c;
+        a->msg.apart = true; /* it may open some partitions */
+        shard_send(s, i, &a->msg);
+    }
+}
+
 static void applied(struct os_msg *m, void *owner)
 {
     (void)owner;
     struct apply *a = CONTAINER_OF(m, struct apply, msg);
     struct controller *c = a->c;
+    c->removing |= a->removing;
     free(a);
-    if (--c->applying == 0) c->applied(c);
+    if (--c->applying) return;
+    if (c->removing) apply_send(c, (struct apply){.msg.run = apply_rest});
+    else c->applied(c);
 }
 
 static int apply_all(struct apply *a, struct apply_ctx *x)
@@ -131,6 +158,7 @@ static void apply_here(struct os_msg *m, void *owner)
     if (apply_all(a, &x)) controller_die("cannot apply metadata", x.why);
     image_batch_end(x.im);
     x.im->kraft_version = a->kraft_version;
+    a->removing = s->broker->removing;
     a->msg.run = applied;
     s->broker->follow_image(s->broker, &a->msg);
 }
@@ -138,18 +166,11 @@ static void apply_here(struct os_msg *m, void *owner)
 void controller_apply(struct controller *c, struct slice bytes, int64_t snapshot_end,
                       void (*then)(struct controller *c))
 {
-    struct shard *s = c->zero->shard;
     c->applied = then;
-    c->applying = s->n + 1; /* one for this loop, so that it is done once */
-    for (int i = 0; i < s->n; i++) {
-        struct apply *a = xcalloc(1, sizeof *a);
-        *a = (struct apply){
-            .c = c, .bytes = bytes, .snapshot_end = snapshot_end, .kraft_version = c->quorum.kraft_version};
-        a->msg.run = apply_here;
-        a->msg.apart = true; /* it may open some partitions */
-        shard_send(s, i, &a->msg);
-    }
-    if (--c->applying == 0) then(c);
+    apply_send(c, (struct apply){.msg.run = apply_here,
+                                 .bytes = bytes,
+                                 .snapshot_end = snapshot_end,
+                                 .kraft_version = c->quorum.kraft_version});
 }
 
 static void sync_run(struct os_job *j)

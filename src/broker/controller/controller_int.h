@@ -44,6 +44,7 @@ struct controller {
     struct kp_writer batch;
     struct strbuf trail; /* the log lines of the change under way */
     int applying; /* shards that have not answered */
+    bool removing; /* one of them awaits a second round (broker.h) */
     void (*applied)(struct controller *c);
     bool log_damaged;         /* controller_join has to set the log aside */
     struct raft_point had;    /* where that log ended */

@@ -8,8 +8,8 @@
  * start they are opened at once: nobody is served yet.
  *
  * Invariants
- * 1. changes are done in the order of the image's: a directory has its other name before a new topic needs
- * this one.
+ * 1. A deleted topic's directory has its other name before a new topic needs this one. The two topics may be
+ * on different shards, so all shards remove before any of them opens.
  * 2. A partition that is neither open, nor in unopened, nor in changes is not of this shard. */
 #include "host/partitions.h"
 #include "controller/controller.h"
@@ -426,22 +426,28 @@ static void note_change(struct broker *b, const struct image_topic *t, int32_t i
     }
     struct change *c = xcalloc(1, sizeof *c);
     *c = (struct change){.topic_id = t->id, .index = index, .remove = removed};
-    list_push_back(&b->changes, &c->link);
+    if (removed) list_push_front(&b->changes, &c->link);
+    else list_push_back(&b->changes, &c->link);
+}
+
+static bool change_is_due(const struct broker *b)
+{
+    return !list_empty(&b->changes) &&
+           (!b->removing || LIST_ENTRY(b->changes.next, struct change, link)->remove);
 }
 
 static void change_some(struct os_msg *m, void *owner)
 {
     struct shard *s = owner;
     struct broker *b = s->broker;
-    struct list *l;
-    for (int i = 0; i < CHANGES_PER_TURN && (l = list_pop_front(&b->changes)) != NULL; i++) {
-        struct change *c = LIST_ENTRY(l, struct change, link);
+    for (int i = 0; i < CHANGES_PER_TURN && change_is_due(b); i++) {
+        struct change *c = LIST_ENTRY(list_pop_front(&b->changes), struct change, link);
         struct image_topic *t = image_topic_by_id(&b->image, c->topic_id);
         if (c->remove) remove_part(b, c->topic_id, c->index);
         else if (t) follow_change(b, t, c->index);
         free(c);
     }
-    if (!list_empty(&b->changes)) {
+    if (change_is_due(b)) {
         os_cut_turn(s->os);
         os_post(s->os, s->os, m);
         return;
@@ -451,14 +457,25 @@ static void change_some(struct os_msg *m, void *owner)
     shard_send(s, 0, home);
 }
 
-static void follow_image(struct broker *b, struct os_msg *home)
+static void changes_begin(struct broker *b, struct os_msg *home)
 {
     ASSERT(!b->after_changes);
-    incidents_applied(b->incidents);
-    b->hooks->image_changed(b);
     b->after_changes = home;
     b->changes_msg.run = change_some;
     change_some(&b->changes_msg, b->shard);
+}
+
+static void follow_image(struct broker *b, struct os_msg *home)
+{
+    incidents_applied(b->incidents);
+    b->hooks->image_changed(b);
+    changes_begin(b, home);
+}
+
+static void follow_rest(struct broker *b, struct os_msg *home)
+{
+    b->removing = false;
+    changes_begin(b, home);
 }
 
 static void topic_grew(void *arg, struct image_topic *t, int32_t old_n)
@@ -482,6 +499,7 @@ static void topic_removed(void *arg, struct image_topic *t)
     incidents_topic_removed(b->incidents, t);
     b->hooks->topic_removed(b, t);
     if (!b->serving) return;
+    b->removing = true;
     for (int32_t i = 0; i < t->parts_n; i++) note_change(b, t, i, true);
     /* A new topic of this name must not meet the old one's offsets at the next start. */
     if (!timer_armed(&b->checkpoint_soon)) timer_set_ms(b->shard, &b->checkpoint_soon, CHECKPOINT_SOON_MS);
@@ -502,6 +520,7 @@ void broker_init_partitions(struct broker *b, const struct partition_hooks *hook
 {
     b->hooks = hooks;
     b->follow_image = follow_image;
+    b->follow_rest = follow_rest;
     list_init(&b->unopened);
     list_init(&b->changes);
     list_init(&b->bygones);

@@ -180,17 +180,20 @@ static int scan_record(void *arg, struct slice value, int64_t offset, int contro
     char why[IMAGE_WHY_BYTES];
     return control < 0 ? 0 : quorum_apply(arg, control, value, offset, why);
 }
-/* Whether the voters that the log names are others than this node alone; nobody is named where `storage
- * format
- * --no-initial-controllers` was told that a quorum is there already. Loading reports
- * damaged files. */
-static bool others_vote(struct controller *c)
+/* Whether the voters that the log names are others than this node alone. After `storage format
+ * --no-initial-controllers` it names none, but a quorum exists. Only a quorum of several leaves a commit
+ * mark. Loading reports damaged files. */
+static bool others_vote(struct controller *c, struct raft_point mark)
 {
+    const struct conf *conf = &c->zero->conf;
+    if (!conf->is_controller || !(conf->bootstrap_n || conf->voters_n == 1)) return false;
+
     struct quorum q = {0};
-    bool used = stored_scan(c->zero->shard->os, c->dir, &q, scan_record);
-    bool empty = !used && c->zero->node->cluster_id[0];
-    bool others = q.voters ? quorum_only_voter(&q) != c->zero->node->id : empty;
-    if (!q.voters && used && !c->zero->conf.voters_n)
+    enum stored_extent stored = stored_scan(c->zero->shard->os, c->dir, &q, scan_record);
+    bool is_new = stored == STORED_NOTHING && c->zero->node->cluster_id[0] && conf->bootstrap_n;
+    bool has_lost_them = stored == STORED_PARTLY && mark.offset > 0 && !conf->voters_n;
+    bool others = q.voters ? quorum_only_voter(&q) != c->zero->node->id : is_new || has_lost_them;
+    if (!q.voters && stored == STORED_ALL && !conf->voters_n)
         logline(LOG_ERROR, "controller",
                 "this cluster has a static quorum, whose voters are not stored in the metadata log: set "
                 "controller.quorum.voters, or this node cannot vote; to do without it, first run `moldau "
@@ -316,9 +319,9 @@ int controller_open(struct broker *zero, struct image **images, int n, const cha
     c->sessions.gone_timeout_ms = conf_ms(&zero->conf, CONF_MOLDAU_BROKER_GONE_MS);
     zero->ctl = c;
     struct load x = {.c = c, .images = images, .n = n};
-    bool others = zero->conf.is_controller && zero->conf.bootstrap_n && others_vote(c);
-    c->joins = others || !conf_alone(&zero->conf);
     const struct raft_point mark = commit_mark_read(os, zero->node);
+    bool others = others_vote(c, mark);
+    c->joins = others || !conf_alone(&zero->conf);
     bool replaceable =
         !zero->conf.is_controller || others || zero->conf.voters_n > 1; /* they have the log too */
     int rc = load_snapshot(c, &x, why);
@@ -338,6 +341,13 @@ int controller_open(struct broker *zero, struct image **images, int n, const cha
         logline(LOG_WARN, "storage", "%s; ignoring it", strbuf_cstr(why));
         strbuf_reset(why);
     } else if (rc) return rc;
+    if (zero->conf.solo && c->quorum.voters && quorum_only_voter(&c->quorum) != zero->node->id) {
+        strbuf_printf(why,
+                      "%s names other controllers, but these settings would make this node a cluster of its "
+                      "own; set controller.quorum.bootstrap.servers",
+                      path);
+        return ERR_INVALID_CONFIG;
+    }
     for (int i = 0; i < images[0]->brokers_n; i++) /* they go on while this node was away */
         c->joins |= images[0]->brokers[i].id != zero->node->id && !images[0]->brokers[i].fenced;
     /* The records that named the other voters may be among the lost ones. */

@@ -13,20 +13,27 @@ struct scan {
     int64_t from; /* the snapshot has the records below */
 };
 
+struct snapshot_search {
+    struct snapshot_file best;
+    int64_t below;
+};
+
 static int newest(void *arg, const char *name, bool is_dir)
 {
-    struct snapshot_file *best = arg, f = {0};
-    if (!is_dir && snapshot_name_parse(name, &f.end_offset, &f.epoch) && f.end_offset >= best->end_offset)
-        *best = f;
+    struct snapshot_search *x = arg;
+    struct snapshot_file f = {0};
+    if (!is_dir && snapshot_name_parse(name, &f.end_offset, &f.epoch) && f.end_offset >= x->best.end_offset &&
+        f.end_offset < x->below)
+        x->best = f;
     return 0;
 }
 
 int stored_newest_snapshot(struct os *os, const char *dir, int64_t *end_offset, int32_t *epoch)
 {
-    struct snapshot_file f = {.end_offset = -1};
-    int rc = os_list_dir(os, dir, newest, &f);
-    *end_offset = f.end_offset;
-    *epoch = f.epoch;
+    struct snapshot_search x = {.best.end_offset = -1, .below = INT64_MAX};
+    int rc = os_list_dir(os, dir, newest, &x);
+    *end_offset = x.best.end_offset;
+    *epoch = x.best.epoch;
     return rc;
 }
 
@@ -36,24 +43,36 @@ static int scan_batch(void *arg, const uint8_t *batch, const struct batch_head *
     return h->last_offset < x->from ? 0 : ctl_each(slice_of(batch, (size_t)h->bytes), x->cb, x->arg);
 }
 
-bool stored_scan(struct os *os, const char *dir, void *arg, ctl_record_cb *cb)
+/* snapshot_read calls back only if the whole file is valid. */
+static bool snapshot_scan(struct os *os, const char *dir, const struct snapshot_file *f, const struct scan *x)
 {
-    struct snapshot_file f = {.end_offset = -1};
     char name[SNAPSHOT_NAME_BYTES], path[4200], why[IMAGE_WHY_BYTES];
     struct strbuf b = {0};
-    int64_t start = 0, end = 0, last_ms;
-    struct log_peek_bad bad;
-    (void)!os_list_dir(os, dir, newest, &f);
-    if (f.end_offset >= 0) {
-        snapshot_name(f.end_offset, f.epoch, name);
-        snprintf(path, sizeof path, "%s/%s", dir, name);
-        if (os_read_file(os, path, SNAPSHOT_BYTES_MAX, &b) == 0)
-            (void)!snapshot_read(strbuf_slice(&b), &last_ms, cb, arg, why);
-    }
+    int64_t last_ms;
+    snapshot_name(f->end_offset, f->epoch, name);
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    int rc = os_read_file(os, path, SNAPSHOT_BYTES_MAX, &b);
+    if (rc == 0) rc = snapshot_read(strbuf_slice(&b), &last_ms, x->cb, x->arg, why);
     strbuf_fini(&b);
-    struct scan x = {arg, cb, max_i64(f.end_offset, 0)};
+    return rc == 0;
+}
+
+enum stored_extent stored_scan(struct os *os, const char *dir, void *arg, ctl_record_cb *cb)
+{
+    struct scan x = {arg, cb, 0};
+    int64_t start = 0, end = 0, skipped = 0;
+    struct log_peek_bad bad;
+    for (int64_t below = INT64_MAX;;) {
+        struct snapshot_search s = {.best.end_offset = -1, .below = below};
+        (void)!os_list_dir(os, dir, newest, &s);
+        x.from = max_i64(s.best.end_offset, 0);
+        if (s.best.end_offset < 0 || snapshot_scan(os, dir, &s.best, &x)) break;
+        below = s.best.end_offset;
+        skipped = max_i64(skipped, below);
+    }
     (void)!log_peek(os, dir, x.from, scan_batch, &x, &start, &end, &bad);
-    return f.end_offset > 0 || end > 0;
+    if (start > x.from || end < skipped) return STORED_PARTLY;
+    return x.from > 0 || end > 0 ? STORED_ALL : STORED_NOTHING;
 }
 
 struct settings_scan {

@@ -13,9 +13,14 @@
 
 /* *end_offset is -1 if there is none. */
 int stored_newest_snapshot(struct os *os, const char *dir, int64_t *end_offset, int32_t *epoch) MUST_USE;
-/* Calls cb with the records of the newest snapshot in dir, and then with those of the log behind it,
- * committed or not. Returns whether either has more than what formatting leaves. */
-bool stored_scan(struct os *os, const char *dir, void *arg, ctl_record_cb *cb);
+enum stored_extent {
+    STORED_NOTHING, /* beyond what formatting leaves */
+    STORED_PARTLY,  /* some records are only in a snapshot that is damaged or missing */
+    STORED_ALL,
+};
+/* Calls cb with the records of the newest valid snapshot in dir, and then with those of the log behind it,
+ * committed or not. */
+enum stored_extent stored_scan(struct os *os, const char *dir, void *arg, ctl_record_cb *cb);
 
 /* Calls take, in order, with each change to a setting of this node or of all brokers. A null value removes
  * the setting. log_dir: the directory that holds __cluster_metadata-0. */

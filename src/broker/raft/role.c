@@ -242,7 +242,7 @@ bool raft_role_turn(struct raft *r)
         return false;
     case RAFT_FOLLOWER:
         if (late && can_stand(r)) return stand(r), true;
-        if (late && has_lost_records(r)) r->has_fetched = false; /* or it would refuse every pre-vote */
+        if (late) r->has_fetched = false; /* or it would refuse every pre-vote */
         return raft_follow_turn(r);
     case RAFT_PROSPECTIVE:
     case RAFT_CANDIDATE:

@@ -59,7 +59,7 @@ static bool node_has_run(struct os *os, const struct conf *c)
     struct strbuf dir = {0};
     strbuf_add_slice(&dir, meta ? slice_cstr(meta) : conf_log_dirs(c, &n)[0]);
     strbuf_add_cstr(&dir, "/__cluster_metadata-0");
-    bool has_run = stored_scan(os, dir.s, NULL, record_skip);
+    bool has_run = stored_scan(os, dir.s, NULL, record_skip) != STORED_NOTHING;
     strbuf_fini(&dir);
     return has_run;
 }

@@ -178,9 +178,9 @@ static bool may_lead(const struct plan *x, int32_t id)
 typedef const struct kp_broker_heartbeat_request_log_end log_end;
 
 /* False for Apache Kafka's brokers and for earlier releases. */
-static bool reports_ends(const struct plan *x, int32_t id)
+bool elect_reports_ends(const struct image *im, int32_t id)
 {
-    const struct image_broker *b = image_broker(x->e->im, id);
+    const struct image_broker *b = image_broker(im, id);
     for (int i = 0; b && i < b->features_n; i++)
         if (slice_eq_cstr(b->features[i].name, CTL_LOG_ENDS_FEATURE)) return true;
     return false;
@@ -217,11 +217,12 @@ static int32_t longest(const struct plan *x, int32_t best)
     return best;
 }
 
+/* A log that cannot be opened lacks everything. */
 static bool all_lack_synced(const struct plan *x, struct ids replicas)
 {
     for (int32_t i = 0; i < replicas.n; i++) {
         log_end *end = end_of(x, replicas.v[i]);
-        if (!end || !end->lacks_synced) return false;
+        if (!end || (!end->lacks_synced && end->end_offset >= 0)) return false;
     }
     return true;
 }
@@ -253,13 +254,13 @@ static int32_t recovery_leader(const struct plan *x)
     bool led_ruined = all_ruined(x, ids_of(&led, 1));
     if (!ids_have(x->replicas, led) || !(led_ruined || alive(x, led))) return -1;
     if ((led_ruined || x->elr.n) && !any_whole(x, last)) return -1;
-    if (x->replicas.n == 1 || !reports_ends(x, led)) return led;
+    if (x->replicas.n == 1 || !elect_reports_ends(x->e->im, led)) return led;
     int32_t best = longest(x, led);
     bool awaits_all = all_lack_synced(x, last);
     for (int32_t i = 0; i < x->replicas.n && x->w->how != ELECT_UNCLEAN; i++) {
         int32_t id = x->replicas.v[i];
         log_end *end = end_of(x, id);
-        bool awaited = reports_ends(x, id) && (awaits_all || ids_have(last, id) || alive(x, id));
+        bool awaited = elect_reports_ends(x->e->im, id) && (awaits_all || ids_have(last, id) || alive(x, id));
         if (awaited && (!end || longer(end, end_of(x, best)))) return -1;
     }
     return alive(x, best) ? best : -1;
@@ -301,7 +302,8 @@ static void note_crash(struct plan *x)
     const struct image_part *p = x->p;
     int32_t id = x->e->crashed;
     bool had_all = ids_have(ids_of(p->isr, p->isr_n), id) || ids_have(ids_of(p->elr, p->elr_n), id);
-    if (had_all && reports_ends(x, id)) x->last_elr = ids_plus(x->e->arena, x->last_elr, ids_of(&id, 1));
+    if (had_all && elect_reports_ends(x->e->im, id))
+        x->last_elr = ids_plus(x->e->arena, x->last_elr, ids_of(&id, 1));
 }
 
 /* last_elr lists the replicas that would be eligible had they not crashed. While there is no leader, the
@@ -319,7 +321,7 @@ static void elect_remember(struct plan *x, int32_t min_isr)
     for (int32_t i = 0; i < was.n; i++) {
         int32_t id = was.v[i];
         if (ids_have(x->last_elr, id) || ids_have(x->isr, id) || ids_have(x->elr, id)) continue;
-        if (ids_have(x->replicas, id) && reports_ends(x, id))
+        if (ids_have(x->replicas, id) && elect_reports_ends(x->e->im, id))
             x->last_elr = ids_plus(e->arena, x->last_elr, ids_of(&id, 1));
     }
 }

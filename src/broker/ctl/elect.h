@@ -61,6 +61,8 @@ int elect_leader(const struct elect *e, const struct image_topic *t, int32_t ind
  * more may be left. */
 bool elect_upkeep(const struct elect *e, enum elect_how how, int max, struct ctl_records *rs);
 
+/* Whether this broker reports the ends of its logs, which Apache Kafka does not. */
+bool elect_reports_ends(const struct image *im, int32_t id);
 /* Whether the cluster keeps eligible leader replicas. */
 bool elect_keeps_elr(const struct image *im);
 /* Whether a broker leads any partition. */

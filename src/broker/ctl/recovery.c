@@ -14,13 +14,22 @@ bool recovery_may_lose(const struct image_part *p, struct ids lost)
     return ids_cover(lost, ids_of(p->isr, p->isr_n)) && ids_cover(lost, ids_of(p->elr, p->elr_n));
 }
 
+bool recovery_compares_logs(const struct image *im, const struct image_part *p, struct ids lost)
+{
+    bool all_report = true;
+    for (int32_t i = 0; i < p->replicas_n; i++)
+        all_report &= ids_have(lost, p->replicas[i]) || elect_reports_ends(im, p->replicas[i]);
+    return elect_keeps_elr(im) && (all_report || p->isr_n + p->elr_n == 0);
+}
+
 static void partition_put(const struct image *im, const struct image_topic *t, int32_t index, struct ids lost,
                           struct ctl_records *rs)
 {
     const struct image_part *p = &t->parts[index];
     struct arena a = {0};
-    bool by_length = elect_keeps_elr(im); /* otherwise the in-sync replicas are all there is to go by */
-    struct ids all = by_length ? ids_of(p->replicas, p->replicas_n) : ids_of(p->isr, p->isr_n),
+    bool by_length = recovery_compares_logs(im, p, lost);
+    struct ids all = by_length ? ids_of(p->replicas, p->replicas_n)
+                               : ids_plus(&a, ids_of(p->isr, p->isr_n), ids_of(p->elr, p->elr_n)),
                awaited = ids_minus(&a, all, lost);
     if (!awaited.n) awaited = all;
     int32_t *ids = arena_zalloc(&a, (size_t)awaited.n, sizeof *ids);

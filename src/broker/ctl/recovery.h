@@ -22,6 +22,9 @@ static inline int64_t recoveries_before(int64_t end_offset)
 /* Adds the records that the image needs. No partition waits for a broker in `lost`. Returns ERR_FORMAT if a
  * number has no room to leap. */
 int ctl_recover(const struct image *im, struct ids lost, struct ctl_records *rs) MUST_USE;
+/* Whether the longest log will lead. Otherwise, the copy's in-sync and eligible replicas are all there is to
+ * go by. */
+bool recovery_compares_logs(const struct image *im, const struct image_part *p, struct ids lost);
 /* Whether only brokers in `lost` are known to have had all acknowledged records. */
 bool recovery_may_lose(const struct image_part *p, struct ids lost);
 

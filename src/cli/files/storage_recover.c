@@ -126,7 +126,8 @@ static void lost_read(struct recovery *r, const struct cli_option *option)
 static void risks_print(struct recovery *r)
 {
     struct image *im = &r->newest->image;
-    struct strbuf doubtful = {0};
+    struct strbuf doubtful = {0}, uncompared = {0}, unclean = {0};
+    const struct ctl_now now = {.conf = &r->dirs.conf, .node_id = r->meta.node_id};
     int n;
     struct image_topic **topics = image_sorted(im, &n);
     for (int i = 0; i < im->brokers_n; i++)
@@ -137,6 +138,10 @@ static void risks_print(struct recovery *r)
     for (int i = 0; i < n; i++)
         for (int32_t k = 0; k < topics[i]->parts_n; k++) {
             const struct image_part *p = &topics[i]->parts[k];
+            if (p->replicas_n > 1 && elect_keeps_elr(im) && !recovery_compares_logs(im, p, r->lost))
+                strbuf_printf(&uncompared, " %s-%d", topics[i]->name, k);
+            if (k == 0 && p->replicas_n > 1 && elect_unclean(im, &now, topics[i]))
+                strbuf_printf(&unclean, " %s", topics[i]->name);
             if (ids_cover(r->lost, ids_of(p->replicas, p->replicas_n)))
                 printf("Warning: %s-%d has no replica left, and stays offline.\n", topics[i]->name, k);
             else if (recovery_may_lose(p, r->lost))
@@ -150,7 +155,17 @@ static void risks_print(struct recovery *r)
         printf("Warning: if the lost brokers went on after the others had stopped, these partitions lose the "
                "records of that time:%s\n",
                doubtful.s);
+    if (uncompared.n)
+        printf("Warning: not every broker of these partitions reports its log's end, so their leaders come "
+               "from this copy's in-sync replicas, which may be outdated:%s\n",
+               uncompared.s);
+    if (unclean.n)
+        printf("Warning: these topics allow unclean elections, so the first replica to start leads and the "
+               "others lose what it lacks. Start the most complete one first:%s\n",
+               unclean.s);
     strbuf_fini(&doubtful);
+    strbuf_fini(&uncompared);
+    strbuf_fini(&unclean);
     if (r->lost.n) puts("Whatever only the lost brokers received is lost, even if they return.");
     if (!elect_keeps_elr(im))
         puts("Warning: eligible.leader.replicas.version is 0, so leaders come from this copy's in-sync "
@@ -186,6 +201,8 @@ int storage_recover_quorum(const struct arg_command *c)
         cli_die("this node has no metadata; add another node's copy with --from");
     lost_read(&r, cli_each(c->args, "lost-brokers"));
     table_print(&table);
+    if (conf_needs_host_name(&r.dirs.conf))
+        os_host_name(NULL, r.dirs.conf.host_name, sizeof r.dirs.conf.host_name);
     const struct conf_listener *l = conf_controller_listener(&r.dirs.conf);
     const char *host = conf_controller_host(&r.dirs.conf, l);
     quorum_found(&voters, r.meta.node_id, r.meta.dir_id, l->name, host, (uint16_t)l->port);

@@ -438,6 +438,7 @@ void part_append(struct part *p, struct part_append *a)
         return;
     }
     stamp(p, a, &h, now);
+    p->producers.now_ms = now;
     rc = part_append_to_log(p, a->records.p, &h, now);
     if (rc) append_failed(p, a, rc);
     else appended(p, a, &h);

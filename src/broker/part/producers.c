@@ -292,6 +292,7 @@ bool producers_note(struct producers *p, const uint8_t *batch, const struct batc
     struct producer *e = entry(p, h->producer_id);
     int32_t delta = (int32_t)(h->last_offset - h->base_offset);
     set_epoch(e, h);
+    e->seen_ms = p->now_ms;
     if (h->base_sequence >= 0)
         push(e, (struct producer_batch){h->last_offset, h->max_time_ms, seq_add(h->base_sequence, delta),
                                         delta});
@@ -299,13 +300,18 @@ bool producers_note(struct producers *p, const uint8_t *batch, const struct batc
     return false;
 }
 
+/* No file says when a batch arrived. A whole period after each start would keep producers for ever on a
+ * broker that restarts daily. */
+#define LOADED_GRACE_MS 3600000
+
 void producers_expire(struct producers *p, int64_t now_ms, int64_t expire_ms)
 {
     struct producer **old = NULL;
     size_t n = 0, cap = 0;
     MAP_FOREACH(it, struct producer, e, &p->map)
     {
-        if (e->txn_first_offset >= 0 || now_ms - e->last_time_ms <= expire_ms) continue;
+        if (!e->seen_ms && e->batches_n) e->seen_ms = now_ms - max_i64(expire_ms - LOADED_GRACE_MS, 0);
+        if (e->txn_first_offset >= 0 || now_ms - max_i64(e->last_time_ms, e->seen_ms) <= expire_ms) continue;
         old = grown_z(old, n, &cap, sizeof(struct producer *));
         old[n++] = e;
     }

@@ -20,7 +20,8 @@ struct producer_batch {
 };
 struct producer {
     int64_t id;
-    int64_t last_time_ms;
+    int64_t last_time_ms;     /* by its records, as the snapshots have it */
+    int64_t seen_ms;          /* by this broker's clock; 0: it was loaded, and not yet checked */
     int64_t txn_first_offset; /* -1: no transaction is open */
     int64_t marker_end;       /* the offset after its last marker; 0 if none was seen since the load */
     struct list open;         /* linked while one is */
@@ -37,6 +38,7 @@ struct producers {
         int64_t first_offset, marker_offset;
     } * ended;
     int ended_n, ended_cap;
+    int64_t now_ms;    /* set before a batch is noted at its append; 0 while batches are read again */
     int32_t own_epoch; /* see producers_set_own_epoch */
 };
 
@@ -77,7 +79,8 @@ struct producer_was {
 };
 void producers_remember(const struct producers *p, int64_t id, struct producer_was *was);
 void producers_go_back(struct producers *p, int64_t id, int64_t offset, const struct producer_was *was);
-/* Forgets producers whose last batch is older than expire_ms and that have no open transaction. */
+/* Forgets producers without an open transaction whose last batch is older than expire_ms, both by its
+ * timestamp and by its arrival. A producer that replays old records must not be forgotten between retries. */
 void producers_expire(struct producers *p, int64_t now_ms, int64_t expire_ms);
 /* The .snapshot file's bytes. */
 void producers_save(const struct producers *p, struct strbuf *out);

@@ -195,10 +195,31 @@ TEST(idle_producers_are_forgotten_in_the_end)
     producers_init(&p);
     for (int64_t id = 0; id < 200; id++) {
         struct batch_head h = head(id, 0, 0, id, 1);
+        p.now_ms = h.max_time_ms;
         note(&p, &h);
     }
     producers_expire(&p, 1000 + 100 + 50, 50);
     CHECK_INT(p.map.n, 100);
+    producers_fini(&p);
+}
+
+TEST(old_timestamps_do_not_make_a_producer_idle)
+{
+    const int64_t hour = 3600000, day = 24 * hour, now = 100 * day;
+    struct batch_head loaded = head(1, 0, 0, 0, 1), appended = head(2, 0, 0, 1, 1);
+    struct producers p;
+    producers_init(&p);
+    note(&p, &loaded);
+    p.now_ms = now;
+    note(&p, &appended);
+
+    producers_expire(&p, now, day);
+    producers_expire(&p, now + hour, day);
+    CHECK_INT(p.map.n, 2);
+    producers_expire(&p, now + day, day);
+    CHECK(!producers_find(&p, 1) && producers_find(&p, 2));
+    producers_expire(&p, now + day + 1, day);
+    CHECK_INT(p.map.n, 0);
     producers_fini(&p);
 }
 

@@ -276,6 +276,7 @@ static int copy_batch(struct part *p, struct slice *records, int64_t now_ms, str
     c->begun = true;
     if (h.base_offset > log_end_offset(p->log)) p->gap_end = h.last_offset + 1;
     if ((rc = part_append_to_log(p, records->p, &h, now_ms)) != 0) return rc;
+    p->producers.now_ms = now_ms;
     if (h.producer_id >= 0) remember(p, c, &h);
     if (h.producer_id >= 0 && producers_note(&p->producers, records->p, &h, &aborted))
         log_note_abort(p->log, &aborted);

@@ -293,7 +293,7 @@ static void append_ends(struct part *p, struct part_append *a, int err)
     a->done(a, p->home->shard);
 }
 
-static bool wants_sync(const struct part *p, const struct part_append *a)
+bool part_wants_sync(const struct part *p, const struct part_append *a)
 {
     return p->home->sync == PART_SYNC_ALWAYS || part_flush_due(p, a->last_offset + 1) ||
            (a->acks_all && !a->unsynced && p->home->sync == PART_SYNC_ACKS_ALL && part_alone(p));
@@ -306,7 +306,7 @@ static void answer_again(struct part *p, struct part_append *a, const struct pro
     a->last_offset = dup->last_offset;
     a->append_time_ms = dup->time_ms;
     if (dup->last_offset >= log_flushed_offset(p->log)) part_wait_in_order(&p->wait_flush, a);
-    else if (wants_sync(p, a) && dup->last_offset >= part_durable(p)) {
+    else if (part_wants_sync(p, a) && dup->last_offset >= part_durable(p)) {
         part_wait_in_order(&p->wait_sync, a);
         part_make_durable(p);
     } else part_wait_replicas(p, a);
@@ -459,7 +459,7 @@ static void part_flush(struct part *p)
     while (!list_empty(&p->wait_flush)) {
         struct part_append *a = LIST_ENTRY(p->wait_flush.next, struct part_append, link);
         if (a->last_offset >= written) break;
-        if (wants_sync(p, a)) {
+        if (part_wants_sync(p, a)) {
             list_remove(&a->link);
             part_wait_in_order(&p->wait_sync, a);
             sync = true;

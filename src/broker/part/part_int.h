@@ -71,6 +71,8 @@ void part_note_durable(struct part *p, int64_t offset, int64_t seg, int64_t pos)
 void part_release_halves(struct part *p);
 /* Whether the journal wants its files synced now. */
 bool part_journal_wants_sync(const struct part *p);
+/* Whether this append may be acknowledged only from the disk. */
+bool part_wants_sync(const struct part *p, const struct part_append *a);
 /* What it has in the journal is not needed any more. */
 void part_leave_journal(struct part *p);
 /* What the journal has may be the only copy. */

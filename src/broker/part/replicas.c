@@ -119,7 +119,14 @@ static void release(struct part *p)
     while (!list_empty(&p->wait_replicas)) {
         struct part_append *a = LIST_ENTRY(p->wait_replicas.next, struct part_append, link);
         if (a->last_offset >= p->high_watermark) break;
-        part_complete(p, a, err);
+        if (err || a->last_offset < part_durable(p) || !part_wants_sync(p, a)) {
+            part_complete(p, a, err);
+            continue;
+        }
+        /* Its followers have left, so this disk has the only copy. */
+        list_remove(&a->link);
+        part_wait_in_order(&p->wait_sync, a);
+        part_make_durable(p);
     }
 }
 

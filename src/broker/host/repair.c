@@ -163,9 +163,9 @@ static bool is_withdrawn(const struct broker *b, const struct image_part *ip)
            uuid_eq(image_dir(ip, b->node->id), DIR_LOST);
 }
 
-static bool part_is_ready(const struct broker *b, const struct part *p, const struct image_part *ip)
+static bool part_is_due(const struct broker *b, const struct part *p, const struct image_part *ip)
 {
-    if (p->role != PART_FOLLOWER || part_files_busy(p)) return false;
+    if (p->role != PART_FOLLOWER) return false;
     if (log_faulted(p->log)) return log_lacks_file(p->log) && is_withdrawn(b, ip);
     if (p->outdated) return !is_in_sync(b, ip);
     /* A request to take it back may still be on its way to the controller. */
@@ -188,7 +188,7 @@ static int64_t repair_next(struct broker *b)
         const struct image_part *ip = assignment_of(b, &x);
         again_ms = AGAIN_MS;
         if (ip && !unfit && p->caught_up && is_in_sync(b, ip)) repair_finish(b, p);
-        if (ip && repair_attempt(b, &x, part_is_ready(b, p, ip))) return SOON_MS;
+        if (ip && repair_attempt(b, &x, part_is_due(b, p, ip) && part_claim_files(p))) return SOON_MS;
     }
     LIST_FOREACH(l, &b->unopened)
     {

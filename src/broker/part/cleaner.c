@@ -98,7 +98,9 @@ static bool examine(struct part *p, int64_t now_ms, struct candidate *x)
     struct log *l = p->log;
     int64_t clean_bytes, dirty_bytes, lag = p->cfg.max_compaction_lag_ms;
     bool due = false;
-    if (!p->cfg.cleanup_compact || p->uncleanable || p->move || log_faulted(l)) return false;
+    if (!p->cfg.cleanup_compact || p->uncleanable || p->move || p->reader || p->files_wanted ||
+        log_faulted(l))
+        return false;
     if (log_findings(p->log)->disputed || p->outdated)
         return false;                                    /* new segments would hide what is missing */
     if (!log_aborts_are_written(l)) return false;        /* a cleaning reads only the files */
@@ -131,6 +133,13 @@ static void roll_if_due(struct part *p, int64_t now_ms)
     if (part_settle(p) == 0) (void)!part_roll(p, now_ms);
 }
 
+/* A log without room for its cleaning stays the dirtiest, and must not keep the others waiting. */
+static bool comes_before(const struct candidate *a, const struct candidate *b)
+{
+    if (a->part->no_room_to_clean != b->part->no_room_to_clean) return b->part->no_room_to_clean;
+    return a->ratio > b->ratio;
+}
+
 static bool choose(struct cleaner *c, int64_t now_ms, struct candidate *best)
 {
     best->part = NULL;
@@ -139,7 +148,7 @@ static bool choose(struct cleaner *c, int64_t now_ms, struct candidate *best)
     {
         struct candidate x = {0};
         roll_if_due(p, now_ms);
-        if (examine(p, now_ms, &x) && (!best->part || x.ratio > best->ratio)) *best = x;
+        if (examine(p, now_ms, &x) && (!best->part || comes_before(&x, best))) *best = x;
         if (x.ratio > c->dirtiest) c->dirtiest = x.ratio;
     }
     return best->part;
@@ -212,6 +221,7 @@ static void finish(struct cleaner *c, int rc)
     c->part = NULL;
     bool moved = p->clean_offset > before;
     p->cleaning = false;
+    part_reader_left(p);
     part_unpin(p);
     give_back(c);
     wake_after(c, moved ? 0 : c->conf.backoff_ms);
@@ -238,7 +248,7 @@ static void slice_done(struct os_job *j, void *owner);
 static void step(struct cleaner *c)
 {
     struct part *p = c->part;
-    bool wanted = !p->doomed && p->cfg.cleanup_compact && c->conf.enable;
+    bool wanted = !p->doomed && !p->files_wanted && p->cfg.cleanup_compact && c->conf.enable;
     int rc = !wanted ? ERR_BUSY : c->purge_rc ? c->purge_rc : log_clean_next(c->clean, p->log);
     if (rc != 1) {
         finish(c, rc);
@@ -259,7 +269,7 @@ static void slice_done(struct os_job *j, void *owner)
     if (!c->purge_rc && c->purge_point > c->part->purge_point) purge_note(c->part, c->purge_point);
     double bytes = (double)(bytes_so_far(c) - c->slice_bytes) * turns(c);
     double ns = bytes / c->conf.bytes_per_s * 1e9 - (double)(os_mono_ns(c->shard->os) - c->slice_ns);
-    if (ns < PAUSE_NS_MIN) step(c);
+    if (ns < PAUSE_NS_MIN || c->part->files_wanted) step(c);
     else wake_after(c, ns > 1e15 ? 1000000000 : (int64_t)(ns / 1e6));
 }
 
@@ -286,6 +296,7 @@ static void begin(struct cleaner *c, const struct candidate *x, int64_t now_ms)
     c->purge_rc = 0;
     c->clean = log_clean_new(p->log, &o);
     p->cleaning = true;
+    p->reader = &c->timer;
     part_pin(p);
     step(c);
 }
@@ -353,4 +364,5 @@ void cleaner_stop(struct cleaner *c)
     c->clean = NULL;
     free(c->dir);
     c->part->cleaning = false;
+    c->part->reader = NULL;
 }

@@ -155,7 +155,8 @@ int part_import(struct part *p, struct part_import *x)
     /* The start offset may lie within the first batch. */
     int64_t restart = first >= 0 ? min_i64(first, x->start_offset) : x->start_offset;
     bool restarts = restart > log_end_offset(p->log);
-    if (restarts && (p->cleaning || p->move)) return ERR_BUSY;
+    if (restarts && p->reader && !part_claim_files(p)) return ERR_BUSY;
+    if (restarts) p->files_wanted = false;
     if (restarts) rc = restart_log(p, restart);
     if (rc == 0 && first >= 0) rc = copy_batches(p, x);
     int64_t start = min_i64(x->start_offset, log_end_offset(p->log));

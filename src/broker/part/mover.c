@@ -1,7 +1,8 @@
 /* Invariants
  * 1. p->move is the newest request for p; a move that p->move is not, is to be given up.
  * 2. p->holding: the first move is p's and between HOLD and its end.
- * 3. Every move pins its part. */
+ * 3. Every move pins its part. Until it has a copy, that pin is idle; from then on, it is the part's reader.
+ */
 #include "part/mover.h"
 #include "base/logline.h"
 #include "part/dir.h"
@@ -106,16 +107,27 @@ static void release(struct part *p)
     while ((l = list_pop_front(&held)) != NULL) part_append(p, LIST_ENTRY(l, struct part_append, link));
 }
 
+static void copy_release(struct move *x)
+{
+    struct part *p = x->part;
+    if (!x->copy) return;
+    log_copy_free(x->copy);
+    x->copy = NULL;
+    p->idle_pins++;
+    if (p->holding && !p->doomed) release(p);
+    part_reader_left(p);
+}
+
 /* Takes the first move out; its part goes on, with the log it has now. */
 static void end(struct mover *m)
 {
     struct move *x = first(m);
     struct part *p = x->part;
     list_remove(&x->link);
-    log_copy_free(x->copy);
     if (p->move == x) p->move = NULL;
+    copy_release(x);
     free(x);
-    if (p->holding && !p->doomed) release(p);
+    p->idle_pins--;
     part_unpin(p);
     if (!list_empty(&m->moves)) wake_after(m, 0);
 }
@@ -209,7 +221,7 @@ static void slice_done(struct os_job *j, void *owner)
     double bytes = (double)(log_copy_done_bytes(x->copy) - x->slice_bytes);
     double ns = bytes / m->bytes_per_s * 1e9 - (double)(os_mono_ns(m->shard->os) - x->slice_ns);
     m->away = false;
-    if (ns < PAUSE_NS_MIN || x->part->holding) step(m);
+    if (ns < PAUSE_NS_MIN || x->part->holding || x->part->files_wanted) step(m);
     else wake_after(m, ns > 1e15 ? 1000000000 : (int64_t)(ns / 1e6));
 }
 
@@ -237,7 +249,12 @@ static void step(struct mover *m)
         give_up(m, p->doomed || !log_faulted(p->log) ? NULL : "the partition is offline");
         return;
     }
-    if (!x->copy && p->cleaning) {
+    /* A truncation must not wait for the move, which begins anew afterwards. */
+    if (x->copy && p->files_wanted) {
+        drop_copy(m, log_copy_dir(x->copy));
+        copy_release(x);
+    }
+    if (!x->copy && (p->cleaning || p->files_wanted)) {
         wake_after(m, PATIENCE_MS);
         return;
     }
@@ -246,7 +263,11 @@ static void step(struct mover *m)
         give_up(m, obstacle);
         return;
     }
-    if (!x->copy) x->copy = log_copy_new(p->log, future_name(x->root, p->topic_id, p->topic, p->index));
+    if (!x->copy) {
+        x->copy = log_copy_new(p->log, future_name(x->root, p->topic_id, p->topic, p->index));
+        p->idle_pins--;
+        p->reader = &m->timer;
+    }
     if (log_copy_left(x->copy, p->log) <= HOLD_BYTES) p->holding = true;
     /* What is in this turn's writes will be in the file at its end. */
     int rc = log_copy_next(x->copy, p->log, p->holding && log_pending_bytes(p->log) == 0);
@@ -294,6 +315,7 @@ void mover_request(struct mover *m, struct part *p, int dir, const char *root)
     *x = (struct move){.part = p, .dir = dir, .root = root, .mover = m};
     p->move = x;
     part_pin(p);
+    p->idle_pins++;
     list_push_back(&m->moves, &x->link);
     step(m);
 }

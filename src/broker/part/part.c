@@ -542,12 +542,14 @@ void part_tick(struct part *p, int64_t now_ms, bool retain)
     if (log_faulted(p->log)) return;
     if (part_settle(p) && log_faulted(p->log)) return;
     if (part_abort_imported(p) && log_faulted(p->log)) return;
-    if (!p->cleaning && !p->move) part_drop_below_start(p);
+    p->files_wanted = false; /* a caller that still needs them asks again */
+    if (!p->reader) part_drop_below_start(p);
     if (log_faulted(p->log)) return;
     part_look_at_replicas(p);
     producers_expire(&p->producers, now_ms, p->home->producer_expire_ms);
     retain &= !part_tiered(p); /* tier/step.c sees to it */
-    int n = retain && !p->cleaning && !p->move ? log_retain(p->log, now_ms, p->high_watermark) : 0;
+    p->retention_owed = p->reader && (retain || p->retention_owed);
+    int n = retain && !p->reader ? log_retain(p->log, now_ms, p->high_watermark) : 0;
     if (n) part_publish(p);
     if (n > 0) part_renew_snapshot(p);
     if (n > 0 || p->lost_start < 0) part_note_deleted(p, log_local_start_offset(p->log));
@@ -566,6 +568,14 @@ void part_tick(struct part *p, int64_t now_ms, bool retain)
                 "cannot write its index: %s; a restart after a crash will read more", os_why());
     p->upkeep = true;
     part_start_sync(p); /* the recovery point follows, so that a restart reads little */
+}
+
+void part_reader_left(struct part *p)
+{
+    p->reader = NULL;
+    /* The next cleaning may begin at once, and meet the next check again. */
+    if (p->retention_owed && !p->doomed && !p->files_wanted)
+        part_tick(p, os_wall_ms(p->home->shard->os), true);
 }
 
 void part_end_of_epoch(const struct part *p, int32_t epoch, int32_t *epoch_out, int64_t *end_offset)

@@ -122,7 +122,12 @@ struct part {
 
     /* ---- compaction, moves, scrub (cleaner.h, mover.h, scrub.h) ---- */
     int64_t clean_offset; /* compacted below; -1: not known */
-    bool cleaning;        /* the cleaner works on it: retention waits */
+    bool cleaning;        /* the cleaner works on it */
+    /* The timer of the cleaner or mover that is reading the segments, or NULL. Retention waits for it. */
+    struct timer *reader;
+    bool files_wanted;    /* that reader must let go, and no other may begin (part_claim_files) */
+    bool retention_owed;  /* a check of retention has met that reader */
+    int idle_pins;        /* those of `pins` that need no file */
     bool uncleanable;     /* damage was found; until the next start */
     bool no_room_to_clean;
     struct move *move;    /* NULL: it stays where it is */
@@ -390,8 +395,11 @@ static inline int64_t part_decided_start(const struct part *p)
 }
 /* A request, retention or the leader has deleted the records below offset, so damage there is over. */
 void part_note_deleted(struct part *p, int64_t offset);
-/* Returns whether work on its files is under way. */
-bool part_files_busy(const struct part *p);
+/* Returns whether no work on its files is under way. Otherwise a cleaning or a move is asked to yield, and
+ * the caller should try again soon. */
+bool part_claim_files(struct part *p);
+/* The cleaner or the mover no longer reads the segments. */
+void part_reader_left(struct part *p);
 /* Writes what is pending now, before a look at the log that must see it. */
 int part_settle(struct part *p) MUST_USE;
 /* Keeps the structure while work on it is under way elsewhere, also when it is removed meanwhile. */

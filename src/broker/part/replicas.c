@@ -191,6 +191,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
          new_epoch = d->leader_epoch != p->leader_epoch || leads != part_leads(p);
     if (d->leader_epoch < p->leader_epoch) return;
     if (!new_epoch && p->isr && d->partition_epoch < p->isr->partition_epoch) return;
+    if (new_epoch) p->files_wanted = false;
     /* Who goes on leading still has what it appended, and answers for it. */
     if (new_epoch && !(leads && part_leads(p)) && !log_faulted(p->log)) {
         (void)!part_settle(p); /* the log borrows what they bring */
@@ -387,10 +388,13 @@ static int reopen(struct part *p, int64_t end)
     return 0;
 }
 
-bool part_files_busy(const struct part *p)
+bool part_claim_files(struct part *p)
 {
-    return p->syncer || p->committing || p->cleaning || p->move || p->pins ||
-           (log_cut_unsynced(p->log) && !log_faulted(p->log));
+    bool busy = p->syncer || p->committing || p->pins > p->idle_pins ||
+                (log_cut_unsynced(p->log) && !log_faulted(p->log));
+    p->files_wanted = busy;
+    if (p->reader && timer_armed(p->reader)) timer_set_ms(p->home->shard, p->reader, 0);
+    return !busy;
 }
 
 /* A cut or a wipe has failed, perhaps after changing some files, so the log in memory must not be used. If
@@ -405,7 +409,7 @@ static int interrupted(struct part *p, int64_t offset, bool wipes, int rc)
 
 bool part_reopen(struct part *p)
 {
-    if (p->reopen_offset < 0 || part_leads(p) || part_files_busy(p)) return false;
+    if (p->reopen_offset < 0 || part_leads(p) || !part_claim_files(p)) return false;
     struct os *os = p->home->shard->os;
     int rc = p->reopen_wipes ? log_wipe(os, log_directory(p->log)) : os_fsync_dir(os, log_directory(p->log));
     if (rc == 0) rc = reopen(p, p->reopen_offset);
@@ -429,7 +433,7 @@ int part_truncate(struct part *p, int64_t offset)
 {
     struct log *l = p->log;
     ASSERT(!part_leads(p) || part_own_epoch(p));
-    if (is_claimed(p, offset) || part_files_busy(p)) return ERR_BUSY;
+    if (is_claimed(p, offset) || !part_claim_files(p)) return ERR_BUSY;
     if (part_journal_wants_sync(p)) { /* or log_cut would sync on the loop */
         part_start_sync(p);
         return ERR_BUSY;
@@ -462,7 +466,7 @@ int part_truncate(struct part *p, int64_t offset)
 static int wipe(struct part *p, int64_t offset)
 {
     ASSERT(!part_leads(p) || part_own_epoch(p));
-    if (is_claimed(p, offset) || part_files_busy(p)) return ERR_BUSY;
+    if (is_claimed(p, offset) || !part_claim_files(p)) return ERR_BUSY;
     part_reset_subscriptions(p);
     int rc = log_close(p->log, false);
     if (rc) return rc;

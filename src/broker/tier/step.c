@@ -299,7 +299,7 @@ void tier_check_end(struct tier_part *tp, struct part *p)
 
 static void step_hosted(struct tier_part *tp, struct part *p, bool current)
 {
-    bool still = !p->move && !p->cleaning;
+    bool still = !p->reader;
     if (tp->was_off && tp->catalog.totals[TIERED_COPY_FINISHED].segments)
         tp->hold_until_ns = tier_now_ns(tp->tiers) + (int64_t)REENABLED_HOLD_MS * 1000000;
     tp->was_off = false;

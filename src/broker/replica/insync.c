@@ -76,6 +76,7 @@ static void answered(struct controller_ask *ask, struct shard *home);
 static void send(struct insync *x)
 {
     x->busy = true;
+    x->req.broker_epoch = x->b->node->broker_epoch; /* it may have registered again since the last try */
     controller_ask_init(&x->ask);
     x->ask.call.key = KP_API_ALTER_PARTITION;
     x->ask.call.req = &x->req;
@@ -102,7 +103,6 @@ static void again(struct timer *timer, struct shard *s)
     arena_init(&x->arena);
     kp_alter_partition_request_init(q);
     q->broker_id = x->b->node->id;
-    q->broker_epoch = x->b->node->broker_epoch;
     q->topics = arena_zalloc(&x->arena, n, sizeof *q->topics);
     struct kp_alter_partition_request_partition_data *o = arena_zalloc(&x->arena, n, sizeof *o);
     for (size_t i = 0; i < n && (l = list_pop_front(&x->waiting)) != NULL; i++) {

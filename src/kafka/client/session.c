@@ -17,6 +17,8 @@ struct session_part {
     struct list in_order, in_touched, in_awaited;
     struct kp_fetch_request_partition asked;
     int64_t high_watermark, log_start_offset; /* -1: not told, or an error was */
+    int64_t purge_point;                      /* as last told */
+    bool leader_damaged;
     void *arg;
     bool sent, changed, dropped;
 };
@@ -153,11 +155,14 @@ static void part_receive(struct client_session *s, struct session_part *x,
                          const struct kp_fetch_response_partition_data *d, session_result_cb *result)
 {
     bool news = d->error_code || d->records.s.n || d->diverging_epoch.epoch >= 0 ||
-                d->high_watermark != x->high_watermark || d->log_start_offset != x->log_start_offset;
+                d->high_watermark != x->high_watermark || d->log_start_offset != x->log_start_offset ||
+                d->leader_damaged != x->leader_damaged;
     bool awaited = list_linked(&x->in_awaited);
     list_remove(&x->in_awaited);
     x->high_watermark = d->error_code ? -1 : d->high_watermark;
     x->log_start_offset = d->log_start_offset;
+    x->purge_point = d->purge_point;
+    x->leader_damaged = d->leader_damaged;
     if (d->records.s.n) { /* KIP-74 */
         list_remove(&x->in_order);
         list_push_back(&s->order, &x->in_order);
@@ -168,12 +173,14 @@ static void part_receive(struct client_session *s, struct session_part *x,
 static void omitted_receive(struct client_session *s, session_result_cb *result)
 {
     for (struct list *l; (l = list_pop_front(&s->awaited)) != NULL;) {
-        const struct session_part *x = LIST_ENTRY(l, struct session_part, in_awaited);
+        struct session_part *x = LIST_ENTRY(l, struct session_part, in_awaited);
         struct kp_fetch_response_partition_data same;
         kp_fetch_response_partition_data_init(&same);
         same.partition_index = x->key.index;
         same.high_watermark = x->high_watermark;
         same.log_start_offset = x->log_start_offset;
+        same.purge_point = x->purge_point;
+        x->leader_damaged = false; /* a leader never omits a damaged partition */
         if (x->high_watermark >= 0) result(x->arg, &x->asked, &same);
     }
 }

@@ -46,7 +46,9 @@ static int32_t nearer(const struct broker *b, const struct part *p, struct slice
     if (!rack.p || !part_leads(p) || !p->isr || slice_eq(rack_of(b, b->node->id), rack)) return -1;
     for (int i = 0; i < p->isr->n; i++) {
         const struct isr_replica *r = &p->isr->v[i];
-        if (!r->in_sync || r->away || r->end_offset < offset || r->end_offset <= most) continue;
+        if (!r->in_sync || r->away || r->start_offset > offset || r->end_offset < offset ||
+            r->end_offset <= most)
+            continue;
         if (!slice_eq(rack_of(b, r->id), rack)) continue;
         most = r->end_offset;
         id = r->id;

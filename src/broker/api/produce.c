@@ -22,6 +22,7 @@ struct piece {
     int earlier_err; /* of a batch before this one, which came while the topic was unknown here */
     uint32_t records_n;
     struct kp_produce_response_partition_produce *out;
+    bool counts_from_zero;
 };
 struct produce {
     struct req *r;
@@ -198,6 +199,10 @@ static void piece_write(struct piece *x, struct broker *b, struct part *part)
     x->append.err = refusals_check(&b->refusals, &x->origin, &part->producers, os_mono_ms(b->shard->os));
     if (x->earlier_err && !producers_find(&part->producers, x->origin.producer_id))
         x->append.err = x->earlier_err;
+    /* Under KIP-890 each transaction counts from 0, so this batch has overtaken the first one. */
+    if (!x->append.err && x->counts_from_zero && x->origin.sequence > 0 &&
+        !producers_find(&part->producers, x->origin.producer_id))
+        x->append.err = ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     if (x->append.err) piece_done(&x->append, b->shard);
     else part_append(part, &x->append);
 }
@@ -240,6 +245,7 @@ static void piece_append(struct os_msg *m, void *owner)
             .done = piece_admitted,
             .arg = x,
         };
+        x->counts_from_zero = q.adds;
         if (part_isolated(part)) piece_admitted(x, s->broker, KERR_COORDINATOR_NOT_AVAILABLE);
         else admission_begin(s->broker, &q);
         return;

@@ -1,4 +1,5 @@
 #include "coord/coord.h"
+#include "base/backoff.h"
 #include "coord/groups.h"
 #include "coord/shares.h"
 #include "coord/txns.h"
@@ -6,6 +7,7 @@
 
 #include <stdlib.h>
 
+#define COMMITTED_POLL_MS_MAX 200
 #define LOAD_BYTES (1 << 20)              /* read at a time */
 #define LOAD_AT_ONCE 16                   /* reads at a start, before others have their turn */
 #define LOAD_BODY_MAX ((size_t)256 << 20) /* what a compressed batch may grow to */
@@ -103,15 +105,19 @@ void coord_flush(struct coord *c)
 void coord_deadline(struct coord *c, int64_t mono_ms)
 {
     struct shard *s = c->b->shard;
-    if (!c->part || c->gone) return;
+    if (!c->part || c->gone || c->load_at >= 0) return;
     if (mono_ms == INT64_MAX) timer_cancel(s, &c->timer);
     else timer_set_ms(s, &c->timer, max_i64(mono_ms - os_mono_ns(s->os) / 1000000, 0));
 }
 static void deadline(struct timer *t, struct shard *s)
 {
     struct coord *c = CONTAINER_OF(t, struct coord, timer);
-    (void)s;
-    c->kind->tick(c);
+    if (c->load_at < 0) {
+        c->kind->tick(c);
+        return;
+    }
+    c->appends++;
+    c->load_more.run(&c->load_more, s);
 }
 
 /* ---- loading ---- */
@@ -204,6 +210,10 @@ static void load_more(struct os_msg *m, void *owner)
         c->appends++; /* the message leads here */
         os_cut_turn(s->os);
         os_post(s->os, s->os, m);
+        return;
+    }
+    if (rc == 0 && c->kind->loads_only_committed && p->high_watermark < log_flushed_offset(p->log)) {
+        timer_set_ms(s, &c->timer, backoff_after_ms(++c->load_waits, 1, COMMITTED_POLL_MS_MAX));
         return;
     }
     if (rc == 0) {

@@ -17,6 +17,8 @@
 struct coord;
 struct coord_kind {
     const char *topic;
+    /* It acts on what it has loaded, so a later leader must not lack any of that. */
+    bool loads_only_committed;
     /* Its own struct, which begins with struct coord; the core loads from now on. */
     struct coord *(*open)(struct broker *b);
     void (*close)(struct coord *c); /* frees it */
@@ -42,6 +44,7 @@ struct coord {
     struct list out, ended;
     bool flushing;
     int64_t load_at; /* the next offset to read; -1: it is loaded */
+    int load_waits;  /* how often the load has waited for the high watermark */
     struct os_msg load_more;
     struct log_warm load_warm;
 };

@@ -218,6 +218,7 @@ static void txn_tick(struct coord *c)
 }
 const struct coord_kind txns_kind = {
     .topic = TXNS_TOPIC,
+    .loads_only_committed = true,
     .open = txn_open,
     .close = txn_close,
     .load = txn_load,

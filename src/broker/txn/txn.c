@@ -156,6 +156,7 @@ static void change(struct ctx *c, struct txn *t, struct txn_meta *next, struct t
     txn_meta_free(&t->next);
     t->next = *next;
     t->next.update_ms = c->ev->now_ms;
+    if (t->step == IDLE) t->busy_since_ms = c->ev->mono_ms;
     t->step = t->step == IDLE ? CHANGING : COMPLETING;
     put_token(c->s, t);
     t->waiter = w;
@@ -324,7 +325,7 @@ static void hold(struct ctx *c, struct txn *t)
 {
     c->ev->waiter->ev = c->ev;
     list_push_back(&t->held, &c->ev->waiter->turn);
-    if (!heap_has(&t->patience)) heap_set(&c->s->patience, &t->patience, c->ev->mono_ms + PATIENCE_MS);
+    if (!heap_has(&t->patience)) heap_set(&c->s->patience, &t->patience, t->busy_since_ms + PATIENCE_MS);
 }
 static void on_add(struct ctx *c)
 {
@@ -334,7 +335,8 @@ static void on_add(struct ctx *c)
     int16_t error = !t     ? KERR_INVALID_PRODUCER_ID_MAPPING
                     : busy ? KERR_CONCURRENT_TRANSACTIONS
                            : add_error(t, ev);
-    if (busy && ev->add.waits) hold(c, t);
+    /* Brokers send the requests of all producers on one connection, so a stuck change must hold none. */
+    if (busy && ev->add.waits && ev->mono_ms < t->busy_since_ms + PATIENCE_MS) hold(c, t);
     else if (error) refuse(c, error);
     else if (ev->add.verify_only) verify(c, t);
     else if (has_all(t, ev) && !must_prove(c, ev->add.version)) answer(c, ev->waiter, 0);

@@ -26,6 +26,7 @@ struct txn {
         COMPLETING,
         UNWRITTEN /* the last step's record: again after a while */
     } step;
+    int64_t busy_since_ms; /* when `step` left IDLE */
     struct txn_meta next;
     uint64_t token;
     struct txn_waiter *waiter; /* NULL: nobody asked for it */

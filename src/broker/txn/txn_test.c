@@ -375,5 +375,7 @@ TEST(what_waits_for_the_end_of_a_transaction_is_one_change)
     ev = (struct txn_event){.type = TXN_TICK};
     step(r, &ev);
     CHECK_INT(late.w.error, KERR_CONCURRENT_TRANSACTIONS);
+    add_later(r, &late, 7, 2, 6); /* the next one does not hold up its connection again */
+    CHECK_INT(late.w.error, KERR_CONCURRENT_TRANSACTIONS);
     end(r);
 }

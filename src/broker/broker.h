@@ -162,6 +162,7 @@ struct broker {
     bool reload_fails[RELOADED_N][NET_LISTENERS_MAX];
     bool serving;
     struct log_pace created_pace; /* of the lines about topics that are created on first use */
+    int creations_overdue;        /* requests for them that the controller has not answered in time */
     bool isolated; /* part_isolated holds on some shard, so other brokers may have newer metadata */
     /* shard 0: a setting of this broker was written at run time, maybe with the value it had; may be NULL */
     void (*on_settings)(void *arg);

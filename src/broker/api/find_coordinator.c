@@ -136,6 +136,7 @@ void api_find_coordinator(struct req *r)
     f->name = slice_cstr(topic_of(f->in.key_type));
     f->create.names = &f->name;
     f->create.names_n = 1;
+    f->create.holds_connection = true;
     f->create.done = found;
     auto_create_topics(b, &f->create);
 }

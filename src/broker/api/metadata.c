@@ -313,6 +313,7 @@ void api_metadata(struct req *r)
         return;
     }
     m->create.names_n = missing;
+    m->create.holds_connection = true;
     m->create.done = created;
     if (!conf_alone(&b->conf)) /* the controller sees only this broker */
         for (int32_t i = 0;

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #define AUTO_CREATE_MS 10000
+#define PATIENCE_MS 1000
 
 /* The settings of an internal topic, as Kafka gives them to it. */
 struct internal {
@@ -167,7 +168,8 @@ static void auto_done(struct ctl_op *op, struct shard *home)
 /* ---- at another node's controller ---- */
 struct auto_ask {
     struct controller_ask ask;
-    struct auto_create *c;
+    struct auto_create *c; /* NULL: it has stopped waiting */
+    struct timer patience;
     struct arena arena;
     struct kp_create_topics_request req;
     struct kp_create_topics_response resp;
@@ -193,8 +195,25 @@ static void auto_answered(struct controller_ask *a, struct shard *home)
     if (a->rc) logline(LOG_WARN, "broker", "cannot auto-create topics: %s", strbuf_cstr(&a->call.why));
     arena_fini(&x->arena);
     controller_ask_fini(a);
+    timer_cancel(home, &x->patience);
     free(x);
+    if (c) c->done(c, home);
+    else home->broker->creations_overdue--;
+}
+
+static void auto_overdue(struct timer *t, struct shard *home)
+{
+    struct auto_ask *x = CONTAINER_OF(t, struct auto_ask, patience);
+    struct auto_create *c = x->c;
+    x->c = NULL;
+    home->broker->creations_overdue++;
     c->done(c, home);
+}
+
+static void auto_skipped(struct os_msg *m, void *owner)
+{
+    struct auto_create *c = CONTAINER_OF(m, struct auto_create, op.msg);
+    c->done(c, owner);
 }
 
 /* Returns -1, which leaves the choice to the controller, unless this broker sets it (KAFKA-19655). */
@@ -205,6 +224,12 @@ static int64_t own_default(const struct broker *b, enum conf_id id)
 
 static void auto_ask_others(struct broker *b, struct auto_create *c)
 {
+    if (c->holds_connection && b->creations_overdue) {
+        c->op.msg = (struct os_msg){.run = auto_skipped};
+        os_post(b->shard->os, b->shard->os, &c->op.msg);
+        return;
+    }
+
     struct auto_ask *x = xcalloc(1, sizeof *x);
     struct kp_create_topics_request *q = &x->req;
     x->c = c;
@@ -233,6 +258,8 @@ static void auto_ask_others(struct broker *b, struct auto_create *c)
     x->ask.call.code = auto_code;
     x->ask.call.timeout_ms = AUTO_CREATE_MS;
     x->ask.done = auto_answered;
+    x->patience.fire = auto_overdue;
+    if (c->holds_connection) timer_set_ms(b->shard, &x->patience, PATIENCE_MS);
     controller_ask(b, &x->ask);
 }
 

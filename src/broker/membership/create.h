@@ -11,6 +11,9 @@ struct auto_create {
     struct slice *names; /* invalid and existing ones are passed over */
     int names_n;
     bool dead_letters; /* they are dead-letter topics of share groups */
+    /* A client's other requests wait behind this one. So `done` runs after a second at most, and at once
+     * while the controller owes an answer. The client asks again. */
+    bool holds_connection;
     void (*done)(struct auto_create *c, struct shard *home);
 };
 /* Creates with the broker's defaults (internal topics with theirs); done runs on this shard when all shards

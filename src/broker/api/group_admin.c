@@ -174,7 +174,11 @@ static void answer_list(struct group_request *g)
     out.groups = arena_zalloc(&r->arena, (size_t)n, sizeof *out.groups);
     for (int32_t i = 0; i < g->n; i++) {
         const struct kp_list_groups_response *got = g->calls[i].c.response;
-        if (got->error_code) out.error_code = got->error_code;
+        /* Java retries a listing only after these two errors. */
+        if (got->error_code)
+            out.error_code = got->error_code == KERR_COORDINATOR_LOAD_IN_PROGRESS
+                                 ? got->error_code
+                                 : KERR_COORDINATOR_NOT_AVAILABLE;
         for (int32_t k = 0; k < got->groups_n; k++)
             if (all || api_may(r, ACL_DESCRIBE, ACL_GROUP, got->groups[k].group_id))
                 out.groups[out.groups_n++] = got->groups[k];

@@ -86,6 +86,7 @@ static bool varlong_long(const uint8_t **p, const uint8_t *end, int64_t *v)
     uint64_t x = 0;
     for (unsigned shift = 0; *p < end && shift < 64; shift += 7) {
         uint8_t b = *(*p)++;
+        if (shift == 63 && b > 1) return false; /* every reader refuses bits beyond the 64th */
         x |= (uint64_t)(b & 0x7f) << shift;
         if (b < 0x80) {
             *v = zigzag(x);

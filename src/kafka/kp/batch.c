@@ -162,6 +162,7 @@ static int64_t scan_long_number(struct record_scan *s, int64_t *left, unsigned b
             return 0;
         }
         --*left;
+        if (shift == 63 && b > 1) break;
         v |= (uint64_t)(b & 0x7f) << shift;
         if (b < 0x80) return (int64_t)(v >> 1 ^ (0u - (v & 1)));
     }

@@ -214,13 +214,15 @@ int log_read(struct log *l, int64_t offset, int64_t limit, int64_t max_bytes, bo
         /* Cut at a batch's end: jump close by the index, then step over heads. A partial last batch would be
          * legal but wastes the client's bandwidth. */
         int64_t jump = pos;
-        if (!capped && max_bytes > 0 && (rc = log_index_floor(s, pos + max_bytes, &jump)) != 0) return rc;
-        bool jumped = jump > pos && (rc = head_at(l, s, jump, &h)) == 0;
+        bool by_index = max_bytes > 0 && (!capped || (!fenced && size - pos > max_bytes));
+        if (by_index && (rc = log_index_floor(s, pos + max_bytes, &jump)) != 0) return rc;
+        bool jumped =
+            jump > pos && (rc = head_at(l, s, jump, &h)) == 0 && (!capped || h.base_offset <= limit);
         if (jumped) {
             end = jump;
             next = h.base_offset;
         }
-        if (capped && !fenced) jump_by_hints(l, s, pos, limit, max_bytes, &end, &next);
+        if (capped && !fenced && !jumped) jump_by_hints(l, s, pos, limit, max_bytes, &end, &next);
         while (rc != ERR_BUSY && end < size && (jumped || (rc = head_at(l, s, end, &h)) == 0) &&
                h.base_offset < limit && (end + h.bytes - pos <= max_bytes || (at_least_one && end == pos))) {
             end += h.bytes;

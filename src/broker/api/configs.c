@@ -4,7 +4,9 @@
 #include "base/topic_name.h"
 #include "controller/controller.h"
 #include "membership/cordons.h"
+#include "ctl/elect.h"
 #include "ctl/feature.h"
+#include "ctl/imports.h"
 #include "base/topic_name.h"
 #include "api/loggers.h"
 #include "base/text.h"
@@ -400,6 +402,11 @@ static int topic_check(struct broker *zero, struct arena *a, struct slice name, 
     return conf_topic_check_switch(&zero->conf, before, before_n, o, n, why);
 }
 
+static enum conf_layer layer_of(struct slice broker)
+{
+    return broker.n ? CONF_LAYER_DYNAMIC_BROKER : CONF_LAYER_DYNAMIC_DEFAULT;
+}
+
 static int check_all(struct broker *zero, struct altering *al, struct alter_resource *x,
                      struct conf_override *o, size_t n, struct strbuf *why)
 {
@@ -415,8 +422,7 @@ static int check_all(struct broker *zero, struct altering *al, struct alter_reso
         return rc;
     default:
         for (size_t i = 0; i < n && rc == 0; i++)
-            rc = conf_set_check(&zero->conf, o[i].name, o[i].value,
-                                x->name.n ? CONF_LAYER_DYNAMIC_BROKER : CONF_LAYER_DYNAMIC_DEFAULT, why);
+            rc = conf_set_check(&zero->conf, o[i].name, o[i].value, layer_of(x->name), why);
         return rc;
     }
 }
@@ -563,9 +569,14 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
         int rc = resolve(al, x, &x->changes[i], now, &set[i].value, why);
         if (rc) return rc;
         if (set[i].value.p) after[n++] = set[i];
+        else if (must_stay(zero, x, set[i].name) && image_config(now, set[i].name).p)
+            return refuse(why, ERR_INVALID_CONFIG, "Cluster-level %s cannot be removed while ELR is enabled.",
+                          set[i].name);
     }
     for (size_t i = 0; i < old_n && !x->replace; i++)
-        if (seen_find(&seen, old[i].name, 0) < 0) after[n++] = old[i];
+        if (seen_find(&seen, old[i].name, 0) < 0 && is_in_effect(zero, x, &old[i])) after[n++] = old[i];
+    for (size_t i = 0; i < old_n && x->replace; i++)
+        if (seen_find(&seen, old[i].name, 0) < 0 && must_stay(zero, x, old[i].name)) after[n++] = old[i];
     int rc = check_all(zero, al, x, after, n, why);
     const struct settings_change change = {x->name, old, after, old_n, n};
     if (rc == 0 && x->type == RESOURCE_TOPIC) rc = protected_topic_check(zero, &change, why);
@@ -581,42 +592,97 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
         ctl_alter_config(&zero->image, x->type, x->name, set[i].name, set[i].value, rs);
     }
     for (size_t i = 0; x->replace && i < old_n; i++)
-        if (seen_find(&seen, old[i].name, 0) < 0)
+        if (seen_find(&seen, old[i].name, 0) < 0 && !must_stay(zero, x, old[i].name))
             ctl_alter_config(&zero->image, x->type, x->name, old[i].name, (struct slice){0}, rs);
     return 0;
 }
 
-/* Only the broker itself knows the names of its log directories. */
+/* An Apache Kafka controller stores a broker's settings unchecked, and protects no topic. Only the broker
+ * itself knows the names of its log directories. */
 static int change_check_here(const struct broker *b, int8_t type, struct slice resource, struct change c,
                              struct strbuf *why)
 {
+    if (type != RESOURCE_BROKER || (c.op != OP_SET && c.op != OP_APPEND)) return 0;
+    if (!conf_alone(&b->conf) && c.op == OP_SET && c.value.p) {
+        const struct conf_override set = {c.name, c.value};
+        int rc = conf_set_check(&b->conf, c.name, c.value, layer_of(resource), why);
+        if (rc || (rc = login_check(&set, why)) != 0) return rc;
+    }
+    if (slice_eq_cstr(c.name, "moldau.protected.topics") && c.value.n && !b->conf.is_controller &&
+        imports_controllers_are_outdated(&b->image))
+        return refuse(why, ERR_INVALID_REQUEST,
+                      "%s protects nothing while the controllers run Apache Kafka or an earlier moldau.",
+                      c.name);
+
     int64_t id;
-    if (type != RESOURCE_BROKER || !text_i64(resource, &id) || id != b->node->id || !b->conf.is_broker)
-        return 0;
-    if (!slice_eq_cstr(c.name, CORDONED_LOG_DIRS) || (c.op != OP_SET && c.op != OP_APPEND)) return 0;
-    return cordons_check(b, c.value, why);
+    if (!text_i64(resource, &id) || id != b->node->id || !b->conf.is_broker) return 0;
+    return slice_eq_cstr(c.name, CORDONED_LOG_DIRS) ? cordons_check(b, c.value, why) : 0;
+}
+
+static int32_t resources_refused(const struct broker *b, const struct alter_resource *v, int32_t n)
+{
+    struct strbuf why = {0};
+    int32_t refused = 0;
+    for (const struct alter_resource *x = v; x < v + n; x++) {
+        int rc = 0;
+        for (int32_t k = 0; rc == 0 && k < x->n; k++)
+            rc = change_check_here(b, x->type, x->name, x->changes[k], &why);
+        refused += rc || x->type == RESOURCE_BROKER_LOGGER;
+        strbuf_reset(&why);
+    }
+    strbuf_fini(&why);
+    return refused;
+}
+
+static struct alter_resource *resources_of_incremental(const struct kp_incremental_alter_configs_request *in,
+                                                       struct arena *a)
+{
+    struct alter_resource *v = arena_zalloc(a, (size_t)in->resources_n, sizeof *v);
+    for (int32_t i = 0; i < in->resources_n; i++) {
+        const struct kp_incremental_alter_configs_request_alter_configs_resource *x = &in->resources[i];
+        v[i] = (struct alter_resource){.type = x->resource_type, .name = x->resource_name, .n = x->configs_n};
+        v[i].changes = arena_zalloc(a, (size_t)x->configs_n, sizeof *v[i].changes);
+        for (int32_t k = 0; k < x->configs_n; k++)
+            v[i].changes[k] =
+                (struct change){x->configs[k].name, x->configs[k].value, x->configs[k].config_operation};
+    }
+    return v;
+}
+
+static struct alter_resource *resources_of_legacy(const struct kp_alter_configs_request *in, struct arena *a)
+{
+    struct alter_resource *v = arena_zalloc(a, (size_t)in->resources_n, sizeof *v);
+    for (int32_t i = 0; i < in->resources_n; i++) {
+        v[i] = (struct alter_resource){.type = in->resources[i].resource_type,
+                                       .name = in->resources[i].resource_name,
+                                       .n = in->resources[i].configs_n,
+                                       .replace = true};
+        v[i].changes = arena_zalloc(a, (size_t)v[i].n, sizeof *v[i].changes);
+        for (int32_t k = 0; k < v[i].n; k++)
+            v[i].changes[k] =
+                (struct change){in->resources[i].configs[k].name, in->resources[i].configs[k].value, OP_SET};
+    }
+    return v;
 }
 
 bool api_configs_stay_here(struct req *r)
 {
     struct kp_incremental_alter_configs_request in;
-    struct arena a;
-    struct strbuf why;
-    if (r->key != KP_API_INCREMENTAL_ALTER_CONFIGS) return false;
-    arena_init(&a);
-    strbuf_init(&why);
-    struct kp_reader *body = api_reader(r);
-    bool all =
-        kp_incremental_alter_configs_request_read(body, &a, r->version, &in) == 0 && in.resources_n > 0;
-    for (int32_t i = 0; all && i < in.resources_n; i++) {
-        const struct kp_incremental_alter_configs_request_alter_configs_resource *x = &in.resources[i];
-        all = x->resource_type == RESOURCE_BROKER_LOGGER;
-        for (int32_t k = 0; !all && k < x->configs_n; k++) {
-            const struct change c = {x->configs[k].name, x->configs[k].value, x->configs[k].config_operation};
-            all = change_check_here(req_broker(r), x->resource_type, x->resource_name, c, &why) != 0;
-        }
+    struct kp_alter_configs_request legacy;
+    struct arena a = {0};
+    const struct alter_resource *v = NULL;
+    int32_t n = 0;
+    if (r->key == KP_API_INCREMENTAL_ALTER_CONFIGS &&
+        kp_incremental_alter_configs_request_read(api_reader(r), &a, r->version, &in) == 0) {
+        v = resources_of_incremental(&in, &a);
+        n = in.resources_n;
+    } else if (r->key == KP_API_ALTER_CONFIGS &&
+               kp_alter_configs_request_read(api_reader(r), &a, r->version, &legacy) == 0) {
+        v = resources_of_legacy(&legacy, &a);
+        n = legacy.resources_n;
     }
-    strbuf_fini(&why);
+
+    bool all = n > 0 && resources_refused(req_broker(r), v, n) == n;
     arena_fini(&a);
     return all;
 }
@@ -730,51 +796,29 @@ static void alter_done(struct ctl_op *op, struct shard *home)
     API_REPLY(r, alter_configs, &out);
 }
 
-static struct altering *altering_new(struct req *r, int32_t n, bool validate_only, bool incremental)
+static void alter_begin(struct req *r, struct alter_resource *v, int32_t n, bool validate_only,
+                        bool incremental)
 {
     struct altering *al = arena_zalloc(&r->arena, 1, sizeof *al);
-    *al = (struct altering){.r = r, .n = n, .validate_only = validate_only, .incremental = incremental};
-    al->v = arena_zalloc(&r->arena, (size_t)n, sizeof *al->v);
+    *al =
+        (struct altering){.r = r, .v = v, .n = n, .validate_only = validate_only, .incremental = incremental};
     al->op.build = alter_build;
     al->op.done = alter_done;
-    return al;
+    alter(al);
 }
 
 void api_incremental_alter_configs(struct req *r)
 {
     struct kp_incremental_alter_configs_request in;
     if (!API_READ(r, incremental_alter_configs, &in)) return;
-    struct altering *al = altering_new(r, in.resources_n, in.validate_only, true);
-    for (int32_t i = 0; i < in.resources_n; i++) {
-        struct alter_resource *x = &al->v[i];
-        x->type = in.resources[i].resource_type;
-        x->name = in.resources[i].resource_name;
-        x->n = in.resources[i].configs_n;
-        x->changes = arena_zalloc(&r->arena, (size_t)x->n, sizeof *x->changes);
-        for (int32_t k = 0; k < x->n; k++)
-            x->changes[k] = (struct change){in.resources[i].configs[k].name, in.resources[i].configs[k].value,
-                                            in.resources[i].configs[k].config_operation};
-    }
-    alter(al);
+    alter_begin(r, resources_of_incremental(&in, &r->arena), in.resources_n, in.validate_only, true);
 }
 
 void api_alter_configs(struct req *r)
 {
     struct kp_alter_configs_request in;
     if (!API_READ(r, alter_configs, &in)) return;
-    struct altering *al = altering_new(r, in.resources_n, in.validate_only, false);
-    for (int32_t i = 0; i < in.resources_n; i++) {
-        struct alter_resource *x = &al->v[i];
-        x->type = in.resources[i].resource_type;
-        x->name = in.resources[i].resource_name;
-        x->n = in.resources[i].configs_n;
-        x->replace = true;
-        x->changes = arena_zalloc(&r->arena, (size_t)x->n, sizeof *x->changes);
-        for (int32_t k = 0; k < x->n; k++)
-            x->changes[k] =
-                (struct change){in.resources[i].configs[k].name, in.resources[i].configs[k].value, OP_SET};
-    }
-    alter(al);
+    alter_begin(r, resources_of_legacy(&in, &r->arena), in.resources_n, in.validate_only, false);
 }
 
 /* ---- listing ---- */

@@ -182,6 +182,18 @@ static bool controller_has_level(const struct image_fact *f)
     return able;
 }
 
+bool imports_controllers_are_outdated(const struct image *im)
+{
+    bool any = false;
+    MAP_FOREACH(it, struct image_fact, f, &im->facts)
+    {
+        if (f->kind != IMAGE_CONTROLLER) continue;
+        if (controller_has_level(f)) return false;
+        any = true;
+    }
+    return any;
+}
+
 int32_t imports_outdated_node(const struct image *im)
 {
     for (int i = 0; i < im->brokers_n; i++) {

@@ -143,7 +143,7 @@ void tiers_settings(struct conf *c)
                                              {"remote.log.reader.threads", "2"},
                                              {"remote.log.manager.copy.max.bytes.per.second", "20000"},
                                              {"remote.log.manager.fetch.max.bytes.per.second", "200000"}};
-    static const char *const lagging[][2] = {{"follower.fetch.last.tiered.offset.enable", "false"}};
+    static const char *const skipping[][2] = {{"follower.fetch.last.tiered.offset.enable", "true"}};
     /* A share group writes little, and reads old records only when they are delivered again. */
     static const char *const shared[][2] = {{"log.local.retention.ms", "1"},
                                             {"remote.log.manager.task.interval.ms", "1000"}};
@@ -151,7 +151,7 @@ void tiers_settings(struct conf *c)
     if (the.hasty) node_settings(c, hasty, NELEMS(hasty));
     if (the.cramped) node_settings(c, cramped, NELEMS(cramped));
     if (sharing.on) node_settings(c, shared, NELEMS(shared));
-    if (the.lagging) node_settings(c, lagging, NELEMS(lagging));
+    if (!the.lagging) node_settings(c, skipping, NELEMS(skipping));
 }
 
 /* ---- the end ---- */

@@ -82,10 +82,8 @@ static bool must_skip(const struct broker *b, struct part *p, const struct fetch
 {
     if (!part_tiered(p) || want->offset < log_start_offset(p->log)) return false;
     if (part_is_remote(p, want->offset)) return true;
-    bool skips = conf_bool(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) ||
-                 conf_source(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) == CONF_SOURCE_DEFAULT;
-    return skips && f->reader.may_skip && want->last_epoch < 0 &&
-           p->home->remote->copied_end(p) > want->offset;
+    return conf_bool(&b->conf, CONF_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE) && f->reader.may_skip &&
+           want->last_epoch < 0 && p->home->remote->copied_end(p) > want->offset;
 }
 
 static void drop_range(struct fetch_part *x)

@@ -378,8 +378,9 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     rc = log_advance_start(p->log, start, os_wall_ms(p->home->shard->os));
     part_publish(p);
     if (rc == 0) part_renew_snapshot(p);
-    /* Within a segment, only the checkpoint keeps it. */
-    if (rc == 0 && log_segment(p->log, 0)->base_offset < start) broker_ask_checkpoints(x->fetcher->b);
+    /* Within a segment, or among the remote ones, only the checkpoint keeps it. */
+    if (rc == 0 && (log_segment(p->log, 0)->base_offset < start || part_tiered(p)))
+        broker_ask_checkpoints(x->fetcher->b);
     return rc;
 }
 

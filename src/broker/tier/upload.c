@@ -188,6 +188,8 @@ static void job_done(struct tier_job *j)
 {
     struct tier_upload *u = CONTAINER_OF(j, struct tier_upload, job);
     struct tier_part *tp = u->tp;
+    if (u->part && j->rc == ERR_FORMAT && u->part->replicated && !u->part->doomed)
+        part_note_damage(u->part, u->event.end_offset + 1, strbuf_cstr(&j->why));
     if (u->part) part_unpin(u->part);
     u->part = NULL;
     tier_poke(tp);
@@ -204,6 +206,8 @@ static void job_done(struct tier_job *j)
     u->retry_ns = tier_back_off(tp, u->phase == PREPARING && j->rc == ERR_FORMAT ? INT16_MAX : ++u->failures);
     strbuf_reset(&u->why);
     strbuf_add_slice(&u->why, strbuf_slice(&j->why));
+    /* A store that refuses these objects may well take those of other partitions. */
+    if (j->rc == ERR_INVALID_CONFIG) unseat(u);
     if (u->phase != PREPARING) return;
     if (j->rc != ERR_NOENT && tp->unreadable_offset != u->event.end_offset + 1)
         logline(LOG_ERROR, u->dir, "cannot upload: %s", strbuf_cstr(&j->why));
@@ -267,12 +271,22 @@ static bool has_lagged(const struct part *p, int i, int64_t now_ms)
     return bytes >= 0 && newer >= bytes;
 }
 
-static struct tier_block obstacle(struct tier_part *tp, struct part *p, int i, int64_t now_ms)
+/* The object would stand for the missing offsets too, and whole replicas would then delete them. */
+static bool is_damaged(const struct part *p, int first, int i)
+{
+    bool damaged = p->damaged_below > log_segment(p->log, first)->base_offset;
+    for (int k = first; k <= i; k++) damaged |= log_segment(p->log, k)->bad_pos >= 0;
+    return damaged;
+}
+
+static struct tier_block obstacle(struct tier_part *tp, struct part *p, int first, int i, int64_t now_ms)
 {
     const struct tiers *t = tp->tiers;
     int64_t end = log_segment(p->log, i + 1)->base_offset;
     if (p->cfg.remote_log_copy_disable)
         return (struct tier_block){"copy_disabled", "remote.log.copy.disable is set", false};
+    if (is_damaged(p, first, i))
+        return (struct tier_block){"local_error", "the log is damaged at or after the next segment", true};
     if (end > p->high_watermark)
         return (struct tier_block){"not_replicated", "the next segment is not committed yet", false};
     if (end > part_last_stable_offset(p))
@@ -285,8 +299,9 @@ static struct tier_block obstacle(struct tier_part *tp, struct part *p, int i, i
         tier_poke_in(tp, SOON_MS);
         return (struct tier_block){"not_synced", "the next segment is being synced", false};
     }
-    bool first = list_empty(&t->uploaders) || t->uploaders.next == &tp->in_uploaders;
-    if (first && t->uploads_n < tier_workers_max(&t->workers, TIER_WORK_COPY)) return (struct tier_block){0};
+    bool is_next = list_empty(&t->uploaders) || t->uploaders.next == &tp->in_uploaders;
+    if (is_next && t->uploads_n < tier_workers_max(&t->workers, TIER_WORK_COPY))
+        return (struct tier_block){0};
     if (t->workers.store_away)
         return (struct tier_block){"queued", "the uploads of other partitions are failing", true};
     return (struct tier_block){"queued", "other partitions are uploading", false};
@@ -302,7 +317,7 @@ static bool upload_next(struct tier_part *tp, struct part *p)
     int i = first;
     while (i < closed_n && log_segment(p->log, i)->size == 0) i++;
     if (i == closed_n) return false;
-    tp->copy = obstacle(tp, p, i, v.now_ms);
+    tp->copy = obstacle(tp, p, first, i, v.now_ms);
     if (!tp->copy.code) upload_begin(tp, p, first, i);
     return tp->copy.code && strcmp(tp->copy.code, "queued") == 0;
 }

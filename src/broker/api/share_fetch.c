@@ -25,6 +25,7 @@
 
 #include <stdlib.h>
 
+#define LEASE_WAIT_NS 200000000ll
 #define WAIT_MS_MAX 3600000
 #define REPLY_BYTES_MAX (1 << 30)
 #define MEMBER_ID_MAX 36
@@ -203,7 +204,8 @@ static void tour_home(struct os_msg *m, void *owner)
     else if (x->woken) tour_begin(x);
     else {
         x->waiting = true;
-        timer_set(owner, &x->timer, x->deadline_ns);
+        int64_t lease_ns = os_mono_ns(((struct shard *)owner)->os) + LEASE_WAIT_NS;
+        timer_set(owner, &x->timer, x->full ? min_i64(lease_ns, x->deadline_ns) : x->deadline_ns);
     }
 }
 
@@ -222,6 +224,8 @@ static int tour_stop(struct share_request *x, struct share_item *it, struct brok
         .may_block = x->warm.tries >= LOG_WARM_TRIES,
     };
     int rc = queue_fetch(b, &x->user, it->m.part.topic, it->m.part.index, &x->settings, &it->got);
+    /* If the others answered meanwhile, a slow member would find this lease expired at every turn. */
+    if (rc == 0 && it->got.awaits_lease && x->at == 0 && x->tours == 1 && !x->last) x->full = true;
     if (rc || !it->got.range.seg) return rc;
     it->file = (struct req_file){it->got.range.seg->fd, it->got.range.pos};
     x->records += it->got.taking.records;
@@ -263,7 +267,7 @@ static void tour_warmed(struct log_warm *w, void *owner)
 static void tour_begin(struct share_request *x)
 {
     struct shard *home = x->r->net->shard;
-    x->waiting = x->woken = false;
+    x->waiting = x->woken = x->full = false;
     if (!x->stops_n || x->visitor.dismissed || x->r->conn->closing) {
         share_answer(x);
         return;
@@ -491,7 +495,9 @@ static int16_t session_enter(struct broker *b, struct share_request *x)
     x->user.session = x->session->user.session;
     if (x->fetches) {
         x->session->user = x->user;
-        x->turn = x->session->turn++;
+        x->turn = x->session->turn;
+        /* Java also sends fetches that only acknowledge. They would use up every other turn. */
+        x->session->turn += q->max_records > 0 && q->max_bytes > 0;
     }
     if (epoch == EPOCH_CLOSE) share_session_end(b, x->session);
     return KERR_NONE;

@@ -500,6 +500,8 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     if (q->state == QUEUE_IDLE) q->state = QUEUE_LOADING;
     else if (q->state == QUEUE_PLACING) rc = queue_place(q, p);
     else if (q->state == QUEUE_ACTIVE && !q->doubted && queue_leased(q, p)) rc = queue_read(q, p, f);
+    else if (q->state == QUEUE_ACTIVE && !q->doubted)
+        f->awaits_lease = window_next(&q->window, 0) < queue_limit(q, p);
     part_read_end(p, rc);
     if (rc == PART_PENDING) {
         q->watch.remote = true;

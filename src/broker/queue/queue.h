@@ -35,6 +35,7 @@ struct queue_fetch {
     bool may_block;         /* else a cold page gives ERR_BUSY, for log_warm */
     struct log_range range; /* out: the batches with the acquired records */
     const char *why;        /* out: static, or NULL */
+    bool awaits_lease;      /* it has records, and wakes the member as soon as it may deliver them */
 };
 /* Returns 0 or the partition's error. A user that gets no records is woken when there are some. */
 int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic, int32_t partition,

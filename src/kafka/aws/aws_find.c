@@ -177,6 +177,9 @@ static int of_profile(struct aws_search *s, const char *name, int depth, struct 
     else if (id && secret) {
         take(out, copy(id), copy(secret), get(s, name, "aws_session_token"));
         rc = 0;
+    } else if (id || secret) {
+        strbuf_printf(s->why, "profile %s needs both aws_access_key_id and aws_secret_access_key", name);
+        rc = ERR_INVALID_CONFIG;
     } else if (depth) strbuf_printf(s->why, "there is no profile %s with a key", name);
     if (secret) explicit_bzero(secret, strlen(secret));
     free(role), free(web), free(sso), free(id), free(secret), free(process), free(session), free(source);
@@ -192,6 +195,11 @@ static int of_environment(struct aws_search *s, struct aws_key *out)
         take(out, copy(id), copy(secret), copy(getenv("AWS_SESSION_TOKEN")));
         return 0;
     }
+    if ((id && *id) || (web && !role)) {
+        strbuf_add_cstr(s->why, id && *id ? "AWS_ACCESS_KEY_ID is set without AWS_SECRET_ACCESS_KEY"
+                                          : "AWS_WEB_IDENTITY_TOKEN_FILE is set without AWS_ROLE_ARN");
+        return ERR_INVALID_CONFIG;
+    }
     return web && role ? of_web_identity(s, web, role, getenv("AWS_ROLE_SESSION_NAME"), out) : ERR_NOENT;
 }
 /* ERR_NOENT: there is nothing to be found there; other errors end the search, as something is there and
@@ -200,6 +208,11 @@ static int of_chain(struct aws_search *s, const char *profile, struct aws_key *o
 {
     int rc = profile ? ERR_NOENT : of_environment(s, out);
     if (rc == ERR_NOENT) rc = of_profile(s, profile ? profile : aws_profile_default(), 0, out);
+    if (rc == ERR_NOENT && !profile && strcmp(s->profile, "default") != 0 &&
+        !aws_profile_exists(&s->files, s->profile)) {
+        strbuf_printf(s->why, "AWS_PROFILE is set, but the credentials file has no section [%s]", s->profile);
+        return ERR_INVALID_CONFIG;
+    }
     if (rc == ERR_NOENT && !profile) rc = aws_ask_container(s, out);
     if (rc == ERR_NOENT && !profile) rc = aws_ask_instance(s, out);
     if (rc == ERR_NOENT && s->why->n) strbuf_add_cstr(s->why, ", so ");

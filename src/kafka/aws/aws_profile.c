@@ -69,6 +69,22 @@ static char *profile_find(const struct aws_profiles *p, const char *profile, con
     return found;
 }
 
+static bool has_section(const struct strbuf *file, const char *section)
+{
+    struct ini i;
+    ini_init(&i, strbuf_slice(file));
+    while (ini_next(&i) != INI_END)
+        if (slice_eq_cstr(i.section, section)) return true;
+    return false;
+}
+
+bool aws_profile_exists(const struct aws_profiles *p, const char *profile)
+{
+    char section[512];
+    snprintf(section, sizeof section, "profile %s", profile);
+    return has_section(&p->credentials, profile) || has_section(&p->config, section);
+}
+
 char *aws_profile_get(const struct aws_profiles *p, const char *profile, const char *setting)
 {
     return profile_find(p, profile, NULL, setting);

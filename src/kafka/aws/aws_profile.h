@@ -12,6 +12,7 @@ struct aws_profiles {
 /* A file that is not there is empty. */
 void aws_profiles_read(struct os *os, struct aws_profiles *p);
 void aws_profiles_fini(struct aws_profiles *p);
+bool aws_profile_exists(const struct aws_profiles *p, const char *profile);
 /* On the heap; NULL: it has no such setting. */
 char *aws_profile_get(const struct aws_profiles *p, const char *profile, const char *setting);
 /* The same of [sso-session NAME]. */

@@ -52,6 +52,21 @@ bool msk_properties(const struct msk *m, const char *arn, long revision, struct 
     return revision_of(find(m, arn), revision) && base64_read(slice_cstr(text), out);
 }
 
+/* MSK's clusters run Kafka 3, whose configurations may have these. The brokers log them as unknown. */
+static bool has_unknown(const struct conf *conf, struct strbuf *warnings)
+{
+    static const char *const removed[] = {
+        "zookeeper.connection.timeout.ms", "zookeeper.session.timeout.ms", "log.message.format.version",
+        "log.message.timestamp.difference.max.ms", "leader.imbalance.per.broker.percentage"};
+    strbuf_reset(warnings);
+    for (size_t i = 0; i < conf->extras_n; i++) {
+        bool known = false;
+        for (size_t k = 0; k < NELEMS(removed); k++) known |= strcmp(conf->extras[i].name, removed[k]) == 0;
+        if (!known) conf_warn_unknown(slice_cstr(conf->extras[i].name), warnings);
+    }
+    return warnings->n > 0;
+}
+
 static bool check(const struct msk_call *c, struct msk_reply *out)
 {
     struct strbuf text, errors, warnings;
@@ -63,7 +78,8 @@ static bool check(const struct msk_call *c, struct msk_reply *out)
     if (!base64_read(slice_cstr(msk_text(c->body, "serverProperties")), &text) ||
         memchr(strbuf_cstr(&text), 0, text.n))
         msk_refuse(out, BAD, "serverProperties", "Server properties must be a base64 string.");
-    else if (conf_load_file(&conf, strbuf_cstr(&text), text.n, &errors, &warnings) || warnings.n)
+    else if (conf_load_file(&conf, strbuf_cstr(&text), text.n, &errors, &warnings) ||
+             has_unknown(&conf, &warnings))
         msk_refuse(out, BAD, "serverProperties", "Invalid server properties: %s",
                    strbuf_cstr(errors.n ? &errors : &warnings));
     for (size_t i = 0; i < NELEMS(ours) && !out->error; i++) {

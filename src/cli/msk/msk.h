@@ -23,7 +23,7 @@
  *   policy       its text, policyVersion, and policyOfBrokers, which says the same in their words
  *   serverless   what was asked for, if it is such a cluster
  *
- * and what its runner notes there: place, hasUsers, logGroup, jsonTopics. */
+ * and what its runner notes there: place, hasUsers, secretUsers, logGroup, jsonTopics. */
 #ifndef MOLDAU_MSK_H
 #define MOLDAU_MSK_H
 

@@ -1,4 +1,7 @@
 #include "msk/nodes.h"
+#include "base/text.h"
+
+#include <limits.h>
 #include "base/logline.h"
 #include "msk/msk_int.h"
 
@@ -11,6 +14,14 @@ const char *msk_way_name(enum msk_way w)
     return ways[w].name;
 }
 
+/* AWS's guide gives only the authorities, without `enabled`. */
+static bool takes_certificates(const json_t *k)
+{
+    const json_t *tls = msk_at(k, "info.clientAuthentication.tls");
+    return json_object_get(tls, "enabled") ? msk_is(tls, "enabled")
+                                           : json_array_size(msk_at(tls, "certificateAuthorityArnList")) > 0;
+}
+
 bool msk_way_open(const json_t *k, enum msk_way w)
 {
     const json_t *auth = msk_at(k, "info.clientAuthentication");
@@ -20,7 +31,7 @@ bool msk_way_open(const json_t *k, enum msk_way w)
     case MSK_PLAINTEXT:
         return anybody && strcmp(in_transit, "TLS") != 0;
     case MSK_TLS:
-        return (anybody || msk_is(auth, "tls.enabled")) && strcmp(in_transit, "PLAINTEXT") != 0;
+        return (anybody || takes_certificates(k)) && strcmp(in_transit, "PLAINTEXT") != 0;
     case MSK_SCRAM:
         return msk_is(auth, "sasl.scram.enabled");
     default:
@@ -39,7 +50,7 @@ bool msk_check_ways(const json_t *k, struct msk_reply *out)
     if (!any)
         msk_refuse(out, BAD, "clientAuthentication",
                    "No client could connect: enable at least one authentication method.");
-    else if (msk_is(tls, "enabled") && !json_array_size(arns))
+    else if (takes_certificates(k) && !json_array_size(arns))
         msk_refuse(out, BAD, "certificateAuthorityArnList",
                    "Specify the certificate authorities for client certificates.");
     return !out->error;
@@ -60,12 +71,21 @@ const char *msk_log_group(const json_t *k, const char *logs)
 {
     return group_of(json_object_get(k, "info"), logs);
 }
+/* Each part of the name becomes a folder. */
+static bool has_long_part(const char *group)
+{
+    for (struct slice rest = slice_cstr(group); rest.n;)
+        if (text_take_until(&rest, '/').n > NAME_MAX) return true;
+    return false;
+}
 bool msk_check_logs(const json_t *info, struct msk_reply *out)
 {
     static const char *const kinds[] = {"brokerLogs", "authorizerLogs"};
     for (size_t i = 0; i < NELEMS(kinds); i++) {
         const char *group = group_of(info, kinds[i]);
-        if (strlen(group) <= 512 && !strstr(group, "..") && !group[strspn(group, GROUP_LETTERS)]) continue;
+        if (strlen(group) <= 512 && !has_long_part(group) && !strstr(group, "..") &&
+            !group[strspn(group, GROUP_LETTERS)])
+            continue;
         msk_refuse(out, BAD, "logGroup", "%s is not a valid log group name.", group);
         return false;
     }
@@ -203,7 +223,7 @@ void msk_node_settings(const struct msk *m, const json_t *k, const json_t *node,
                   "broker.heartbeat.interval.ms=500\n",
                   home, folder, id, home, home, folder, msk_text(k, "info.clusterArn"),
                   msk_number(node, "ports.METRICS"));
-    if (msk_is(k, "info.clientAuthentication.tls.enabled"))
+    if (takes_certificates(k))
         strbuf_printf(b,
                       "listener.name.tls.ssl.client.auth=%s\n"
                       "listener.name.tls.ssl.truststore.location=%s/%s/authorities.pem\n",

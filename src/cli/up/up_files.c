@@ -85,6 +85,8 @@ void up_open_folder(const char *dir, char out[4096])
 {
     if (os_mkdir_p(NULL, dir) || !realpath(dir, out)) up_fail(dir);
     if (strpbrk(out, "'\n")) tool_usage_error("--dir must not have a quote in its name.");
+    if (strchr(out, ','))
+        tool_usage_error("--dir must not have a comma in its name, which would split log.dirs.");
 }
 
 void up_last_words(const char *path, char out[1024])

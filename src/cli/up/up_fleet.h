@@ -104,6 +104,6 @@ void live_answer(struct fleet *f, const struct msk_live_call *c, struct msk_repl
 /* up_topics.c: the same of topics. */
 void live_topics(struct admin *a, const struct msk_live_call *c, struct msk_reply *out);
 /* The users of the cluster's secrets are there; false, and why: they are not. */
-bool live_secrets(struct fleet *f, const json_t *cluster, struct strbuf *why);
+bool live_secrets(struct fleet *f, json_t *cluster, struct strbuf *why);
 
 #endif

@@ -183,12 +183,15 @@ static void keys_of(const struct fleet *f, const char *text, const char *policy,
 }
 void fleet_write_keys(const struct fleet *f, const json_t *k)
 {
-    const char *policy = msk_text(k, "policyOfBrokers");
+    /* Earlier releases kept the brokers' form of a deleted policy. */
+    const char *policy = json_object_get(k, "policy") ? msk_text(k, "policyOfBrokers") : "";
     struct strbuf text, keys, rule;
     char path[4400];
     strbuf_init(&text);
     strbuf_init(&keys);
     strbuf_init(&rule);
+    fleet_path(f, k, "", path);
+    if (os_stat(NULL, path, &(struct os_stat){0}) == ERR_NOENT) return; /* its creation has failed */
     snprintf(path, sizeof path, "%s/" FLEET_KEYS, f->home);
     if (os_read_file(NULL, path, FILE_BYTES_MAX, &text)) return; /* the brokers keep those that they have */
     strbuf_add_cstr(&rule, policy);
@@ -237,7 +240,10 @@ void fleet_write_logs(const struct fleet *f, json_t *k)
         if (!*group) continue;
         snprintf(log, sizeof log, "%s/%s/node-%zu/log", f->home, msk_text(k, "folder"), i);
         folder_of(f, group, path);
-        if (symlink(log, strcat(path, name)) && errno != EEXIST) up_fail(path);
+        strcat(path, name);
+        if (os_stat(NULL, path, &(struct os_stat){0}) == ERR_NOENT)
+            (void)!os_unlink(NULL, path); /* a deleted cluster's link */
+        if (symlink(log, path) && errno != EEXIST) up_fail(path);
     }
     json_object_set_new(k, "logGroup", json_string(group));
 }

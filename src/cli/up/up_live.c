@@ -52,24 +52,64 @@ static bool read_secret(const struct fleet *f, const char *arn, json_t **out, st
     strbuf_fini(&text);
     return *out != NULL;
 }
-/* The user of a secret is there, or has gone. */
-static bool apply_secret(struct fleet *f, struct admin *a, const char *arn, bool there, struct strbuf *why)
+static bool user_alter(struct admin *a, const char *user, const char *password, struct strbuf *why)
 {
-    struct strbuf value;
-    json_t *secret;
-    if (!read_secret(f, arn, &secret, why)) return false;
-    strbuf_init(&value);
-    strbuf_printf(&value, "password=%s", msk_text(secret, "password"));
-    const struct change c = {.name = "SCRAM-SHA-512", .value = there ? value.s : NULL};
-    int rc = configs_users_alter(a, msk_text(secret, "username"), &c, 1);
+    struct strbuf value = {0};
+    if (password) strbuf_printf(&value, "password=%s", password);
+    int rc = configs_users_alter(
+        a, user, &(struct change){.name = "SCRAM-SHA-512", .value = password ? value.s : NULL}, 1);
     if (rc) strbuf_add_slice(why, strbuf_slice(&a->why));
-    explicit_bzero(value.s, value.n);
+    if (value.n) explicit_bzero(value.s, value.n);
     strbuf_fini(&value);
-    json_decref(secret);
     return rc == 0;
 }
 
-bool live_secrets(struct fleet *f, const json_t *k, struct strbuf *why)
+/* Maps each associated ARN to the user that it has created, since its file may have changed or gone. */
+static json_t *secret_users(json_t *k)
+{
+    if (!json_object_get(k, "secretUsers")) json_object_set_new(k, "secretUsers", json_object());
+    return json_object_get(k, "secretUsers");
+}
+
+/* Deletes the user that this secret has created, unless another secret has it too. */
+static bool user_release(struct admin *a, json_t *k, const char *arn, const char *user, struct strbuf *why)
+{
+    const char *other;
+    json_t *name;
+    json_object_foreach(secret_users(k), other, name)
+    {
+        if (strcmp(other, arn) != 0 && json_is_string(name) && strcmp(json_string_value(name), user) == 0)
+            return true;
+    }
+    return user_alter(a, user, NULL, why);
+}
+
+static bool secret_add(struct fleet *f, struct admin *a, json_t *k, const char *arn, struct strbuf *why)
+{
+    json_t *secret;
+    if (!read_secret(f, arn, &secret, why)) return false;
+    const char *user = msk_text(secret, "username"),
+               *before = json_string_value(json_object_get(secret_users(k), arn));
+    bool done = user_alter(a, user, msk_text(secret, "password"), why) &&
+                (!before || strcmp(before, user) == 0 || user_release(a, k, arn, before, why));
+    if (done) json_object_set_new(secret_users(k), arn, json_string(user));
+    json_decref(secret);
+    return done;
+}
+
+/* Earlier releases did not note the user, so only the file can name it. */
+static bool secret_remove(struct fleet *f, struct admin *a, json_t *k, const char *arn, struct strbuf *why)
+{
+    json_t *secret = NULL;
+    const char *user = json_string_value(json_object_get(secret_users(k), arn));
+    if (!user && !read_secret(f, arn, &secret, why)) return false;
+    bool done = user_release(a, k, arn, user ? user : msk_text(secret, "username"), why);
+    if (done) json_object_del(secret_users(k), arn);
+    json_decref(secret);
+    return done;
+}
+
+bool live_secrets(struct fleet *f, json_t *k, struct strbuf *why)
 {
     const json_t *all = json_object_get(k, "secrets");
     struct admin a;
@@ -80,7 +120,7 @@ bool live_secrets(struct fleet *f, const json_t *k, struct strbuf *why)
         well = false;
     }
     for (size_t i = 0; well && i < json_array_size(all); i++)
-        well = apply_secret(f, &a, json_string_value(json_array_get(all, i)), true, why);
+        well = secret_add(f, &a, k, json_string_value(json_array_get(all, i)), why);
     admin_close(&a);
     return well;
 }
@@ -104,7 +144,7 @@ static void change_secrets(struct fleet *f, struct admin *a, const struct msk_li
         const char *arn = json_string_value(v) ? json_string_value(v) : "";
         size_t at = index_of(have, arn);
         strbuf_reset(&why);
-        if (!apply_secret(f, a, arn, c->what == MSK_ADD_SECRETS, &why))
+        if (!(c->what == MSK_ADD_SECRETS ? secret_add : secret_remove)(f, a, c->cluster, arn, &why))
             json_array_append_new(failed, json_pack("{s:s, s:s, s:s}", "secretArn", arn, "errorCode",
                                                     "InvalidSecret", "errorMessage", strbuf_cstr(&why)));
         else if (c->what == MSK_ADD_SECRETS && at == json_array_size(have)) json_array_append(have, v);

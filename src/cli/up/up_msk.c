@@ -7,6 +7,7 @@
  * passwords for SCRAM clusters/NAME-xxxxxxxx/    each a folder of moldau up --brokers */
 #include "base/base64.h"
 #include "base/text.h"
+#include "cli/commands.h"
 #include "up/up_certs.h"
 #include "up/up_fleet.h"
 #include "up/up_trust.h"
@@ -300,6 +301,33 @@ static void env_upgrade(const char *home)
     strbuf_fini(&text);
     arena_fini(&a);
 }
+/* The lock is made first, so with it these files are those of an earlier start. */
+static void refuse_overwriting(const char *home)
+{
+    static const char *const files[] = {"client.properties",
+                                        "client-iam.properties",
+                                        "client-scram.properties",
+                                        "client-tls.properties",
+                                        "credentials",
+                                        "policy.json",
+                                        "env",
+                                        "server.pem",
+                                        UP_CA_PEM,
+                                        UP_CA_JKS,
+                                        UP_BUNDLE_PEM,
+                                        UP_BUNDLE_JKS,
+                                        ("secrets/" SECRET ".json")};
+    static const char *const tools[] = {KAFKA_SCRIPTS};
+    if (has(home, UP_MSK_STATE) || has(home, ".lock")) return;
+    for (size_t i = 0; i < NELEMS(files) + NELEMS(tools); i++) {
+        char name[64];
+        if (i < NELEMS(files)) snprintf(name, sizeof name, "%s", files[i]);
+        else snprintf(name, sizeof name, "bin/kafka-%s.sh", tools[i - NELEMS(files)]);
+        if (has(home, name))
+            cli_die("%s contains %s, which would be overwritten; choose a new directory with --dir.", home,
+                    name);
+    }
+}
 /* One at a time; the handle stays open as long as this process. */
 static void hold(const struct fleet *f)
 {
@@ -347,6 +375,7 @@ int up_msk(const struct cli_option *o)
     if (has(f.home, "server.properties") || has(f.home, UP_MARK))
         cli_die("%s contains a cluster without a control plane; choose another directory with --dir.",
                 f.home);
+    refuse_overwriting(f.home);
     hold(&f);
     snprintf(u.path, sizeof u.path, "%s", f.home);
     if (!read_state(&f)) {

@@ -623,6 +623,17 @@ static void pull_add(struct pull *f, struct copy *c, const struct part *p)
     if (c->epochless) rp->last_epoch = -1;
 }
 
+/* Without a leader epoch, the source cannot tell where an emptied log has diverged. So a failback copies such
+ * a log anew. Returns whether it must try again. */
+static bool blank_restart(struct link *l, struct copy *c, struct part *p)
+{
+    int64_t end = log_end_offset(p->log);
+    if (!end || !align_is_blank(p) || !fails_back(l, c, p)) return false;
+    int rc = part_import_truncate(p, 0);
+    note_truncation(l, c, p, end, rc);
+    return rc != 0;
+}
+
 /* Adds the copies that are due, and that want the source's start offset or else records. Returns when the
  * next of the others is due. */
 static int64_t pull_gather(struct pull *f, bool starts)
@@ -632,10 +643,11 @@ static int64_t pull_gather(struct pull *f, bool starts)
     LIST_FOREACH(it, &f->copies)
     {
         struct copy *c = LIST_ENTRY(it, struct copy, link);
-        const struct part *p = c->fatal || c->wants_start != starts ? NULL : copy_part(l, c);
+        struct part *p = c->fatal || c->wants_start != starts ? NULL : copy_part(l, c);
         if (!p) continue;
         if (log_faulted(p->log)) c->rests_until_ms = now + BACKOFF_MS;
-        else if (runs_ahead(c, p) || c->source_epoch >= p->leader_epoch) c->rests_until_ms = now + BUSY_MS;
+        else if (runs_ahead(c, p) || c->source_epoch >= p->leader_epoch || blank_restart(l, c, p))
+            c->rests_until_ms = now + BUSY_MS;
         if (c->rests_until_ms > now) next_ms = min_i64(next_ms, c->rests_until_ms);
         else pull_add(f, c, p);
         if (c->slot >= 0 && c->source_end < 0 && !c->rechecks)

@@ -107,6 +107,22 @@ static bool was_removed_here(const struct acl_diff *x, const struct kp_backup_po
            (x->returns && is_grant_among(e, x->plan->copied, x->plan->copied_n));
 }
 
+/* Whether a selected topic's name belongs to a topic here that the mirror leaves alone. */
+static bool is_namesake(const struct acl_diff *x, struct slice name)
+{
+    const struct plan_topic *t = plan_find(x->plan, name);
+    const struct kp_backup_point_acl literal = {
+        .resource_type = ACL_TOPIC, .pattern_type = ACL_LITERAL, .resource_name = name};
+    return t && state_acl_first_topic(&literal, x->foreign, x->foreign_n) &&
+           !(x->plan->mirror.failback && plan_is_related(x->plan, t));
+}
+
+static bool acl_is_on_namesake(const struct acl_diff *x, const struct kp_backup_point_acl *e)
+{
+    return e->resource_type == ACL_TOPIC && e->pattern_type == ACL_LITERAL &&
+           is_namesake(x, e->resource_name);
+}
+
 static void acl_change(struct acl_diff *x, struct kp_alter_mirror_request_acl e)
 {
     x->out->acls = plan_grow(x->plan, x->out->acls, x->out->acls_n, sizeof e);
@@ -169,6 +185,8 @@ static void acl_missing(struct acl_diff *x, const struct state_difference *d)
         plan_say(&p->problems, "An ACL of %.*s on %.*s is not valid here.", TEXT(e.principal),
                  TEXT(e.resource_name));
     else if (was_removed_here(x, s)) acl_withhold(x, d);
+    else if (acl_is_on_namesake(x, s))
+        plan_say_difference(&p->details, "Not copied: ", d, ", because the topic here is not a copy");
     else acl_change(x, e);
 }
 
@@ -413,15 +431,16 @@ static void other_topics_note(const struct acl_diff *x, const struct kp_backup_p
     MAP_FOREACH(it, struct image_topic, t, &p->im->by_id)
     {
         const struct import import = import_of(p->im, t->id);
-        if (plan_find(p, slice_cstr(t->name)) || strncmp(t->name, "__", 2) == 0) continue;
+        const struct slice name = slice_cstr(t->name);
+        if ((plan_find(p, name) && !is_namesake(x, name)) || strncmp(t->name, "__", 2) == 0) continue;
         if (slice_eq(import.source_cluster_id, p->source_cluster_id)) unrecorded |= !import.began_ms;
-        else names[n++] = slice_cstr(t->name);
+        else names[n++] = name;
     }
     state_names_sort(names, n);
     for (int32_t i = 0; i < there->acls_n; i++) {
         const struct kp_backup_point_acl *e = &there->acls[i];
         const struct slice *name = state_acl_first_topic(e, names, n);
-        if (name && acl_is_wanted(p, e) && !was_removed_here(x, e))
+        if (name && acl_is_wanted(p, e) && !was_removed_here(x, e) && !acl_is_on_namesake(x, e))
             plan_say(&p->details,
                      "Topic %.*s is not mirrored, but the source's ACL of %.*s on %.*s applies to it too.",
                      TEXT(*name), TEXT(e->principal), TEXT(e->resource_name));

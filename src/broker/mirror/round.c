@@ -347,7 +347,10 @@ static void take_acls(struct round *r)
                  result.rc ? "the source has no API for them" : "of --no-acls");
         return;
     }
-    if (!disabled && !is_given(r, result, "its ACLs, which --no-acls leaves out")) return;
+    if (!disabled && !is_given(r, result, "its ACLs, which --no-acls leaves out")) {
+        r->plan.acls_unread = local->on && local->acls.allow_unlisted;
+        return;
+    }
     plan_acls(&r->plan, resp, &local->acls, local->on && !disabled ? &r->acls.findings : NULL);
     if (!local->on && resp->resources_n)
         plan_say(&r->plan.notes, "The source's ACLs are not copied, because this cluster has no authorizer.");

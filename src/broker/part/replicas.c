@@ -441,8 +441,10 @@ int part_truncate(struct part *p, int64_t offset)
     int64_t from = log_end_offset(l);
     /* An empty log at a remote offset would have lost its start, its epochs and its producers. */
     if (offset < log_local_start_offset(l)) return part_restart_at(p, min_i64(offset, log_start_offset(l)));
-    /* Only an import cuts committed records. Compaction may have dropped older values in their favor. */
-    if (p->cfg.importing && offset < p->clean_offset) return part_restart_at(p, log_local_start_offset(l));
+    /* Only an import cuts committed records, and a replica may learn of it after the import has ended.
+     * Compaction may have dropped older values in their favor. */
+    if ((p->cfg.importing || part_own_epoch(p)) && offset < p->clean_offset)
+        return part_restart_at(p, log_local_start_offset(l));
     /* The place of the cut may lie behind damage. A repair ends that, but a failed cut would be for good. */
     struct log_range cut;
     int rc = log_read(l, offset, INT64_MAX, 1, true, &cut);

@@ -14,7 +14,8 @@
  * 6. The start offset follows a share.auto.offset.reset that was confirmed before the first fetch, however
  * late this broker learns of it.
  * 7. An earlier leader's progress counts only up to where its epoch ends in this log: after an unclean
- * election, the offsets beyond have other records. The queue is STARTING until that cut is stored. */
+ * election or a failback, the offsets beyond have other records. The queue is STARTING until that cut is
+ * stored. */
 #include "queue/queue.h"
 #include "membership/barrier.h"
 #include "host/hosted.h"
@@ -227,11 +228,10 @@ static void progress_failed(struct queue *q, const struct share_op *op)
 static int64_t progress_cut(const struct queue *q, struct share_progress *stored)
 {
     const struct part *p = queue_part(q);
-    bool elected =
-        !conf_alone(&q->b->conf) && stored->writer_epoch >= 0 && stored->writer_epoch < q->leader_epoch;
+    bool elected = stored->writer_epoch >= 0 && stored->writer_epoch < q->leader_epoch;
     int32_t epoch;
     int64_t end;
-    if (!p || !elected) return -1;
+    if (!p || !elected || (conf_alone(&q->b->conf) && !part_own_epoch(p))) return -1;
     log_end_of_epoch(p->log, stored->writer_epoch, &epoch, &end);
     if (end < 0) end = log_end_offset(p->log); /* the log has no later epoch */
     if (!share_cut(stored, end)) return -1;

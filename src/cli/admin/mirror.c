@@ -503,13 +503,14 @@ static int delete_mirror(struct tool *t)
     struct mirror_survey s = {0};
     bool described = mirrors_describe(&t->a, t->name, false, &r) == 0 && r.mirrors_n == 1;
     bool copies = !described || (r.mirrors->state <= MIRROR_PAUSED && r.mirrors->copies_n);
-    bool surveyed = described && copies && mirror_survey(&t->a, r.mirrors, false, &s) == 0;
+    bool surveyed = described && copies && mirror_survey(&t->a, r.mirrors, true, &s) == 0;
     strbuf_reset(&t->a.why);
     alter(t, MIRROR_DELETE, NULL);
     await_writable(t);
     printf("Deleted mirror %s. Its topics stay, and are writable.\n", t->name);
     if (surveyed) print_missing(&s);
     else if (copies) puts("It is not known whether records are missing.");
+    if (surveyed) print_aborted(&s);
     mirror_survey_fini(&s);
     return 0;
 }

@@ -45,6 +45,8 @@ static void topic_continue(struct run *r, struct kp_backup_point_topic *t)
     else if (state_topic(&r->copy->point, t->name))
         say_as("backup", "%.*s was deleted and created again. Earlier points keep the old topic.",
                SLICE_ARGS(t->name));
+    bool copied = false;
+    for (int32_t i = 0; i < t->partitions_n; i++) copied |= t->partitions[i].copied_offset > 0;
     for (int32_t i = 0; i < t->partitions_n; i++) {
         struct run_part *x = arena_alloc(&r->arena, sizeof *x);
         *x = (struct run_part){.topic = t,
@@ -52,14 +54,13 @@ static void topic_continue(struct run *r, struct kp_backup_point_topic *t)
                                .is_known = t->partitions[i].stream != 0,
                                .read_ms = t->partitions[i].read_ms};
         x->stored->read_ms = 0;
-        r->pull.parts[r->pull.parts_n++] =
-            (struct pull_part){.topic = t->name,
-                               .topic_id = t->id,
-                               .index = i,
-                               .epoch = -1,
-                               .may_be_hidden = !was || !was->partitions->copied_offset,
-                               .impatient = x->read_ms != 0,
-                               .arg = x};
+        r->pull.parts[r->pull.parts_n++] = (struct pull_part){.topic = t->name,
+                                                              .topic_id = t->id,
+                                                              .index = i,
+                                                              .epoch = -1,
+                                                              .may_be_hidden = !copied,
+                                                              .impatient = x->read_ms != 0,
+                                                              .arg = x};
     }
 }
 
@@ -205,7 +206,9 @@ static int streams_prepare(struct run *r)
         r->transactional |= p->end_offset < p->copied_offset;
         if (truncated) truncation_say(part);
         bool damaged = stream_loss_report(r, part);
-        if (!p->stream || truncated || damaged || stream_is_stale(r, part->arg))
+        /* An empty stream has no batch by which overlap_check could notice a source that was rolled back. */
+        bool regrown = !part->gone && p->copied_offset == p->start_offset && part->listed < p->start_offset;
+        if (!p->stream || truncated || damaged || regrown || stream_is_stale(r, part->arg))
             stream_replace(r, part->arg, max_i64(part->listed, 0));
         backup_stream_trim(p, part->listed);
         bool overlaps = p->copied_offset > p->start_offset &&
@@ -242,6 +245,14 @@ static int epoch_check(struct run *r, struct pull_part *part, const struct batch
                            "the source has just truncated %.*s-%d", SLICE_ARGS(part->topic), part->index);
 }
 
+/* The source's log may start earlier than it did. */
+static void stream_restart(struct run *r, struct run_part *x, struct reader_partition *fetched)
+{
+    fetched->offset = x->stored->start_offset;
+    if (fetched->log_start_offset >= 0) fetched->offset = min_i64(fetched->offset, fetched->log_start_offset);
+    stream_replace(r, x, fetched->offset);
+}
+
 /* A run fetches the last batch of the run before it again. A source can lose records and go on in the same
  * epoch, as a single broker does after a power loss, or one whose disk is restored from a snapshot. */
 static void overlap_check(struct run *r, struct pull_part *part, struct reader_partition *fetched,
@@ -251,8 +262,7 @@ static void overlap_check(struct run *r, struct pull_part *part, struct reader_p
     const struct mark last = {.offset = p->copied_offset - 1, .epoch = -1, .crc = p->last_crc};
     if (mark_compare_batch(&last, h) != MARK_LOST) return;
     truncation_say(part);
-    fetched->offset = p->start_offset;
-    stream_replace(r, part->arg, p->start_offset);
+    stream_restart(r, part->arg, fetched);
 }
 
 static int fetched_add(void *arg, struct pull_part *part, struct reader_partition *fetched)
@@ -286,8 +296,7 @@ static int fetched_add(void *arg, struct pull_part *part, struct reader_partitio
         batches.n = (size_t)(b.bytes.p - batches.p) + b.bytes.n;
     } while (reader_next_batch(fetched, &b));
     if (has_holes && p->end_offset > p->start_offset) {
-        fetched->offset = p->start_offset;
-        stream_replace(r, x, p->start_offset);
+        stream_restart(r, x, fetched);
         return 0;
     }
     x->overtaken |= has_holes && fetched->high_watermark > x->cut;
@@ -391,7 +400,7 @@ static bool topic_report(struct run *r, const struct pull_part *first)
     const struct kp_backup_point_topic *t = ((const struct run_part *)first->arg)->topic;
     int64_t lost = 0;
     if (first->hidden)
-        say_as("backup", "%.*s is left out, because its restore has not finished.", SLICE_ARGS(t->name));
+        run_warn(r, "%.*s is left out, because its restore has not finished", SLICE_ARGS(t->name));
     for (const struct pull_part *part = first; part < first + t->partitions_n; part++) {
         const struct run_part *x = part->arg;
         if (part->gone && !part->unreadable) {

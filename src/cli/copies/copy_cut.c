@@ -61,7 +61,7 @@ static int commits_await(struct run *r)
     /* A commit into a partition that is offline would hold up every run. */
     int64_t deadline_ms =
         os_now_mono_ms() + (r->incomplete ? GROUPS_AHEAD_MS : 2 * (int64_t)r->admin->timeout_ms);
-    int rc = committing_list(r, &awaited);
+    int rc = r->commits_unknown ? 0 : committing_list(r, &awaited);
     while (rc == 0 && awaited.n && os_now_mono_ms() < deadline_ms) {
         int left = 0;
         os_sleep_ms(MARKERS_POLL_MS);
@@ -75,7 +75,13 @@ static int commits_await(struct run *r)
                  "the commit of producer %lld did not finish, so its transaction may be split; see `moldau "
                  "transactions list`",
                  (long long)awaited.v[i]);
-    r->incomplete |= awaited.n > 0;
+    if (cluster_error_passes(rc)) {
+        run_warn(r, "a transaction may be split, because %s", strbuf_cstr(&r->admin->why));
+        strbuf_reset(&r->admin->why);
+        r->commits_unknown = true;
+        rc = 0;
+    }
+    r->incomplete |= awaited.n > 0 || r->commits_unknown;
     i64s_fini(&awaited);
     i64s_fini(&now);
     return rc;
@@ -83,7 +89,7 @@ static int commits_await(struct run *r)
 
 int run_markers_await(struct run *r)
 {
-    int64_t wait_ms = r->commits_unlisted ? GROUPS_AHEAD_MS : MARKERS_WAIT_MS_MIN;
+    int64_t wait_ms = r->commits_unlisted || r->commits_unknown ? GROUPS_AHEAD_MS : MARKERS_WAIT_MS_MIN;
     os_sleep_ms(min_i64(max_i64(r->point.time_ms + wait_ms - os_now_wall_ms(), 0), wait_ms));
     if (r->commits_unlisted)
         run_warn(r, "the cluster cannot list transactions, so one whose commit took over 2 s may be split");
@@ -123,15 +129,14 @@ static void offsets_list(struct run *r, bool stable)
     offsets_result(r, pull_list(&r->offsets, r->offsets.parts, r->offsets.parts_n, READER_LATEST));
 }
 
-/* A coordinator that cannot load its groups must not keep the records out of the backup. */
+/* A coordinator that is unreachable, or cannot load its groups, must not keep the records out of the backup.
+ */
 static int groups_result(struct run *r, int rc)
 {
-    if (rc != ERR_NOT_COORDINATOR && rc != ERR_COORDINATOR_NOT_AVAILABLE &&
-        rc != ERR_COORDINATOR_LOAD_IN_PROGRESS)
-        return rc;
+    if (!cluster_error_passes(rc)) return rc;
     if (!r->groups_error) run_warn(r, "some groups may be missing, because %s", strbuf_cstr(&r->admin->why));
     strbuf_reset(&r->admin->why);
-    r->groups_error = err_kafka(rc);
+    r->groups_error = rc == ERR_IO || rc == ERR_EOF ? KERR_COORDINATOR_NOT_AVAILABLE : err_kafka(rc);
     r->incomplete = true;
     return 0;
 }

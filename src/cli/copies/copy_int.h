@@ -38,6 +38,7 @@ struct run {
     bool transactional;    /* a batch beyond the last point's ends was */
     bool busy;             /* so was one beyond this point's */
     bool commits_unlisted; /* a broker is older than Kafka 3.0 */
+    bool commits_unknown;  /* a coordinator did not list its transactions */
     bool recuts;           /* a second cut would be better than this one */
     bool incomplete, store_failed;
     int16_t groups_error; /* why not all groups could be listed, or 0 */

@@ -198,7 +198,9 @@ static void list_once(struct pull *p, struct pull_part *first, size_t n, int64_t
         for (const struct reader_partition *x = rs.v[i]->partitions;
              x < rs.v[i]->partitions + rs.v[i]->partitions_n; x++) {
             struct pull_part *part = x->arg;
-            if (x->error == KERR_REPLICA_NOT_AVAILABLE && part->may_be_hidden) topic_hide(p, part);
+            /* Kafka gives this code to a lookup by time while it loads its remote metadata. */
+            if (x->error == KERR_REPLICA_NOT_AVAILABLE && part->may_be_hidden && time_ms < 0)
+                topic_hide(p, part);
             if (part->gone || reader_error(rs.v[i], x, f)) continue;
             if (x->received && x->offset >= 0) part->listed = x->offset;
             else if (x->received && time_ms >= 0) part->listed = INT64_MAX;

@@ -74,6 +74,8 @@ struct restore_topic *restore_topic_named(const struct restore *r, struct slice 
 
 /* Fills each topic's settings and result. */
 int restore_settings_plan(struct restore *r) MUST_USE;
+/* Returns how many topics from `at` on fit into one request. */
+int32_t restore_topics_at_once(const struct restore *r, int32_t at);
 /* Creates those of n topics that do not exist. With `validated`, it only asks whether it could. */
 int restore_topics_create(struct restore *r, const struct restore_topic *first, int32_t n,
                           struct kp_create_topics_response *validated) MUST_USE;

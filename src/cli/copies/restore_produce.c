@@ -15,7 +15,6 @@
 #define QUEUED_BYTES_MAX ((size_t)8 << 20)
 #define UNPACKED_BYTES_MAX ((size_t)256 << 20)
 #define RECORD_OVERHEAD_BYTES (BATCH_HEAD_BYTES + 24) /* in a batch of its own */
-#define TOPICS_AT_ONCE 100
 
 /* A partition's arg. */
 struct produced {
@@ -378,8 +377,10 @@ static int produce_run(struct restore *r)
     struct producing x = {.restore = r,
                           .producers = arena_zalloc(&r->arena, (size_t)r->topics_n, sizeof *x.producers)};
     int rc = 0;
-    for (int32_t i = 0; rc == 0 && i < r->topics_n; i += TOPICS_AT_ONCE)
-        rc = restore_topics_create(r, &r->topics[i], (int32_t)min_i64(TOPICS_AT_ONCE, r->topics_n - i), NULL);
+    for (int32_t at = 0, n; rc == 0 && at < r->topics_n; at += n) {
+        n = restore_topics_at_once(r, at);
+        rc = restore_topics_create(r, &r->topics[at], n, NULL);
+    }
     if (rc) return rc;
     positions_collect(r);
     for (int32_t i = 0; i < r->topics_n; i++) producer_open(r, &r->topics[i], &x.producers[i]);

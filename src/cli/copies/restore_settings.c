@@ -9,6 +9,7 @@
 
 #define WEEK_MS 604800000
 #define TOPICS_AT_ONCE 100
+#define RECORDS_AT_ONCE 5000 /* a controller writes at most 10,000 for a request */
 
 /* Kafka's defaults. Points of earlier releases omit these values, and tiered storage has no settings. */
 static const char *const assumed[][2] = {
@@ -62,6 +63,17 @@ static struct kp_backup_point_setting option_setting(const struct restore *r, in
 }
 
 /* ---- asking the cluster ---- */
+int32_t restore_topics_at_once(const struct restore *r, int32_t at)
+{
+    int64_t records = 0;
+    int32_t n = 0;
+    for (; n < TOPICS_AT_ONCE && at + n < r->topics_n; n++) {
+        records += 1 + r->topics[at + n].from->parts_n + r->topics[at + n].settings_n;
+        if (n && records > RECORDS_AT_ONCE) break;
+    }
+    return n;
+}
+
 int restore_topics_create(struct restore *r, const struct restore_topic *first, int32_t n,
                           struct kp_create_topics_response *validated)
 {
@@ -295,8 +307,8 @@ int restore_settings_plan(struct restore *r)
         if (r->topics[i].existing_partitions)
             rc = existing_topic_choose(r, &r->topics[i], &r->present.topics[i]);
         else new_topic_choose(&x, &r->topics[i]);
-    for (int32_t at = 0; rc == 0 && at < r->topics_n; at += TOPICS_AT_ONCE) {
-        int32_t n = (int32_t)min_i64(TOPICS_AT_ONCE, r->topics_n - at);
+    for (int32_t at = 0, n; rc == 0 && at < r->topics_n; at += n) {
+        n = restore_topics_at_once(r, at);
         if (topics_validate(r, &r->topics[at], n, &(struct kp_create_topics_response){0}) == 0) continue;
         for (int32_t i = at; rc == 0 && i < at + n; i++)
             if (!r->topics[i].existing_partitions)

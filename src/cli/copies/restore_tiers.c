@@ -7,6 +7,8 @@
 #include "copies/restore.h"
 #include "base/grow.h"
 #include "base/text.h"
+#include "kp/batch.h"
+#include "kp/producer_snapshot.h"
 #include "tiered/lineage.h"
 #include "tiered/objects.h"
 
@@ -17,6 +19,7 @@
 #define READ_BYTES ((size_t)16 << 20)
 #define APPEND_BYTES ((size_t)2 << 20)
 #define REPLICAS 3
+#define SEGMENT_ADVICE "; to go on without that segment, move its manifest away and run this again"
 
 struct segment {
     struct tiered_event event;
@@ -122,17 +125,24 @@ static int catalog_read(struct restore_tiers *t, const struct selection *selecti
 }
 
 /* ---- the plan ---- */
-static int history_get(struct restore_tiers *t, const struct segment *s, struct tiered_history *out,
+static int indexes_get(struct restore_tiers *t, const struct segment *s, struct tiered_indexes *out,
                        struct strbuf *why)
 {
     struct tiered_manifest *m = NULL;
-    struct tiered_indexes indexes = {0};
     int rc = tiered_manifest_get(t->store, s->key, &m, why);
-    if (rc == 0) rc = tiered_indexes_get(t->store, s->key, m, &indexes, why);
+    if (rc == 0) rc = tiered_indexes_get(t->store, s->key, m, out, why);
+    tiered_manifest_free(m);
+    return rc;
+}
+
+static int history_get(struct restore_tiers *t, const struct segment *s, struct tiered_history *out,
+                       struct strbuf *why)
+{
+    struct tiered_indexes indexes = {0};
+    int rc = indexes_get(t, s, &indexes, why);
     if (rc == 0 && (rc = tiered_history_read(indexes.v[TIERED_INDEX_EPOCHS], &s->event, t->arena, out)) != 0)
         strbuf_printf(why, "the leader epochs in %s" TIERED_SUFFIX_INDEXES " are damaged", s->key);
     strbuf_fini(&indexes.bytes);
-    tiered_manifest_free(m);
     return rc;
 }
 
@@ -327,9 +337,55 @@ static int piece_replay(struct restore_tiers *t, struct replay *x, struct strbuf
     }
     if (rc == ERR_FORMAT && !why->n)
         strbuf_printf(why, "%s" TIERED_SUFFIX_LOG " is damaged at byte %lld", key, (long long)x->position);
-    if (rc == ERR_FORMAT)
-        strbuf_add_cstr(why, "; to go on without that segment, move its manifest away and run this again");
+    if (rc == ERR_FORMAT) strbuf_add_cstr(why, SEGMENT_ADVICE);
     tiered_manifest_free(m);
+    return rc;
+}
+
+static void abort_add(const struct kp_producer_snapshot_entry *e, int64_t offset, int32_t leader_epoch,
+                      struct kp_writer *out)
+{
+    static const uint8_t marker[6]; /* EndTxnMarker: version 0, coordinator epoch 0 */
+    struct batch_builder b;
+    batch_builder_init(&b);
+    b.attributes = BATCH_TRANSACTIONAL;
+    b.base_offset = offset;
+    b.leader_epoch = leader_epoch;
+    b.producer_id = e->producer_id;
+    b.producer_epoch = e->epoch;
+    b.base_sequence = -1;
+    batch_add_control(&b, e->timestamp, CONTROL_ABORT, slice_of(marker, sizeof marker));
+    int rc = batch_finish(&b, out);
+    ASSERT(rc == 0); /* small, and not compressed */
+    batch_builder_fini(&b);
+}
+
+/* Aborts the transactions that are open where a gap begins. Their markers may have been in it, and then the
+ * next marker of each producer would decide about them. */
+static int gap_replay(struct restore_tiers *t, const struct replay *x, struct strbuf *why)
+{
+    const struct tiered_piece *before = x->piece - 1;
+    const struct segment *s = CONTAINER_OF(before->segment, struct segment, event);
+    struct tiered_indexes indexes = {0};
+    struct kp_producer_snapshot open = {0};
+    struct kp_writer markers = {0};
+    int rc = indexes_get(t, s, &indexes, why);
+    struct kp_reader in = kp_reader_of(indexes.v[TIERED_INDEX_PRODUCERS]);
+    if (rc == 0 && indexes.v[TIERED_INDEX_PRODUCERS].n &&
+        (kp_read_i16(&in) != 1 || kp_producer_snapshot_read(&in, t->arena, 1, &open))) {
+        strbuf_printf(why, "the producers in %s" TIERED_SUFFIX_INDEXES " are damaged" SEGMENT_ADVICE, s->key);
+        rc = ERR_FORMAT;
+    }
+    int64_t offset = before->end;
+    for (int32_t i = 0; rc == 0 && i < open.producer_entries_n && offset < x->piece->start; i++)
+        if (open.producer_entries[i].current_txn_first_offset >= 0 && offset++ >= x->part->next)
+            abort_add(&open.producer_entries[i], offset - 1, s->event.epochs[s->event.epochs_n - 1].epoch,
+                      &markers);
+    struct slice batches = kp_writer_slice(&markers);
+    if (batches.n) rc = x->visitor->batches(x->visitor->arg, x->part, batches, why);
+    if (rc == 0) rc = x->visitor->release(x->visitor->arg, why);
+    kp_writer_fini(&markers);
+    strbuf_fini(&indexes.bytes);
     return rc;
 }
 
@@ -338,10 +394,11 @@ int restore_tiers_replay(struct restore_tiers *t, const struct backup_visitor *v
     struct strbuf range = {0};
     int rc = 0;
     for (const struct partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
-        for (size_t i = 0; i < p->pieces_n && rc == 0; i++)
-            if (p->part->next < p->pieces[i].end)
-                rc = piece_replay(t, &(struct replay){.visitor = v, .part = p->part, .piece = &p->pieces[i]},
-                                  &range, why);
+        for (size_t i = 0; i < p->pieces_n && rc == 0; i++) {
+            struct replay x = {.visitor = v, .part = p->part, .piece = &p->pieces[i]};
+            if (i && p->part->next < x.piece->start) rc = gap_replay(t, &x, why);
+            if (rc == 0 && p->part->next < x.piece->end) rc = piece_replay(t, &x, &range, why);
+        }
     strbuf_fini(&range);
     return rc;
 }

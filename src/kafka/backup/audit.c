@@ -65,18 +65,13 @@ static int pack_audit(void *arg, const struct backup_pack *pack, struct strbuf *
 
 int backup_audit_continue(struct backup_audit *a, int indexes_max, struct strbuf *why)
 {
-    struct strbuf cause = {0};
     int rc = 0;
     ASSERT(a->running);
     for (int n = 0; rc == 0 && n < indexes_max && a->indexes_done < a->catalog.indexes.n; n++) {
         const struct backup_catalog one = {.indexes = {.v = &a->catalog.indexes.v[a->indexes_done], .n = 1}};
-        strbuf_reset(&cause);
-        rc = backup_packs_visit(a->store, &one, 0, INT64_MAX, pack_audit, a, &cause);
-        if (rc == ERR_NOENT) rc = 0; /* if it is needed, it leaves a hole */
+        rc = backup_packs_visit(a->store, &one, 0, INT64_MAX, pack_audit, a, why);
         a->indexes_done += rc == 0;
     }
-    if (rc) strbuf_add_slice(why, strbuf_slice(&cause));
-    strbuf_fini(&cause);
     if (a->indexes_done < a->catalog.indexes.n) return rc;
     MAP_FOREACH(it, struct audited, x, &a->streams) audited_skip_to(x, x->end);
     a->running = false;

@@ -258,18 +258,26 @@ int backup_packs_visit(struct store *s, const struct backup_catalog *c, int64_t 
                        backup_pack_cb *cb, void *arg, struct strbuf *why)
 {
     struct arena a = {0};
+    struct strbuf cause = {0};
     int rc = 0;
     for (int i = 0; rc == 0 && i < c->indexes.n && c->indexes.v[i] <= last; i++) {
         struct kp_backup_index index;
         int64_t step = c->indexes.v[i];
         if (step < first) continue;
         arena_reset(&a);
-        rc = backup_index_read(s, step, &a, &index, why);
+        strbuf_reset(&cause);
+        rc = backup_index_read(s, step, &a, &index, &cause);
+        if (rc == ERR_NOENT) {
+            rc = 0;
+            continue;
+        }
+        if (rc) strbuf_add_slice(why, strbuf_slice(&cause));
         for (int32_t k = 0; rc == 0 && k < index.packs_n; k++)
             rc = cb(arg,
                     &(struct backup_pack){step, index.run, k, index.packs[k].chunks, index.packs[k].chunks_n},
                     why);
     }
+    strbuf_fini(&cause);
     arena_fini(&a);
     return rc;
 }

@@ -68,7 +68,8 @@ struct backup_pack {
     int32_t chunks_n;
 };
 typedef int backup_pack_cb(void *arg, const struct backup_pack *pack, struct strbuf *why);
-/* Calls back for each pack of the steps from first to last, in order, until a call fails. */
+/* Calls back for each pack of the steps from first to last, in order, until a call fails. An index
+ * that has gone since the listing has probably expired, and is skipped: if it is needed, it leaves a hole. */
 int backup_packs_visit(struct store *s, const struct backup_catalog *c, int64_t first, int64_t last,
                        backup_pack_cb *cb, void *arg, struct strbuf *why) MUST_USE;
 /* Reads the chunks from first to last into out, and verifies their checksums. */

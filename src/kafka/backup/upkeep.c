@@ -118,6 +118,7 @@ struct covered {
 struct verifying {
     struct store *store;
     struct oldest oldest;
+    struct backup_entry first; /* the point that it was read from */
     struct map covered;
     struct strbuf bytes, finding;
     void (*report)(void *arg, const char *finding);
@@ -126,13 +127,44 @@ struct verifying {
     int64_t findings;
 };
 
+/* If that point is damaged, point_verify reports it. */
+static void oldest_take(struct verifying *v, const struct backup_catalog *c)
+{
+    struct strbuf why = {0};
+    oldest_fini(&v->oldest);
+    v->oldest = (struct oldest){0};
+    v->first = c->points[0];
+    (void)oldest_read(v->store, c, 0, &v->oldest, &why);
+    strbuf_fini(&why);
+}
+
+/* What a backup's --keep removes meanwhile is not damage. It removes the points first. */
+static void expiry_follow(struct verifying *v)
+{
+    struct arena a = {0};
+    struct strbuf why = {0};
+    struct backup_catalog c = {0};
+    if (backup_point_read(v->store, backup_key_of_point(v->first), &a, &(struct kp_backup_point){0}, &why) ==
+            ERR_NOENT &&
+        backup_catalog_require(v->store, &c, &why) == 0)
+        oldest_take(v, &c);
+    backup_catalog_fini(&c);
+    strbuf_fini(&why);
+    arena_fini(&a);
+}
+
+static int finding_drop(struct verifying *v)
+{
+    strbuf_reset(&v->finding);
+    return 0;
+}
+
 static int finding_note(struct verifying *v, int rc)
 {
     if (!backup_error_is_damage(rc)) return rc;
     v->report(v->arg, strbuf_cstr(&v->finding));
     v->findings++;
-    strbuf_reset(&v->finding);
-    return 0;
+    return finding_drop(v);
 }
 
 static bool covered_eq(const void *value, const void *key)
@@ -175,6 +207,8 @@ static int pack_verify(void *arg, const struct backup_pack *pack, struct strbuf 
     struct verifying *v = arg;
     if (!pack_is_live(&v->oldest, pack->step, pack->chunks, pack->chunks_n)) return 0;
     int rc = backup_chunks_read(v->store, pack, 0, pack->chunks_n - 1, &v->bytes, why);
+    if (rc == ERR_NOENT) expiry_follow(v);
+    if (!pack_is_live(&v->oldest, pack->step, pack->chunks, pack->chunks_n)) return finding_drop(v);
     if (rc) return finding_note(v, rc) ? rc : chunks_verify(v, pack);
     v->read->packs++;
     v->read->bytes += (int64_t)v->bytes.n;
@@ -208,8 +242,10 @@ static int point_verify(struct verifying *v, struct backup_entry e, int64_t prev
     if (lacking > PARTITIONS_NAMED_MAX)
         strbuf_printf(&v->finding, " and %lld more", (long long)lacking - PARTITIONS_NAMED_MAX);
     if (lacking) rc = ERR_FORMAT;
-    v->read->points++;
     arena_fini(&a);
+    if (backup_error_is_damage(rc)) expiry_follow(v);
+    if (e.step < v->first.step) return finding_drop(v);
+    v->read->points++;
     return finding_note(v, rc);
 }
 
@@ -219,8 +255,7 @@ int backup_verify(struct store *s, void (*report)(void *arg, const char *finding
     struct verifying v = {.store = s, .report = report, .arg = arg, .read = read};
     struct backup_catalog c = {0};
     int rc = backup_catalog_require(s, &c, &v.finding), at = 0;
-    /* If a point is damaged, point_verify reports it. */
-    if (rc == 0 && oldest_read(s, &c, 0, &v.oldest, &v.finding)) strbuf_reset(&v.finding);
+    if (rc == 0) oldest_take(&v, &c);
     for (size_t i = 0; rc == 0 && i < c.points_n; i++) {
         for (; rc == 0 && at < c.indexes.n && c.indexes.v[at] <= c.points[i].step; at++) {
             const struct backup_catalog one = {.indexes = {.v = &c.indexes.v[at], .n = 1}};

@@ -223,6 +223,10 @@ static const char *lookup(const struct reading *r, const char *name, size_t n)
     for (size_t i = 0; i < n && n < sizeof upper; i++)
         upper[i] = (char)(isalnum((unsigned char)name[i]) ? toupper((unsigned char)name[i]) : '_');
     if (!v && n < sizeof upper) v = env_value(r, upper, n);
+    size_t joined = 0; /* Spring's own spelling drops the dashes */
+    for (size_t i = 0; i < n && n < sizeof upper; i++)
+        if (name[i] != '-') upper[joined++] = upper[i];
+    if (!v && joined) v = env_value(r, upper, joined);
     for (int i = r->list.n - 1; !v && i >= 0; i--)
         if (spring_same(r->list.v[i].name, strlen(r->list.v[i].name), name, n)) v = r->list.v[i].value;
     return v;
@@ -516,13 +520,16 @@ static int set_named(struct reading *r, const struct setting *t, char *name, con
 
 static int set_one(struct reading *r, const struct setting *t, const char *as)
 {
+    if (r->application && strcmp(as, "debug") == 0 &&
+        (!*t->value || !strcasecmp(t->value, "true") || !strcasecmp(t->value, "false")))
+        return 0; /* Spring Boot's, not librdkafka's */
     struct strbuf text;
     char *name = xstrdup(as);
     int rc = 0;
     strbuf_init(&text);
     /* What is not ours is not looked at closely: its placeholders may be for others. */
     bool ours = !r->application || strncasecmp(name, "spring.kafka.", 13) == 0 ||
-                strncasecmp(name, "server.", 7) == 0 || client_knows(r, name);
+                strcasecmp(name, "server.port") == 0 || client_knows(r, name);
     if (ours) rc = expand(r, t, t->value, strlen(t->value), 0, &text);
     if (rc == 0) rc = set_named(r, t, name, strbuf_cstr(&text));
     strbuf_fini(&text);
@@ -684,11 +691,29 @@ static int imports_load(struct reading *r, const struct setting *t)
     return rc;
 }
 
+/* Spring Boot detects a platform by its variables. */
+static bool platform_is_active(const struct reading *r, const char *name)
+{
+    static const char *const marks[][2] = {{"cloud-foundry", "VCAP_APPLICATION"},
+                                           {"cloud-foundry", "VCAP_SERVICES"},
+                                           {"heroku", "DYNO"},
+                                           {"sap", "HC_LANDSCAPE"},
+                                           {"nomad", "NOMAD_ALLOC_ID"},
+                                           {"kubernetes", "KUBERNETES_SERVICE_HOST"},
+                                           {"azure-app-service", "WEBSITE_SITE_NAME"}};
+    const char *active = lookup(r, "spring.main.cloud-platform", strlen("spring.main.cloud-platform"));
+    for (size_t i = 0; !active && i < NELEMS(marks); i++)
+        if (env_value(r, marks[i][1], strlen(marks[i][1]))) active = marks[i][0];
+    return is(name, active ? active : "none");
+}
+
 static int document_add(struct reading *r, const struct setting *v, int n)
 {
     bool on = true;
     int rc = 0;
     for (const struct setting *t = v; t < v + n; t++) {
+        if (is(t->name, "spring.config.activate.on-cloud-platform") && !platform_is_active(r, t->value))
+            return 0;
         if (!is(t->name, "spring.config.activate.on-profile") && !is(t->name, "spring.profiles")) continue;
         if (!r->profiles) return 0;
         if (profile_match(r->profiles, t->value, &on))
@@ -728,27 +753,6 @@ static int file_add(struct reading *r, const char *file, struct slice text)
     return rc;
 }
 
-static int read_file(struct reading *r)
-{
-    static const char *const unread[] = {"SPRING_APPLICATION_JSON", "SPRING_CONFIG_IMPORT",
-                                         "SPRING_CONFIG_LOCATION",  "SPRING_CONFIG_ADDITIONAL_LOCATION",
-                                         "SPRING_CONFIG_NAME",      "SPRING_CONFIG_ADDITIONALLOCATION"};
-    const char *file = r->from->file;
-    for (size_t i = 0; i < NELEMS(unread); i++)
-        if (env_value(r, unread[i], strlen(unread[i])))
-            warn(r, &(struct setting){.name = arena_printf(&r->arena, "%s", unread[i])},
-                 " is not read; use --config, and spring.config.import in that file");
-    if (!file) return 0;
-    int rc = file_add(r, file, r->from->text);
-    if (rc == 0) rc = profiles_find(r);
-    setting_list_free(&r->list);
-    r->files_n = 0;
-    if (rc == 0) rc = file_add(r, file, r->from->text);
-    if (rc == 0) rc = profile_files_load(r, file);
-    for (int i = 0; i < r->list.n && rc == 0; i++) rc = set_one(r, &r->list.v[i], r->list.v[i].name);
-    return rc;
-}
-
 /* Whether a variable's name begins with a setting's: SPRING_KAFKA_GROUPID or SPRING_KAFKA_GROUP_ID. How much
  * of it that is; 0: it does not. */
 static size_t env_prefix(const char *variable, const char *name, bool dashes)
@@ -777,10 +781,54 @@ static bool env_setting(const char *variable, struct strbuf *name)
         if (!n) continue;
         strbuf_add_cstr(name, known_maps[i].prefix);
         for (const char *p = variable + n; *p; p++)
-            strbuf_add_char(name, *p == '_' ? '.' : (char)tolower((unsigned char)*p));
+            strbuf_add_char(name, (char)(*p != '_'           ? tolower((unsigned char)*p)
+                                         : known_maps[i].ssl ? '-'
+                                                             : '.'));
         return true;
     }
     return false;
+}
+
+/* Whether a later line or the environment replaces setting i. */
+static bool is_overridden(const struct reading *r, int i)
+{
+    const char *name = r->list.v[i].name;
+    bool found = false;
+    while (!found && ++i < r->list.n) found = is(r->list.v[i].name, name);
+    for (char *const *e = r->from->env; !found && e && *e; e++) {
+        struct strbuf meant = {0};
+        char *variable = xstrndup(*e, strcspn(*e, "="));
+        found = is(env_setting(variable, &meant) ? meant.s : variable, name);
+        free(variable);
+        strbuf_fini(&meant);
+    }
+    return found;
+}
+
+static int read_file(struct reading *r)
+{
+    static const char *const unread[] = {"SPRING_APPLICATION_JSON", "SPRING_CONFIG_IMPORT",
+                                         "SPRING_CONFIG_LOCATION",  "SPRING_CONFIG_ADDITIONAL_LOCATION",
+                                         "SPRING_CONFIG_NAME",      "SPRING_CONFIG_ADDITIONALLOCATION"};
+    const char *file = r->from->file;
+    for (size_t i = 0; i < NELEMS(unread); i++)
+        if (env_value(r, unread[i], strlen(unread[i])))
+            warn(r, &(struct setting){.name = arena_printf(&r->arena, "%s", unread[i])},
+                 " is not read; use --config, and spring.config.import in that file");
+    if (!file) return 0;
+    int rc = file_add(r, file, r->from->text);
+    if (rc == 0) rc = profiles_find(r);
+    setting_list_free(&r->list);
+    r->files_n = 0;
+    if (rc == 0) rc = file_add(r, file, r->from->text);
+    if (rc == 0) rc = profile_files_load(r, file);
+    for (int i = 0; i < r->list.n && rc == 0; i++) {
+        rc = set_one(r, &r->list.v[i], r->list.v[i].name);
+        if (rc == 0 || !is_overridden(r, i)) continue;
+        strbuf_reset(r->why);
+        rc = 0;
+    }
+    return rc;
 }
 
 static int read_variable(struct reading *r, const char *entry)
@@ -810,7 +858,8 @@ static int read_variable(struct reading *r, const char *entry)
 /* ---- what it comes to ---- */
 static void put(struct properties *p, const char *name, const char *value)
 {
-    if (value && *value) properties_set(p, name, value);
+    if (value && (*value || strcmp(name, "ssl.endpoint.identification.algorithm") == 0))
+        properties_set(p, name, value);
 }
 
 static void put_map(struct properties *p, const struct properties *map, enum side side)

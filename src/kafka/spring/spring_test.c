@@ -336,6 +336,33 @@ TEST(placeholders_profiles_and_documents)
     read_fini(&r);
 }
 
+TEST(a_file_is_read_as_spring_boot_reads_it)
+{
+#define GROUP "spring.kafka.consumer.group-id: "
+#define CLOUD GROUP "dev\n---\nspring.config.activate.on-cloud-platform: kubernetes\n" GROUP "prod\n"
+#define STORE "spring.kafka.ssl.trust-store-location: classpath:ca.pem\n"
+    static const char *const cases[][4] = {
+        {GROUP "g\ndebug: false\n", "A=b", "debug", "(none)"},
+        {GROUP "g\nserver.ssl.key-store-password: ${WEB}\n", "A=b", "group.id", "g"},
+        {GROUP "${UNSET}\n---\n" GROUP "later\n", "A=b", "group.id", "later"},
+        {GROUP "${app.group-id}\napp.group-id: file\n", "APP_GROUPID=env", "group.id", "env"},
+        {CLOUD, "A=b", "group.id", "dev"},
+        {CLOUD, "KUBERNETES_SERVICE_HOST=h", "group.id", "prod"},
+        {CLOUD, "SPRING_MAIN_CLOUDPLATFORM=KUBERNETES", "group.id", "prod"},
+        {STORE, "SPRING_KAFKA_SSL_TRUST_STORE_LOCATION=file:/ca", "ssl.truststore.location", "/ca"},
+        {"spring.kafka.properties.ssl.endpoint.identification.algorithm: ''\n", "A=b",
+         "ssl.endpoint.identification.algorithm", ""}};
+    for (size_t i = 0; i < NELEMS(cases); i++) {
+        struct read r;
+        char *env[] = {xstrdup(cases[i][1]), NULL};
+        read_env(&r, "a.yml", cases[i][0], env);
+        CHECK_STR(strbuf_cstr(&r.why), "");
+        CHECK_STR(consumer(&r, cases[i][2]), cases[i][3]);
+        read_fini(&r);
+        free(env[0]);
+    }
+}
+
 TEST(scalars_without_quotes_are_numbers_and_words)
 {
     struct read r;

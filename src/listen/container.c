@@ -362,6 +362,11 @@ static void batch_returned(struct container *c, const struct container_event *ev
         return;
     }
     ASSERT(at < c->end);
+    if (ev->undone && at > c->at) { /* the records before the failed one get a call of their own */
+        c->end = at;
+        deliver(c, e);
+        return;
+    }
     batch_done(c, at, true, e);
     commit_all(c, e);
     failed(c, ev, e);
@@ -443,7 +448,10 @@ static void take_away(struct container *c, const struct container_event *ev, boo
     for (int i = c->at; i < c->records_n; i++)
         if (part(c, c->records[i].place)->held) c->records[to++] = c->records[i];
         else effect(e, CONTAINER_DROPPED)->cookie = c->records[i].cookie;
-    if (to != c->records_n) c->whole = false; /* it is another batch now */
+    if (to != c->records_n) { /* it is another batch now */
+        c->whole = false;
+        c->whole_failed = 0;
+    }
     c->records_n = to;
     c->end = c->whole ? c->end : c->at;
 }

@@ -77,6 +77,7 @@ struct container_event {
     int n;
     enum container_result result;
     int failed;
+    bool undone; /* RETURNED: the failure has also undone the work on the records before that one */
     int64_t pause_ms;
     bool ok;
 };

@@ -394,6 +394,7 @@ static void run(void *arg)
     else if (m->o->partitions_n && !m->c.topics) member_assign_given(m);
     else subscribe(m);
     for (;;) {
+        member_carry_out(m, !m->o->async_commits); /* a seek must not meet a call that is due */
         read_inbox(m);
         member_carry_out(m, !m->o->async_commits);
         if ((m->stop || m->fatal) && !m->core.stopping) {

@@ -52,11 +52,11 @@ static const char *const of_retries[] = {"kafka_original-topic", "kafka_original
                                          "kafka_original-offset", "kafka_original-timestamp",
                                          "kafka_original-timestamp-type"};
 
-static int send_on(struct member *m, const struct moldau_record *r, int attempt, const char *why_failed,
+/* Returns ERR_MESSAGE_TOO_LARGE if the record does not fit. Only a dead letter may go without its value. */
+static int send_on(struct member *m, const struct moldau_record *r, bool retry, const char *why_failed,
                    struct strbuf *why)
 {
     int next = m->c.retry_level + 1;
-    bool retry = next < m->o->retry_topics;
     struct moldau_template *t = dead_letters(m, why);
     if (!t) return ERR_INVALID_CONFIG;
     /* A retry topic's records keep what they were first. Elsewhere, such headers are another record's. */
@@ -76,7 +76,7 @@ static int send_on(struct member *m, const struct moldau_record *r, int attempt,
     be(partition, (uint32_t)r->partition, 4);
     be(offset, (uint64_t)r->offset, 8);
     be(time, (uint64_t)r->timestamp_ms, 8);
-    be(attempts, (uint32_t)attempt + 1, 4);
+    be(attempts, (uint32_t)r->attempt + 1, 4);
     be(due, (uint64_t)(os_now_wall_ms() + pause), 8);
     be(since, (uint64_t)r->timestamp_ms, 8);
     struct moldau_header *v = xcalloc(r->headers_n + EXTRA_HEADERS, sizeof *v);
@@ -121,8 +121,9 @@ static int send_on(struct member *m, const struct moldau_record *r, int attempt,
         rd_kafka_resp_err_t err = 0;
         strbuf_reset(why);
         rc = template_send_sync(t, &out, NULL, NULL, &err, why);
+        if (rc && err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) rc = ERR_MESSAGE_TOO_LARGE;
         again = rc && ((err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && out.partition >= 0) ||
-                       (err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && out.value));
+                       (err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && out.value && !retry));
         if (again && err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION)
             out.partition = MOLDAU_PARTITION_ANY; /* it has fewer */
         else if (again) { /* where it lies is said; it can be read there */ be(size, r->value_n, 8);
@@ -136,11 +137,6 @@ static int send_on(struct member *m, const struct moldau_record *r, int attempt,
     strbuf_fini(&base);
     strbuf_fini(&to);
     return rc;
-}
-
-static bool goes_on(const struct member *m)
-{
-    return m->o->given_up == MOLDAU_DEAD_LETTER || m->c.retry_level + 1 < m->o->retry_topics;
 }
 
 /* ---- calls of the listener ---- */
@@ -269,15 +265,15 @@ void member_deliver(struct member *m, const struct container_effect *x)
     strbuf_fini(&why);
     if (m->o->transactional_id && template_fatal(m->dead_letters))
         member_fatal(m, template_fatal(m->dead_letters));
-    if (m->o->transactional_id && (result != MOLDAU_OK || call.nack_at >= 0) &&
-        template_in_transaction(m->dead_letters))
-        template_abort(m->dead_letters);
+    ev.undone = m->o->transactional_id && (result != MOLDAU_OK || call.nack_at >= 0);
+    if (ev.undone && template_in_transaction(m->dead_letters)) template_abort(m->dead_letters);
+    m->hopeless = result == MOLDAU_DEAD;
     ev.result = result == MOLDAU_OK      ? CONTAINER_OK
                 : result == MOLDAU_RETRY ? CONTAINER_RETRY
                                          : CONTAINER_DEAD;
     if (result == MOLDAU_OK && call.nack_at >= 0) {
         ev.type = CONTAINER_NACKED;
-        ev.failed = m->o->on_batch ? index_in_poll(m, &call, call.nack_at) : 0;
+        ev.failed = m->o->on_batch && !ev.undone ? index_in_poll(m, &call, call.nack_at) : 0;
         ev.pause_ms = call.nack_pause_ms;
     } else if (m->o->on_batch && call.failed_at >= 0) ev.failed = index_in_poll(m, &call, call.failed_at);
     if (result != MOLDAU_OK)
@@ -292,13 +288,23 @@ void member_give_up(struct member *m, const struct container_effect *x)
     struct strbuf why = {0};
     records_of(m, x->from, 1, x->attempt);
     const struct moldau_record *r = m->records;
-    bool retry = m->c.retry_level + 1 < m->o->retry_topics;
-    if (goes_on(m) && send_on(m, r, r->attempt, why_of(m), &why)) {
+    bool retry = m->c.retry_level + 1 < m->o->retry_topics && !m->hopeless,
+         letters = m->o->given_up == MOLDAU_DEAD_LETTER;
+    int rc = retry ? send_on(m, r, true, why_of(m), &why) : 0;
+    if (rc == ERR_MESSAGE_TOO_LARGE && letters) {
+        member_log(m, "WARN", "%s-%d at offset %lld is too large for its retry topic", r->topic, r->partition,
+                   (long long)r->offset);
+        retry = false;
+    }
+    if (!retry && letters) rc = send_on(m, r, false, why_of(m), &why);
+    if (rc) {
         member_log(m, "ERROR",
                    "%s-%d at offset %lld cannot be sent to its retry or dead-letter topic: %s; retrying",
                    r->topic, r->partition, (long long)r->offset, strbuf_cstr(&why));
         if (m->o->transactional_id && template_in_transaction(m->dead_letters))
             template_abort(m->dead_letters);
+        /* That has also taken back the dead letters of the batch's earlier records. */
+        m->rewind |= m->o->transactional_id && m->o->on_batch;
         if (m->o->transactional_id && template_fatal(m->dead_letters)) member_fatal(m, strbuf_cstr(&why));
         ev.ok = false;
     } else if (!retry) {

@@ -56,6 +56,10 @@ static bool passes(rd_kafka_resp_err_t err)
 static void commit_in_transaction(struct member *m, rd_kafka_topic_partition_list_t *l)
 {
     struct strbuf why = {0};
+    if (m->rewind) { /* these offsets lie beyond work that was aborted */
+        if (template_in_transaction(m->dead_letters)) template_abort(m->dead_letters);
+        return;
+    }
     int rc = template_in_transaction(m->dead_letters) ? 0 : template_begin(m->dead_letters, &why);
     if (rc == 0) rc = template_commit(m->dead_letters, l, m->rk, &why);
     if (rc) {
@@ -85,15 +89,18 @@ void member_commit(struct member *m, const struct container_commit *c, int n, bo
 }
 
 /* ---- pauses ---- */
+/* Only changes are sent: before 2.4, librdkafka rewinds a partition that is resumed without being paused. */
 static void apply_pauses(struct member *m)
 {
     bool all = m->core_paused || m->waiting_paused || m->paused;
     rd_kafka_topic_partition_list_t *stop = rd_kafka_topic_partition_list_new(m->places_n),
                                     *go = rd_kafka_topic_partition_list_new(m->places_n);
-    for (int i = 0; i < m->places_n; i++)
-        if (m->places[i].held)
-            rd_kafka_topic_partition_list_add(all || m->places[i].paused ? stop : go, m->places[i].topic,
-                                              m->places[i].partition);
+    for (struct place *p = m->places; m->places_n && p < m->places + m->places_n; p++) {
+        bool stopped = p->held && (all || p->paused);
+        if (stopped != p->stopped)
+            rd_kafka_topic_partition_list_add(stopped ? stop : go, p->topic, p->partition);
+        p->stopped = stopped;
+    }
     if (stop->cnt) rd_kafka_pause_partitions(m->rk, stop);
     if (go->cnt) rd_kafka_resume_partitions(m->rk, go);
     rd_kafka_topic_partition_list_destroy(stop);
@@ -151,6 +158,17 @@ static void seek_to(struct member *m, int32_t place, int64_t offset)
     }
 }
 
+static rd_kafka_resp_err_t committed_offset(struct member *m, const struct order *o, int64_t *out)
+{
+    rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(1);
+    const rd_kafka_topic_partition_t *p = rd_kafka_topic_partition_list_add(l, o->topic, o->partition);
+    rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, l, MEMBER_CALL_MS);
+    if (!err) err = p->err;
+    *out = p->offset >= 0 ? p->offset : m->reset_latest ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
+    rd_kafka_topic_partition_list_destroy(l);
+    return err;
+}
+
 void member_apply_order(struct member *m, const struct order *o)
 {
     int64_t offset;
@@ -159,14 +177,14 @@ void member_apply_order(struct member *m, const struct order *o)
         return;
     }
     int32_t place = member_place(m, o->topic, o->partition);
-    if (!m->places[place].held) return;
     if (o->what != ORDER_SEEK) {
         m->places[place].paused = o->what == ORDER_PAUSE;
         apply_pauses(m);
         return;
     }
+    if (!m->places[place].held) return;
     rd_kafka_resp_err_t err = position_of(m->rk, o->topic, o->partition, o->start, o->value, &offset);
-    if (!err && offset == RD_KAFKA_OFFSET_STORED) offset = RD_KAFKA_OFFSET_BEGINNING;
+    if (!err && offset == RD_KAFKA_OFFSET_STORED) err = committed_offset(m, o, &offset);
     if (err)
         member_log(m, "WARN", "%s-%d: the seek failed: %s", o->topic, o->partition, rd_kafka_err2str(err));
     else seek_to(m, place, offset);
@@ -238,8 +256,7 @@ static void revoked(struct member *m, rd_kafka_topic_partition_list_t *parts, bo
     member_tell(m, lost ? MOLDAU_LOST : MOLDAU_REVOKED_BEFORE_COMMIT, parts, NULL, NULL);
     take_away(m, places, parts->cnt, lost);
     if (!lost) member_tell(m, MOLDAU_REVOKED_AFTER_COMMIT, parts, NULL, NULL);
-    for (int i = 0; i < parts->cnt; i++) m->places[places[i]].paused = false;
-    rd_kafka_resume_partitions(m->rk, parts); /* a pause would outlive the assignment */
+    apply_pauses(m); /* librdkafka's pause would outlive the assignment */
     member_rebalance(m, false, parts);
     free(places);
 }
@@ -262,12 +279,12 @@ void member_rewind(struct member *m)
         if (m->places[i].held)
             rd_kafka_topic_partition_list_add(l, m->places[i].topic, m->places[i].partition);
     rd_kafka_resp_err_t err = l->cnt ? rd_kafka_committed(m->rk, l, MEMBER_CALL_MS) : 0;
-    if (!err) m->rewind = false; /* else with the next poll */
     for (int i = 0; !err && i < l->cnt; i++) {
         int32_t place = member_place(m, l->elems[i].topic, l->elems[i].partition);
         int64_t to = l->elems[i].offset >= 0 ? l->elems[i].offset : m->places[place].first_offset;
         if (to >= 0) seek_to(m, place, to);
     }
+    if (!err) m->rewind = false; /* else with the next poll */
     rd_kafka_topic_partition_list_destroy(l);
 }
 

@@ -19,6 +19,7 @@ struct place {
     char *topic;
     int32_t partition;
     bool held, paused; /* paused: by its owner */
+    bool stopped;      /* librdkafka has it paused */
     int epoch;         /* of the assignment; acknowledgements of others are void */
     int64_t first_offset; /* polled since the assignment or the last seek; -1: none */
 };
@@ -59,6 +60,7 @@ struct member {
     int64_t given_ms;
     int64_t worked_n, worked_ms; /* those of the polls before it */
     int64_t poll_interval_ms;    /* max.poll.interval.ms; 0: there is nothing to say of it, or it was said */
+    bool hopeless;               /* the last call returned MOLDAU_DEAD */
     struct moldau_record *records; /* of the call that runs */
     size_t records_cap;
     struct message_headers headers;

@@ -252,8 +252,12 @@ void rk_dead_letter_properties(struct properties *p, const struct properties *co
     for (int i = 0; i < s->producer.n; i++) {
         bool skip = false;
         for (size_t k = 0; k < NELEMS(weaker); k++) skip |= strcmp(weaker[k], s->producer.names[i]) == 0;
-        if (!skip && !properties_get(p, s->producer.names[i]))
-            properties_set(p, s->producer.names[i], s->producer.values[i]);
+        const char *name = s->producer.names[i], *value = s->producer.values[i],
+                   *common = is_way(name) ? properties_get(&s->consumer, name) : NULL;
+        /* What the file says for both clients, the command line overrides for both. */
+        if (common && strcmp(common, value) == 0 && properties_get(consumer, name))
+            value = properties_get(consumer, name);
+        if (!skip && !properties_get(p, name)) properties_set(p, name, value);
     }
     const char *own = properties_get(p, "bootstrap.servers"),
                *of_consumer = properties_get(consumer, "bootstrap.servers");

@@ -51,11 +51,6 @@ static void wait_for(struct listener *l, int fd, int64_t ms)
     listen_stderr_orphans(l, false);
 }
 
-static void wait_handlers(void *arg, int64_t ms)
-{
-    wait_for(arg, -1, ms);
-}
-
 static void hurry(struct listener *l)
 {
     l->handlers->kill(l->state);
@@ -63,16 +58,25 @@ static void hurry(struct listener *l)
     exit(128 + (rk_signal ? rk_signal : SIGTERM));
 }
 
+static void signal_take(struct listener *l)
+{
+    if (!rk_signal) return;
+    if (l->signaled) hurry(l);
+    rk_signal = 0;
+    l->signaled = l->stopping = true;
+    runtime_stop(l->runtime);
+}
+
+static void wait_handlers(void *arg, int64_t ms)
+{
+    signal_take(arg);
+    wait_for(arg, -1, ms);
+}
+
 static int serve(struct listener *l)
 {
-    int seen = 0;
     while (!runtime_stopped(l->runtime)) {
-        if (rk_signal && !seen) { /* before the step, which may begin with more records */
-            seen = rk_signal;
-            rk_signal = 0;
-            l->stopping = true;
-            runtime_stop(l->runtime);
-        } else if (rk_signal) hurry(l);
+        signal_take(l); /* before the step, which may begin with more records */
         runtime_step(l->runtime);
         if ((l->share && !listen_share_step(l)) || runtime_fatal(l->runtime) ||
             (l->records_max >= 0 && runtime_done_n(l->runtime) >= l->records_max)) {

@@ -154,16 +154,14 @@ static void begin(void *state, struct task *t)
     start(x, w);
 }
 
-/* Where its program could not be started. */
+/* Hands back a task whose program could not be started. It begins again unless its partition is leaving. */
 static void start_again(struct exec *x, struct worker *w, int64_t now)
 {
     struct task *t = w->task;
-    if (!t || !w->starts_ms) return;
-    if (x->l->stopping) {
-        w->task = NULL;
-        w->starts_ms = 0;
-        task_done(t, LISTEN_AGAIN, NULL);
-    } else if (now >= w->starts_ms) start(x, w);
+    if (!t || !w->starts_ms || (!x->l->stopping && now < w->starts_ms)) return;
+    w->task = NULL;
+    w->starts_ms = 0;
+    task_done(t, LISTEN_AGAIN, NULL);
 }
 
 /* Every further record would fail in the same way, and become a dead letter. */

@@ -33,6 +33,7 @@ struct listener {
     int in_flight;      /* records that a worker has at a time */
     int64_t timeout_ms; /* of a record; -1: none */
     bool quiet, stopping, failed;
+    bool signaled; /* the next signal stops it at once */
     const struct handlers *handlers;
     void *state; /* theirs */
     int64_t records_max;

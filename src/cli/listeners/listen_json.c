@@ -187,6 +187,16 @@ static void hand_out(struct json *j)
     memmove(j->waiting, j->waiting + at, (size_t)j->waiting_n * sizeof(struct task *));
 }
 
+/* The tasks begin again unless their partitions are leaving. */
+static void waiting_return(struct json *j)
+{
+    for (int n = j->waiting_n; n > 0 && j->waiting_n; n--) {
+        struct task *t = j->waiting[0];
+        memmove(j->waiting, j->waiting + 1, (size_t)--j->waiting_n * sizeof(struct task *));
+        task_done(t, LISTEN_AGAIN, NULL);
+    }
+}
+
 static void begin(void *state, struct task *t)
 {
     struct json *j = state;
@@ -357,7 +367,9 @@ static void ready(void *state, const struct pollfd *v)
         if ((v[4 * i + 2].revents & POLLIN) && runs(w) && !w->told_to_end) read_answers(w);
         if (v[4 * i].revents && runs(w)) reap(j, w);
         end_late(w, now);
-        if (!runs(w) && now >= w->start_ms) start(j, w);
+        if (runs(w) || now < w->start_ms) continue;
+        start(j, w);
+        if (!runs(w) && !i) waiting_return(j);
     }
     hand_out(j);
 }

@@ -1,0 +1,108 @@
+/* A container that a test drives. Usage: driven BOOTSTRAP TOPIC MODES. It takes orders on standard input,
+ * and prints each delivery and some events. In a transaction, it copies the records to TOPIC-out. */
+#include "moldau/listen.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+struct driven {
+    const char *modes;
+    char out[300];
+    bool failed;
+};
+
+static bool has(const struct driven *d, const char *mode)
+{
+    return strstr(d->modes, mode) != NULL;
+}
+
+static enum moldau_result on_record(void *arg, const struct moldau_record *r, struct moldau_call *call)
+{
+    const struct driven *d = arg;
+    struct moldau_record copy = *r;
+    char why[300];
+    printf("%s %d %lld%s\n", r->topic, r->partition, (long long)r->offset, r->value ? "" : " null");
+    if (has(d, "slow")) usleep(100);
+    if (has(d, "dead")) return MOLDAU_DEAD;
+    if (has(d, "fail")) return MOLDAU_RETRY;
+    copy.topic = d->out;
+    copy.partition = MOLDAU_PARTITION_ANY;
+    if (!has(d, "transactions")) return MOLDAU_OK;
+    return moldau_template_send(moldau_call_template(call), &copy, NULL, NULL, why, sizeof why) ? MOLDAU_RETRY
+                                                                                                : MOLDAU_OK;
+}
+
+/* It stumbles once, at offset 5. */
+static enum moldau_result on_batch(void *arg, const struct moldau_record *r, size_t n,
+                                   struct moldau_call *call)
+{
+    struct driven *d = arg;
+    enum moldau_result result = MOLDAU_OK;
+    for (size_t i = 0; i < n && result == MOLDAU_OK; i++) {
+        if (r[i].offset == 5 && !d->failed) {
+            d->failed = true;
+            if (has(d, "nack")) moldau_call_nack(call, i, 10);
+            else moldau_call_failed_at(call, i);
+            return has(d, "nack") ? MOLDAU_OK : MOLDAU_RETRY;
+        }
+        result = on_record(d, &r[i], call);
+    }
+    return result;
+}
+
+static void on_event(void *arg, const struct moldau_event_info *e)
+{
+    (void)arg;
+    if (e->event == MOLDAU_ASSIGNED) printf("assigned %zu\n", e->offsets_n);
+    if (e->event == MOLDAU_IDLE) puts("idle");
+}
+
+static void order(struct moldau_container *c, const char *topic, const char *line)
+{
+    int32_t partition = (int32_t)strtol(line + strcspn(line, " "), NULL, 10);
+    if (strstr(line, "pause")) moldau_container_pause_partition(c, topic, partition);
+    if (strstr(line, "resume")) moldau_container_resume_partition(c, topic, partition);
+    if (strstr(line, "beginning")) moldau_container_seek(c, topic, partition, MOLDAU_START_BEGINNING, 0);
+    if (strstr(line, "committed")) moldau_container_seek(c, topic, partition, MOLDAU_START_COMMITTED, 0);
+    fputs(line, stdout);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct moldau_property properties[] = {
+        {"auto.offset.reset", "earliest"}, {"heartbeat.interval.ms", "100"}, {"fetch.wait.max.ms", "20"}};
+    if (argc != 4) return 2;
+    struct driven d = {.modes = argv[3]};
+    struct moldau_container_options o;
+    const char *topic = argv[2];
+    char text[300];
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    snprintf(d.out, sizeof d.out, "%s-out", topic);
+    moldau_container_options_init(&o);
+    o.bootstrap_servers = argv[1];
+    o.topics = &topic;
+    o.topics_n = 1;
+    o.group = topic;
+    o.properties = properties;
+    o.properties_n = sizeof properties / sizeof *properties;
+    o.no_advice = true;
+    o.idle_event_ms = 200;
+    o.on_event = on_event;
+    o.arg = &d;
+    if (has(&d, "batch")) o.on_batch = on_batch;
+    else o.on_record = on_record;
+    if (has(&d, "transactions")) o.transactional_id = topic;
+    if (has(&d, "topics")) o.retry_topics = 1;
+    if (has(&d, "letters")) o.given_up = MOLDAU_DEAD_LETTER;
+    struct moldau_container *c = moldau_container_start(&o, text, sizeof text);
+    if (!c) {
+        puts(text);
+        return 1;
+    }
+    while (fgets(text, sizeof text, stdin)) order(c, topic, text);
+    bool failed = moldau_container_failure(c) != NULL;
+    moldau_container_free(c);
+    return failed;
+}

@@ -23,6 +23,7 @@
 #define CACHE_ENTRIES_MAX 2000
 #define CACHE_TEXT_BYTES_MAX ((size_t)16 << 20)
 #define REFERENCES_MAX 1000
+#define CONTEXTS_MAX 100
 #define LATEST_MS 1000 /* for how long a subject's latest version is trusted */
 
 /* A guessed subject is the path's query, which is dropped if the registry rejects it. */
@@ -32,6 +33,7 @@ struct cached {
     struct schema *schema;
     int32_t id;
     bool encrypts;
+    bool not_for_keys; /* the registry forbids it, or has it under a subject of values */
     int rc;
     struct strbuf why;
     size_t text_bytes;
@@ -43,6 +45,7 @@ struct cached {
 struct remote {
     struct remote_http *http;
     bool keep_field_names;
+    bool has_context; /* the URL names one */
     struct lookup cache;
     struct cached *entries;
     size_t text_bytes;
@@ -67,6 +70,7 @@ int remote_new(struct os *os, const char *url, settings_cb *get, const void *arg
     *out = xmalloc(sizeof **out);
     **out = (struct remote){
         .http = http,
+        .has_context = strstr(url, "/contexts/") != NULL,
         .keep_field_names = get && slice_eq_cstr(slice_cstr(get(arg, "preserve.json.field.name")), "true")};
     return 0;
 }
@@ -118,12 +122,18 @@ static size_t context_length(const char *subject)
     return subject ? catalog_context_length(subject) : 0;
 }
 
+/* Returns the context that a subject names, or else `otherwise`. */
+static struct slice context_of(const char *subject, struct slice otherwise)
+{
+    return context_length(subject) ? slice_of(subject, context_length(subject)) : otherwise;
+}
+
 /* A referenced subject without a context lies in that of its referrer. */
-static void path_of_reference(struct remote *r, const char *referrer, const json_t *reference)
+static void path_of_reference(struct remote *r, struct slice context, const json_t *reference)
 {
     const char *subject = jsondoc_text(reference, "subject");
     path_of_subject(r, "");
-    if (!context_length(subject)) percent_add(&r->path, slice_of(referrer, context_length(referrer)));
+    if (!context_length(subject)) percent_add(&r->path, context);
     percent_add(&r->path, slice_cstr(subject));
     strbuf_printf(&r->path, "/versions/%lld?deleted=true",
                   json_integer_value(json_object_get(reference, "version")));
@@ -139,7 +149,7 @@ static void path_of_guid(struct remote *r, const uint8_t *guid)
 {
     char id[UUID_HEX_BYTES];
     strbuf_reset(&r->path);
-    strbuf_printf(&r->path, "/schemas/guids/%s", uuid_format_hex(guid, id));
+    strbuf_printf(&r->path, "/schemas/guids/%s?referenceFormat=qualified", uuid_format_hex(guid, id));
 }
 
 static int32_t id_of(const json_t *response)
@@ -181,8 +191,11 @@ static const json_t *reference_choose(const struct sources *s, const json_t *ref
     return reference;
 }
 
-static int references_load(struct remote *r, const json_t *response, struct sources *s, struct strbuf *why)
+/* context is the one in which the response was asked for. The registry does not name the default one. */
+static int references_load(struct remote *r, const json_t *response, struct slice context, struct sources *s,
+                           struct strbuf *why)
 {
+    context = context_of(jsondoc_text(response, "subject"), context);
     const json_t *references = json_object_get(response, "references");
     struct slice text = jsondoc_slice(json_object_get(response, "schema"));
     s->bytes += text.n;
@@ -197,11 +210,13 @@ static int references_load(struct remote *r, const json_t *response, struct sour
         json_t *referenced;
         if (!name) return response_refuse(why);
         if (json_object_get(s->responses, name)) continue;
-        path_of_reference(r, jsondoc_text(response, "subject"), reference_choose(s, reference));
+        path_of_reference(r, context, reference_choose(s, reference));
         int rc = json_call(r, NULL, &referenced, why);
         json_object_set_new(s->responses, name, referenced);
-        if (rc == 0) rc = references_load(r, referenced, s, why);
-        if (rc) return rc;
+        if (rc == 0)
+            rc = references_load(r, referenced, context_of(jsondoc_text(reference, "subject"), context), s,
+                                 why);
+        if (rc) return rc == ERR_NOENT ? ERR_FORMAT : rc; /* the schema itself exists */
         s->v = grown_z(s->v, s->n, &s->cap, sizeof *s->v);
         s->v[s->n++] = (struct schema_source){name, jsondoc_slice(json_object_get(referenced, "schema"))};
     }
@@ -213,7 +228,7 @@ static int cached_parse(struct remote *r, struct cached *e, enum schema_type typ
                         const json_t *preferred)
 {
     struct sources s = {.responses = json_object(), .preferred = preferred};
-    int rc = references_load(r, response, &s, &e->why);
+    int rc = references_load(r, response, slice_cstr(""), &s, &e->why);
     if (rc == 0)
         rc = schema_new_stored(type, jsondoc_slice(json_object_get(response, "schema")), s.v, s.n, &e->schema,
                                &e->why);
@@ -237,16 +252,44 @@ static bool rules_encrypt(const json_t *rules)
     return false;
 }
 
+/* Whether the guessed subject of r->path is known to be in no other context than the default one. Otherwise
+ * the ID alone may name another schema. */
+static bool guess_is_in_default_context(struct remote *r)
+{
+    struct strbuf body = {0}, why = {0}, path = {0};
+    int rc = remote_http_call(r->http, "/contexts", NULL, &body, &why);
+    json_t *contexts = rc ? NULL : json_loadb(strbuf_cstr(&body), body.n, 0, NULL);
+    bool is = rc == ERR_NOENT || (json_is_array(contexts) && json_array_size(contexts) <= CONTEXTS_MAX);
+    for (size_t i = 0; is && i < json_array_size(contexts); i++) {
+        struct slice name = jsondoc_slice(json_array_get(contexts, i));
+        if (slice_eq_cstr(name, ".")) continue;
+        strbuf_reset(&path);
+        strbuf_add_cstr(&path, "/subjects/%3A");
+        percent_add(&path, name);
+        strbuf_printf(&path, "%%3A%s/versions?deleted=true", strchr(r->path.s, '=') + 1);
+        is = remote_http_call(r->http, path.s, NULL, &body, &why) == ERR_NOENT;
+    }
+    json_decref(contexts);
+    strbuf_fini(&body);
+    strbuf_fini(&why);
+    strbuf_fini(&path);
+    return is;
+}
+
 static int cached_load(struct remote *r, struct cached *e, enum path_kind kind)
 {
     enum schema_type type = SCHEMA_AVRO;
     json_t *response;
     int rc = json_call(r, NULL, &response, &e->why), status = remote_http_status(r->http);
-    if (kind == PATH_GUESSED_SUBJECT && (status == 403 || status == 404)) {
+    if (kind == PATH_GUESSED_SUBJECT &&
+        (status == 404 || (status == 403 && (r->has_context || guess_is_in_default_context(r))))) {
         strbuf_reset(&e->why);
         octets_truncate(&r->path, strcspn(r->path.s, "?"));
         rc = json_call(r, NULL, &response, &e->why);
+        status = remote_http_status(r->http);
     }
+    const char *subject = jsondoc_text(response, "subject"), *suffix = subject ? strrchr(subject, '-') : NULL;
+    e->not_for_keys = status == 403 || (suffix && strcmp(suffix, "-value") == 0);
     const char *type_name = jsondoc_text(response, "schemaType");
     if (rc == 0 && type_name && !schema_type_parse(type_name, &type)) {
         strbuf_add_cstr(&e->why, "the schema is not Avro, Protobuf or JSON Schema");
@@ -298,6 +341,24 @@ bool remote_is_framed(struct slice framed, struct slice id_header)
            ((*s.p == 0 && s.p[1] < 0x80) || (*s.p == 1 && id_header.n >= GUID_PREFIX_BYTES));
 }
 
+static void path_of_topic_id(struct remote *r, const char *topic, bool key, int32_t id)
+{
+    path_of_id(r, id);
+    strbuf_add_cstr(&r->path, "?subject=");
+    percent_add(&r->path, slice_cstr(topic));
+    strbuf_add_cstr(&r->path, key ? "-key" : "-value");
+}
+
+bool remote_key_is_long(struct remote *r, const char *topic, struct slice key)
+{
+    struct strbuf why = {0};
+    if (key.n != sizeof(int64_t)) return false;
+    path_of_topic_id(r, topic, true, (int32_t)load_be32(key.p + 1));
+    bool is = cache_get(r, PATH_GUESSED_SUBJECT, &why)->not_for_keys;
+    strbuf_fini(&why);
+    return is;
+}
+
 int remote_decode(struct remote *r, const char *topic, bool key, const struct schema_view *view,
                   struct slice framed, struct slice id_header, enum schema_type *type, int32_t *id,
                   struct strbuf *json, struct strbuf *why)
@@ -310,12 +371,7 @@ int remote_decode(struct remote *r, const char *topic, bool key, const struct sc
     }
     int32_t number = (int32_t)load_be32(prefix.p + 1);
     if (*prefix.p) path_of_guid(r, prefix.p + 1);
-    else {
-        path_of_id(r, number);
-        strbuf_add_cstr(&r->path, "?subject=");
-        percent_add(&r->path, slice_cstr(topic));
-        strbuf_add_cstr(&r->path, key ? "-key" : "-value");
-    }
+    else path_of_topic_id(r, topic, key, number);
     const struct cached *e = cache_get(r, *prefix.p ? PATH_EXACT : PATH_GUESSED_SUBJECT, why);
     if (e->rc) return e->rc;
     struct strbuf joined = {0};

@@ -23,6 +23,9 @@ void remote_free(struct remote *r);
 
 /* Whether a key or value claims to have a schema. id_header is the value of its header, or null. */
 bool remote_is_framed(struct slice framed, struct slice id_header);
+/* Whether a key that looks framed is more likely a Long: it has 8 bytes, and the schema that it would name is
+ * forbidden or one of values. */
+bool remote_key_is_long(struct remote *r, const char *topic, struct slice key);
 /* view, type and id may be NULL. The ID is -1 if the record has a GUID and the registry does not tell the ID.
  * Each context has its own IDs, so the subject of the topic's keys or values chooses among them. */
 int remote_decode(struct remote *r, const char *topic, bool key, const struct schema_view *view,

@@ -55,6 +55,7 @@ int serde_decode(struct remote *registry, const struct moldau_record *r, bool ke
         if (strcmp(r->headers[i].name, key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER) == 0)
             header = slice_of(r->headers[i].value, r->headers[i].value_n);
     if (!data.p || (!strict && !remote_is_framed(data, header))) return 0;
+    if (key && !strict && !header.p && remote_key_is_long(registry, r->topic, data)) return 0;
     struct strbuf reason = {0};
     int rc = remote_decode(registry, r->topic, key, NULL, data, header, NULL, id, json, &reason);
     if (key && !strict && !header.p && rc != ERR_IO) rc = 0;
@@ -187,7 +188,9 @@ static int choice_register(const struct choice *c, struct serde_writer *w)
 static int choice_resolve(const struct choice *c, struct serde_writer *w)
 {
     struct strbuf reason = {0};
+    bool named = w->id >= 0 && c->subject.n; /* a lookup may have found that ID in another context */
     int rc = remote_resolve(w->registry, c->subject.s, &w->id, &reason);
+    if (rc == 0 && named) rc = remote_check_context(w->registry, c->subject.s, w->id, &reason);
     bool unnamed = rc == ERR_NOENT && w->id < 0 && !c->text.n && !choice_get(c, "subject");
     if (unnamed && strcmp(c->side, "key") == 0) {
         w->registry = NULL;

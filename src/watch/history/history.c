@@ -141,24 +141,30 @@ static void file_close(struct history *h)
     sqlite3_close(h->db);
     h->db = NULL;
 }
-static int file_version(struct history *h, int *version)
+static int file_number(struct history *h, const char *query, int *out)
 {
     sqlite3_stmt *s;
-    int rc = sqlite3_prepare_v2(h->db, "PRAGMA user_version", -1, &s, NULL);
-    if (rc == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW) *version = sqlite3_column_int(s, 0);
+    int rc = sqlite3_prepare_v2(h->db, query, -1, &s, NULL);
+    if (rc == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW) *out = sqlite3_column_int(s, 0);
     int end = sqlite3_finalize(s);
     return rc ? rc : end;
 }
 static int file_open(struct history *h)
 {
-    int version = 0;
+    int version = 0, foreign = 0;
     if (h->db) return SQLITE_OK;
     int rc = sqlite3_open_v2(h->conf.path, &h->db,
                              SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);
     if (rc == SQLITE_OK) rc = sqlite3_busy_timeout(h->db, BUSY_MS);
-    if (rc == SQLITE_OK) rc = file_version(h, &version);
+    if (rc == SQLITE_OK) rc = file_number(h, "PRAGMA user_version", &version);
+    if (rc == SQLITE_OK)
+        rc = file_number(h, "SELECT sum(name IN ('series', 'points')) < 2 FROM sqlite_master", &foreign);
     if (rc == SQLITE_OK && version > SCHEMA) {
         strbuf_add_cstr(&h->why, "it was written by a newer moldau");
+        return SQLITE_ERROR;
+    }
+    if (rc == SQLITE_OK && foreign) {
+        strbuf_add_cstr(&h->why, "it is another program's database, and was left unchanged");
         return SQLITE_ERROR;
     }
     if (rc == SQLITE_OK) rc = sqlite3_exec(h->db, schema, NULL, NULL, NULL);

@@ -13,6 +13,7 @@ struct total {
     bool unknown; /* how far it is behind, in one partition */
     double produced, consumed, gone_s;
     enum unread_fate fate;
+    bool fate_unknown;
 };
 static void total_add(struct total *t, const struct outlook *o)
 {
@@ -24,6 +25,7 @@ static void total_add(struct total *t, const struct outlook *o)
     if (o->lag.records >= 0 && (o->gone_s < 0 || t->gone_s < 0)) t->gone_s = -1;
     else if (o->gone_s > t->gone_s) t->gone_s = o->gone_s;
     if (o->fate > t->fate) t->fate = o->fate;
+    t->fate_unknown |= o->fate_unknown;
 }
 
 /* ,"name":12.3 */
@@ -37,10 +39,9 @@ static void add_whole(struct strbuf *b, const char *name, int64_t x)
     if (x < 0) strbuf_printf(b, ",\"%s\":null", name);
     else strbuf_printf(b, ",\"%s\":%lld", name, (long long)x);
 }
-static void add_fate(struct strbuf *b, enum unread_fate fate, enum lag_gap gap, int64_t lost_ms,
-                     int64_t now_ms)
+static void add_fate(struct strbuf *b, enum unread_fate fate, bool unknown, int64_t lost_ms, int64_t now_ms)
 {
-    if (gap && fate == UNREAD_SAFE) strbuf_add_cstr(b, ",\"data\":null");
+    if (unknown && fate == UNREAD_SAFE) strbuf_add_cstr(b, ",\"data\":null");
     else strbuf_printf(b, ",\"data\":\"%s\"", unread_fate_name(fate));
     add_number(b, "lost_in_seconds", lost_ms == INT64_MAX ? -1 : (double)max_i64(lost_ms - now_ms, 0) / 1000);
 }
@@ -72,7 +73,7 @@ static void add_partition(struct strbuf *b, const struct judge_partition *p, con
     add_number(b, "produced_per_second", o->produced);
     add_number(b, "consumed_per_second", o->consumed);
     add_number(b, "gone_in_seconds", o->gone_s);
-    add_fate(b, o->fate, o->lag.gap, o->lost_ms, now_ms);
+    add_fate(b, o->fate, o->lag.gap || o->fate_unknown, o->lost_ms, now_ms);
     strbuf_add_cstr(b, ",\"client_id\":");
     strbuf_add_json(b, lag_name_slice(p->client));
     strbuf_add_char(b, '}');
@@ -110,7 +111,7 @@ static void add_group(struct lag_question *q, int cluster, struct slice name, co
     add_number(b, "produced_per_second", lag.gap ? -1 : total.produced);
     add_number(b, "consumed_per_second", lag.gap ? -1 : total.consumed);
     add_number(b, "gone_in_seconds", whole ? total.gone_s : -1);
-    add_fate(b, total.fate, lag.gap, total.lost_ms, q->now_ms);
+    add_fate(b, total.fate, lag.gap || total.fate_unknown, total.lost_ms, q->now_ms);
     add_whole(b, "uncommitted_partitions", unknown ? -1 : lag.uncommitted);
     if (partitions) {
         strbuf_add_cstr(b, ",\"partitions\":[");

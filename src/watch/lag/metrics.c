@@ -29,24 +29,12 @@ struct family {
 };
 
 /* ---- rows ---- */
-static void add_text(struct strbuf *b, struct slice value)
-{
-    size_t from = 0;
-    for (size_t i = 0; i < value.n; i++) {
-        char c = (char)value.p[i];
-        if (c != '"' && c != '\\' && c != '\n') continue;
-        strbuf_add(b, value.p + from, i - from);
-        strbuf_add_cstr(b, c == '\n' ? "\\n" : c == '"' ? "\\\"" : "\\\\");
-        from = i + 1;
-    }
-    if (value.n > from) strbuf_add(b, value.p + from, value.n - from);
-}
 /* label: with what stands before it, such as {cluster or ,topic */
 static void add_label(struct strbuf *b, const char *label, struct slice value)
 {
     strbuf_add_cstr(b, label);
     strbuf_add_cstr(b, "=\"");
-    add_text(b, value);
+    strbuf_add_label(b, value);
     strbuf_add_char(b, '"');
 }
 static void add_value(struct strbuf *b, double x)
@@ -301,7 +289,7 @@ static void own_rows(struct rows *r, bool fate)
         const struct lag_group_topic *t = &g->topics[i];
         const struct lag_topic *log = lag_store_topic(s, r->cluster, lag_name_slice(t->name));
         double worst = 0;
-        bool gap = observed(r, t).gap, unknown = false;
+        bool gap = observed(r, t).gap, unknown = false, unsure = false;
         for (int32_t at = 0; at < t->partitions_n; at++) {
             struct outlook o;
             if (!gap && lag_observe_partition(s, log, &t->partitions[at], at, r->now_ms).records <= 0)
@@ -310,8 +298,9 @@ static void own_rows(struct rows *r, bool fate)
             double x = fate ? (double)o.fate : (double)o.behind_ms / 1000;
             if (x > worst) worst = x;
             unknown |= x < 0;
+            unsure |= fate && o.fate_unknown;
         }
-        unknown |= gap && !(fate && worst > 0); /* a known risk keeps its alert */
+        unknown |= (gap || unsure) && !(fate && worst > 0); /* a known risk keeps its alert */
         if (!unknown) own_row(r, t, worst); /* the unknown one may be the worst */
     }
 }

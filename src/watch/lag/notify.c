@@ -360,6 +360,7 @@ static void blindness_check(struct lag_notify *n, int cluster, int notifier, int
     }
 
     /* An open incident about one group must not hide that the whole cluster has failed. */
+    if (blind && gap < b->gap) b->gap = gap;
     if (gap <= b->gap) b->worse_ms = NEVER;
     else if (b->worse_ms == NEVER || b->worse_ms > now_ms) b->worse_ms = now_ms;
     bool is_news = b->worse_ms != NEVER && now_ms - b->worse_ms >= n->api->judge.patience_ms;

@@ -601,6 +601,9 @@ static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, 
                                                 .time_ms = at_least ? -1 : time_ms,
                                                 .start = lag_topic_start(t, at),
                                                 .retention_ms = t->retention_ms});
+    if (!looked || p->unread->markers_end < end) return;
+    p->unread->fate = UNREAD_SAFE; /* only markers are unread */
+    p->unread->lost_ms = INT64_MAX;
 }
 
 void lag_store_refreshed(struct lag_store *s, int cluster, int64_t now_ms)

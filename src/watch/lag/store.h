@@ -25,6 +25,8 @@
 
 #define LAG_UNKNOWN UINT64_MAX /* lag of a commit that came late: what the log end was is not known */
 
+#define LAG_RETENTION_REFUSED INT64_MIN
+
 struct lag_name { /* of a group, topic, host or client; equal texts are one object */
     uint64_t hash;
     uint32_t refs, n;
@@ -120,7 +122,7 @@ struct lag_topic {
     int cluster;
     int64_t *starts; /* log start offsets; -1: not known. NULL: none is */
     int32_t partitions_n;
-    int64_t retention_ms; /* -1: unlimited, or not known */
+    int64_t retention_ms; /* -1: unlimited, or not known yet; or LAG_RETENTION_REFUSED */
     struct pace pace;     /* how the log ends moved */
 };
 struct lag_cluster {

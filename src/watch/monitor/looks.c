@@ -9,6 +9,7 @@
  * but where it began to lag before this program did.
  */
 #include "base/hash.h"
+#include "base/logline.h"
 #include "lag/outlook.h"
 #include "kp/describe_configs.h"
 #include "monitor/tail.h"
@@ -30,23 +31,28 @@ struct look {
     struct lag_name *group, *topic;
     int32_t partition, leader;
     int64_t offset, end;
+    int64_t last_ms; /* when this group's position was last looked at */
+    int slot;        /* among its fetch's partitions */
 };
 struct looks_fetch {
     struct list link;
     struct looks *l;
     struct reader reader;
-    struct look looks[]; /* one for each of the reader's partitions */
+    int looks_n;
+    struct look looks[];
 };
 struct looks {
     struct watch *w;
     struct list fetches;
-    int rounds;           /* left */
-    size_t at, topics_at; /* in the tables of groups and of topics: where the next round begins */
+    int rounds;    /* left */
+    bool has_more; /* the round has left out a position, or got no answer for it */
+    bool has_told; /* it has got an answer */
+    size_t at;     /* in the table of groups: where the next round begins */
     struct client_call configs;
     struct kp_describe_configs_request configs_req;
     struct kp_describe_configs_response configs_resp;
     struct arena configs_arena;
-    int64_t configs_ns; /* when all were asked last */
+    bool logged_refusal;
 };
 
 /* ---- a fetch ---- */
@@ -58,15 +64,18 @@ static void look_drop(struct looks *l, struct look *x)
 static void looks_fetch_free(struct looks_fetch *f)
 {
     list_remove(&f->link);
-    for (int i = 0; i < f->reader.partitions_n; i++) look_drop(f->l, &f->looks[i]);
+    for (int i = 0; i < f->looks_n; i++) look_drop(f->l, &f->looks[i]);
     reader_fini(&f->reader);
     free(f);
 }
 
-static void look_told(struct looks *l, const struct look *x, struct reader_partition *p)
+static void look_told(struct looks *l, const struct look *x, struct tail t)
 {
-    struct tail t = tail_of(p);
-    if (t.time_ms < 0 && t.markers_end < x->end) return; /* the answer ends too early to say */
+    if (t.time_ms < 0 && t.markers_end < x->end) { /* the answer ends too early to say */
+        l->has_more = true;
+        return;
+    }
+    l->has_told = true;
     lag_store_looked(l->w->store, l->w->cluster, lag_name_slice(x->group), lag_name_slice(x->topic),
                      x->partition, x->offset, t.time_ms, t.time_ms < 0 ? t.markers_end : 0,
                      watch_now_ms(l->w));
@@ -84,10 +93,14 @@ static void looks_fetch_done(struct reader *r)
 {
     struct looks_fetch *f = CONTAINER_OF(r, struct looks_fetch, reader);
     struct looks *l = f->l;
-    for (int i = 0; i < r->partitions_n; i++) look_told(l, &f->looks[i], &r->partitions[i]);
+    struct tail tail = {0};
+    for (const struct look *x = f->looks; x < f->looks + f->looks_n; x++) {
+        if (x == f->looks || x->slot != x[-1].slot) tail = tail_of(&r->partitions[x->slot]);
+        look_told(l, x, tail);
+    }
     if (r->rc) l->rounds = 0;
     looks_fetch_free(f);
-    if (l->rounds && list_empty(&l->fetches)) looks_round(l);
+    if (l->rounds && l->has_more && l->has_told && list_empty(&l->fetches)) looks_round(l);
     if (list_empty(&l->fetches)) looks_over(l);
 }
 
@@ -102,10 +115,12 @@ static void looks_fetch_send(struct looks *l, int32_t node, const struct look *l
     reader_init(&f->reader, l->w->looker, conf);
     for (const struct look *x = looks; x < looks + n; x++) {
         if (x->leader != node) continue;
-        f->looks[f->reader.partitions_n] = *x;
+        if (x == looks || x->topic != x[-1].topic || x->partition != x[-1].partition)
+            reader_add(&f->reader, lag_name_slice(x->topic), x->partition, x->offset);
+        f->looks[f->looks_n] = *x;
+        f->looks[f->looks_n++].slot = f->reader.partitions_n - 1;
         lag_name_hold(x->group);
         lag_name_hold(x->topic);
-        reader_add(&f->reader, lag_name_slice(x->topic), x->partition, x->offset);
     }
     list_push_back(&l->fetches, &f->link);
     reader_fetch(&f->reader, looks_fetch_done);
@@ -127,6 +142,15 @@ static int by_place(const void *a, const void *b)
     int c = x->topic == y->topic ? 0 : slice_cmp(lag_name_slice(x->topic), lag_name_slice(y->topic));
     return c ? c : (x->partition > y->partition) - (x->partition < y->partition);
 }
+static int by_turn(const void *a, const void *b)
+{
+    const struct look *x = a, *y = b;
+    return x->last_ms != y->last_ms ? (x->last_ms > y->last_ms) - (x->last_ms < y->last_ms) : by_place(a, b);
+}
+static int by_place_and_turn(const void *a, const void *b)
+{
+    return by_place(a, b) ? by_place(a, b) : by_turn(a, b);
+}
 static int group_looks(struct looks *l, const struct lag_group *g, struct look *out, int room)
 {
     int64_t now = watch_now_ms(l->w);
@@ -139,19 +163,31 @@ static int group_looks(struct looks *l, const struct lag_group *g, struct look *
             int64_t offset = p->commits[p->commits_n - 1].offset;
             if (offset < t->partitions[k].start || offset >= t->partitions[k].end) continue;
             if (worth_a_look(p, offset, t->partitions[k].end, now))
-                out[n++] = (struct look){g->name, g->topics[i].name,   k, t->partitions[k].leader,
-                                         offset,  t->partitions[k].end};
+                out[n++] = (struct look){g->name,
+                                         g->topics[i].name,
+                                         k,
+                                         t->partitions[k].leader,
+                                         offset,
+                                         t->partitions[k].end,
+                                         p->unread->look_ms,
+                                         0};
         }
     }
     return n;
 }
-/* A fetch names a partition once; other groups' positions in it have their turn later. */
-static int looks_unique(struct look *looks, int n)
+/* A fetch names a partition once, so only the groups at one offset of it are kept. Only its first partition
+ * may exceed PARTITION_BYTES, so those that have waited longest come first. */
+static int looks_order(struct look *looks, int n)
 {
     int kept = 0;
-    qsort(looks, (size_t)n, sizeof *looks, by_place);
-    for (int i = 0; i < n; i++)
-        if (!kept || by_place(&looks[kept - 1], &looks[i]) != 0) looks[kept++] = looks[i];
+    qsort(looks, (size_t)n, sizeof *looks, by_place_and_turn);
+    for (int i = 0; i < n; i++) {
+        bool repeated = kept && by_place(&looks[kept - 1], &looks[i]) == 0;
+        if (repeated && looks[kept - 1].offset != looks[i].offset) continue;
+        if (repeated) looks[i].last_ms = looks[kept - 1].last_ms;
+        looks[kept++] = looks[i];
+    }
+    qsort(looks, (size_t)kept, sizeof *looks, by_turn);
     return kept;
 }
 
@@ -170,7 +206,22 @@ static void retention_told(struct client_call *call, int rc)
             if (slice_eq_cstr(r->configs[k].name, "retention.ms")) ms = strtoll(text, NULL, 10);
             if (slice_eq_cstr(r->configs[k].name, "cleanup.policy")) deletes = strstr(text, "delete");
         }
-        lag_store_retention(l->w->store, l->w->cluster, r->resource_name, deletes ? ms : -1);
+        bool refused = r->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
+        struct watched_topic *t = watch_topic_find(l->w, r->resource_name);
+        if (t)
+            t->retention_due_ns = os_mono_ns(l->w->shard->os) +
+                                  (!r->error_code || refused ? RETENTION_MS : SLOW_MS) * (int64_t)1000000;
+        if (refused && !l->logged_refusal)
+            logline(LOG_WARN, l->w->conf.name,
+                    "not authorized to describe the settings of topic %.*s; its unread records may expire "
+                    "without a warning",
+                    (int)r->resource_name.n, (const char *)r->resource_name.p);
+        l->logged_refusal |= refused;
+        if (!r->error_code || refused)
+            lag_store_retention(l->w->store, l->w->cluster, r->resource_name,
+                                refused   ? LAG_RETENTION_REFUSED
+                                : deletes ? ms
+                                          : -1);
     }
     client_call_forget(call);
 }
@@ -180,15 +231,16 @@ static void retention_ask(struct looks *l)
                                         {(const uint8_t *)"cleanup.policy", 14}};
     struct watch *w = l->w;
     int64_t now = os_mono_ns(w->shard->os);
-    if (l->configs.client || (l->configs_ns && now - l->configs_ns < RETENTION_MS * (int64_t)1000000)) return;
+    if (l->configs.client) return;
     arena_fini(&l->configs_arena);
     arena_init(&l->configs_arena);
     kp_describe_configs_request_init(&l->configs_req);
     l->configs_req.resources = arena_zalloc(&l->configs_arena, TOPICS_MAX, sizeof *l->configs_req.resources);
-    size_t it = l->topics_at;
+    size_t it = 0;
     int32_t n = 0;
-    for (const struct watched_topic *t; n < TOPICS_MAX && (t = watch_next_topic(w, &it)); n++) {
-        struct kp_describe_configs_request_resource *r = &l->configs_req.resources[n];
+    for (const struct watched_topic *t; n < TOPICS_MAX && (t = watch_next_topic(w, &it));) {
+        if (t->retention_due_ns > now || !lag_store_topic(w->store, w->cluster, t->name)) continue;
+        struct kp_describe_configs_request_resource *r = &l->configs_req.resources[n++];
         kp_describe_configs_request_resource_init(r);
         r->resource_type = TOPIC;
         r->resource_name = arena_slice_dup(&l->configs_arena, t->name);
@@ -196,8 +248,6 @@ static void retention_ask(struct looks *l)
         r->configuration_keys_n = NELEMS(keys);
     }
     l->configs_req.resources_n = n;
-    l->topics_at = n == TOPICS_MAX ? it : 0;
-    if (n < TOPICS_MAX) l->configs_ns = now; /* that was the last of them */
     if (n) client_send(w->looker, &l->configs);
 }
 
@@ -217,8 +267,10 @@ static void looks_round(struct looks *l)
         }
         n += group_looks(l, g, looks + n, LOOKS_MAX - n);
     }
-    if (n < LOOKS_MAX) l->rounds = 0;
-    n = looks_unique(looks, n);
+    int found = n;
+    n = looks_order(looks, n);
+    l->has_more = found == LOOKS_MAX || n < found;
+    l->has_told = false;
     for (int32_t i = 0; i < w->nodes_n; i++) {
         int at = 0;
         while (at < n && looks[at].leader != w->nodes[i]) at++;

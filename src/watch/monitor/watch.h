@@ -39,6 +39,7 @@ struct watched_topic {
     int32_t partitions_n;
     int32_t replicas_n;       /* of its first partition */
     int32_t under_replicated; /* partitions with a replica that is out of sync */
+    int64_t retention_due_ns; /* when to ask for its retention */
     struct watched_partition {
         int32_t leader;
         uint32_t round;     /* that last brought its log end */

@@ -167,6 +167,10 @@ TEST(who_waits_in_vain_is_told_why_nobody_could_be_reached)
     CHECK(!*client_trouble(client));
     fake_close(&fakes[0]);
     beat_init(&b, 5);
+    client_send(client, &b.call);
+    while (!*client_trouble(client)) shard_turn(&loop.shard, INT64_MAX);
+    client_call_fini(&b.call);
+    beat_init(&b, 5);
     b.call.timeout_ms = 200; /* it ends between two attempts, as they are ever further apart */
     client_send(client, &b.call);
     turn_until(&done_n, 1);

@@ -71,7 +71,7 @@ enum stored_extent stored_scan(struct os *os, const char *dir, void *arg, ctl_re
         skipped = max_i64(skipped, below);
     }
     (void)!log_peek(os, dir, x.from, scan_batch, &x, &start, &end, &bad);
-    if (start > x.from || end < skipped) return STORED_PARTLY;
+    if (start > x.from || max_i64(end, 0) < skipped) return STORED_PARTLY;
     return x.from > 0 || end > 0 ? STORED_ALL : STORED_NOTHING;
 }
 

@@ -27,14 +27,8 @@ static void written(struct part_append *a, struct shard *s)
 static void build(struct marker *m, int64_t now_ms)
 {
     struct batch_builder b;
-    uint8_t value[6] = {0}; /* EndTxnMarker: version 0, then the coordinator's epoch */
-    store_be32(value + 2, (uint32_t)m->coordinator_epoch);
     batch_builder_init(&b);
-    b.attributes = BATCH_TRANSACTIONAL;
-    b.producer_id = m->producer_id;
-    b.producer_epoch = m->producer_epoch;
-    b.base_sequence = -1;
-    batch_add_control(&b, now_ms, m->commit ? CONTROL_COMMIT : CONTROL_ABORT, slice_of(value, sizeof value));
+    batch_add_marker(&b, now_ms, m->producer_id, m->producer_epoch, m->commit, m->coordinator_epoch);
     int rc = batch_finish(&b, &m->batch);
     ASSERT(rc == 0); /* small, and not compressed */
     batch_builder_fini(&b);

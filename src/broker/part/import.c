@@ -199,17 +199,12 @@ int part_abort_imported(struct part *p)
     int rc = 0;
     if (!part_leads(p) || log_faulted(p->log) || p->leader_epoch < part_own_epoch(p)) return 0;
     while (rc == 0 && (e = producers_first_imported(&p->producers)) != NULL) {
-        static const uint8_t marker[6]; /* EndTxnMarker: version 0, coordinator epoch 0 */
         struct batch_builder b;
         int64_t id = e->id, first_offset = e->txn_first_offset;
         batch_builder_init(&b);
-        b.attributes = BATCH_TRANSACTIONAL;
         b.base_offset = log_end_offset(p->log);
         b.leader_epoch = p->leader_epoch;
-        b.producer_id = id;
-        b.producer_epoch = e->epoch;
-        b.base_sequence = -1;
-        batch_add_control(&b, os_wall_ms(p->home->shard->os), CONTROL_ABORT, slice_of(marker, sizeof marker));
+        batch_add_marker(&b, os_wall_ms(p->home->shard->os), id, e->epoch, false, 0);
         rc = copy_built(p, &b);
         batch_builder_fini(&b);
         if (rc) break;

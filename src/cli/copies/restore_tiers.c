@@ -345,16 +345,11 @@ static int piece_replay(struct restore_tiers *t, struct replay *x, struct strbuf
 static void abort_add(const struct kp_producer_snapshot_entry *e, int64_t offset, int32_t leader_epoch,
                       struct kp_writer *out)
 {
-    static const uint8_t marker[6]; /* EndTxnMarker: version 0, coordinator epoch 0 */
     struct batch_builder b;
     batch_builder_init(&b);
-    b.attributes = BATCH_TRANSACTIONAL;
     b.base_offset = offset;
     b.leader_epoch = leader_epoch;
-    b.producer_id = e->producer_id;
-    b.producer_epoch = e->epoch;
-    b.base_sequence = -1;
-    batch_add_control(&b, e->timestamp, CONTROL_ABORT, slice_of(marker, sizeof marker));
+    batch_add_marker(&b, e->timestamp, e->producer_id, e->epoch, false, 0);
     int rc = batch_finish(&b, out);
     ASSERT(rc == 0); /* small, and not compressed */
     batch_builder_fini(&b);

@@ -366,6 +366,18 @@ void batch_add_control(struct batch_builder *b, int64_t time_ms, int16_t type, s
     batch_add(b, time_ms, slice_of(key, sizeof key), value, NULL, 0);
 }
 
+void batch_add_marker(struct batch_builder *b, int64_t time_ms, int64_t producer_id, int16_t producer_epoch,
+                      bool commit, int32_t coordinator_epoch)
+{
+    uint8_t value[6] = {0}; /* EndTxnMarker: version 0, then the coordinator's epoch */
+    store_be32(value + 2, (uint32_t)coordinator_epoch);
+    b->attributes = BATCH_TRANSACTIONAL;
+    b->producer_id = producer_id;
+    b->producer_epoch = producer_epoch;
+    b->base_sequence = -1;
+    batch_add_control(b, time_ms, commit ? CONTROL_COMMIT : CONTROL_ABORT, slice_of(value, sizeof value));
+}
+
 int batch_finish(const struct batch_builder *b, struct kp_writer *out)
 {
     ASSERT(b->last_delta >= 0);

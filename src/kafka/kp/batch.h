@@ -137,6 +137,9 @@ int batch_control(const uint8_t *batch, const struct batch_head *h, int *type,
                   int32_t *coordinator_epoch) MUST_USE;
 /* A control record of this type (0 abort, 1 commit, 2 leader change, …); BATCH_CONTROL is set. */
 void batch_add_control(struct batch_builder *b, int64_t time_ms, int16_t type, struct slice value);
+/* Makes it the batch that ends this producer's transaction. */
+void batch_add_marker(struct batch_builder *b, int64_t time_ms, int64_t producer_id, int16_t producer_epoch,
+                      bool commit, int32_t coordinator_epoch);
 /* Bytes the batch would have without compression. */
 static inline size_t batch_builder_bytes(const struct batch_builder *b)
 {

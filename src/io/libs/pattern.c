@@ -166,6 +166,14 @@ static int dialect_compile(struct pattern *p, struct strbuf *why)
     return source_compile(p, 0, PCRE2_NEWLINE_LF) ? rc : 0;
 }
 
+/* With PCRE2_MATCH_INVALID_UTF, the compiled \D, \S and \W of PCRE2 10.42 match nothing outside ASCII. */
+static bool jit_is_right(struct slice source)
+{
+    for (size_t i = 1; i < source.n; i++)
+        if (source.p[i - 1] == '\\' && memchr("DSW", source.p[i], 3)) return false;
+    return true;
+}
+
 int pattern_compile(struct slice text, enum pattern_dialect dialect, unsigned flags, struct pattern **out,
                     struct strbuf *why)
 {
@@ -184,7 +192,8 @@ int pattern_compile(struct slice text, enum pattern_dialect dialect, unsigned fl
     }
 
     /* If this fails, the pattern is interpreted. */
-    if (flags & PATTERN_BULK) p->pcre.pcre2_jit_compile_8(p->code, PCRE2_JIT_COMPLETE);
+    if (flags & PATTERN_BULK && jit_is_right(strbuf_slice(&p->source)))
+        p->pcre.pcre2_jit_compile_8(p->code, PCRE2_JIT_COMPLETE);
     uint32_t untrusted_steps = flags & PATTERN_BULK ? UNTRUSTED_BULK_STEPS_MAX : UNTRUSTED_STEPS_MAX;
     p->context = p->pcre.pcre2_match_context_create_8(NULL);
     p->pcre.pcre2_set_match_limit_8(p->context, flags & PATTERN_UNTRUSTED ? untrusted_steps : STEPS_MAX);

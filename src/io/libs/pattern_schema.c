@@ -161,9 +161,16 @@ static void escape_translate(struct translation *t)
     char letter = t->p[1];
     uint32_t high = unit_at(t->p), low = high ? unit_at(t->p + 6) : 0;
     const char *quote_end = letter == 'Q' ? strstr(t->p, "\\E") : NULL;
+    /* Of a code point in Java's \x{...} or JavaScript's \u{...}, which PCRE2_ALT_BSUX would read as a letter.
+     */
+    size_t digits =
+        (letter == 'x' || letter == 'u') && t->p[2] == '{' ? strspn(t->p + 3, "0123456789abcdefABCDEF") : 0;
     if (high >> 10 == 0xd800 >> 10 && low >> 10 == 0xdc00 >> 10) {
         utf8_add(t->out, 0x10000 + ((high & 0x3ff) << 10 | (low & 0x3ff)));
         t->p += 12;
+    } else if (digits && digits <= 8 && t->p[3 + digits] == '}') {
+        strbuf_printf(t->out, "\\o{%lo}", strtoul(t->p + 3, NULL, 16));
+        t->p += 4 + digits;
     } else if (letter == 'Q') copy(t, quote_end ? (size_t)(quote_end - t->p) : strlen(t->p));
     else if (letter == 'p' || letter == 'P') property_translate(t);
     else copy(t, letter ? 2 : 1);

@@ -49,6 +49,34 @@ TEST(each_dialect_has_its_own_syntax)
     CHECK_INT(match(PATTERN_JAVA, "[a[b]]", "a"), PATTERN_YES);
 }
 
+static bool spend(void *arg, size_t bytes)
+{
+    (void)arg;
+    (void)bytes;
+    return true;
+}
+
+static int search(enum pattern_dialect dialect, unsigned flags, const char *pattern, const char *text)
+{
+    struct pattern *p;
+    if (pattern_compile(slice_cstr(pattern), dialect, flags | PATTERN_SEARCH, &p, NULL)) return INVALID;
+    int result =
+        (int)(dialect == PATTERN_JSON_SCHEMA ? pattern_match_metered(p, slice_cstr(text), NULL, spend)
+                                             : pattern_match(p, slice_cstr(text)));
+    pattern_free(p);
+    return result;
+}
+
+TEST(characters_outside_ascii_can_be_matched)
+{
+    static const char *const negations[] = {"^\\S$", "^\\D$", "^\\W$", "^\\H$", "^\\V$", "^\\N$"};
+    for (size_t i = 0; i < NELEMS(negations); i++)
+        CHECK_INT(search(PATTERN_PCRE, PATTERN_BULK, negations[i], "ü"), PATTERN_YES);
+    CHECK_INT(search(PATTERN_JSON_SCHEMA, 0, "^[\\x{0400}-\\u{4FF}]+$", "да"), PATTERN_YES);
+    CHECK_INT(search(PATTERN_JSON_SCHEMA, 0, "^[^\\x{60}]+$", "x60"), PATTERN_YES);
+    CHECK_INT(search(PATTERN_JSON_SCHEMA, 0, "^[^\\x{60}]+$", "`"), PATTERN_NO);
+}
+
 TEST(a_name_that_is_not_utf8_can_match)
 {
     CHECK_INT(match(PATTERN_RE2, "secret-.*", "secret-\xff"), PATTERN_YES);

@@ -480,7 +480,7 @@ struct member *member_new(const struct member_config *c, struct strbuf *why)
 
 void member_start(struct member *m)
 {
-    m->thread = os_thread_start(run, m);
+    m->thread = os_thread_start_roomy(run, m);
 }
 
 void member_stop(struct member *m)

@@ -332,8 +332,8 @@ void pool_start(struct pool *p)
 {
     if (p->c.index == 0) runtime_start(p->runtime); /* before the program goes on to send records */
     p->workers = xcalloc((size_t)p->o->workers, sizeof(struct os_thread *));
-    for (int i = 0; i < p->o->workers; i++) p->workers[i] = os_thread_start(work, p);
-    p->loop = os_thread_start(run, p);
+    for (int i = 0; i < p->o->workers; i++) p->workers[i] = os_thread_start_roomy(work, p);
+    p->loop = os_thread_start_roomy(run, p);
 }
 
 void pool_stop(struct pool *p)

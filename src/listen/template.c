@@ -465,7 +465,7 @@ struct moldau_template *template_new(const struct moldau_template_options *o, st
     t->max_block_ms = max_block_ms;
     t->transactional = o->transactional_id != NULL;
     t->reports = rd_kafka_queue_get_main(t->rk);
-    t->thread = os_thread_start(serve_reports, t);
+    t->thread = os_thread_start_roomy(serve_reports, t);
     return t;
 }
 

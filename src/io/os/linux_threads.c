@@ -272,6 +272,13 @@ struct os_thread *os_thread_start(void (*run)(void *arg), void *arg)
     t->t = start_thread(thread_main, t);
     return t;
 }
+struct os_thread *os_thread_start_roomy(void (*run)(void *arg), void *arg)
+{
+    struct os_thread *t = xmalloc(sizeof *t);
+    *t = (struct os_thread){.run = run, .arg = arg};
+    if (pthread_create(&t->t, NULL, thread_main, t)) t->t = start_thread(thread_main, t);
+    return t;
+}
 struct os_thread *os_thread_start_masked(void (*run)(void *arg), void *arg)
 {
     sigset_t all, before;

@@ -239,7 +239,9 @@ uint16_t os_free_port(void);
 /* Threads, for those who run loops. */
 struct os_thread;
 struct os_thread *os_thread_start(void (*run)(void *arg), void *arg);
-/* The same with all signals blocked: in a library, signals belong to the host program. */
+/* The same with the system's usual size of stack, for a thread that calls a host program's functions. */
+struct os_thread *os_thread_start_roomy(void (*run)(void *arg), void *arg);
+/* As os_thread_start, with all signals blocked: in a library, signals belong to the host program. */
 struct os_thread *os_thread_start_masked(void (*run)(void *arg), void *arg);
 void os_thread_join(struct os_thread *t);
 int os_cpu_count(void);

@@ -18,6 +18,12 @@ static bool has(const struct driven *d, const char *mode)
     return strstr(d->modes, mode) != NULL;
 }
 
+static __attribute__((noinline)) void stack_use(void)
+{
+    volatile char buffer[2 << 20];
+    for (size_t i = sizeof buffer; i > 0; i -= 1024) buffer[i - 1] = 0;
+}
+
 static enum moldau_result on_record(void *arg, const struct moldau_record *r, struct moldau_call *call)
 {
     const struct driven *d = arg;
@@ -25,6 +31,7 @@ static enum moldau_result on_record(void *arg, const struct moldau_record *r, st
     char why[300];
     printf("%s %d %lld%s\n", r->topic, r->partition, (long long)r->offset, r->value ? "" : " null");
     if (has(d, "slow")) usleep(100);
+    if (has(d, "deep")) stack_use();
     if (has(d, "dead")) return MOLDAU_DEAD;
     if (has(d, "fail")) return MOLDAU_RETRY;
     copy.topic = d->out;

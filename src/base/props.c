@@ -31,6 +31,11 @@ static bool at_line_end(const struct props *p)
     return peek(p) < 0 || peek(p) == '\n' || peek(p) == '\r';
 }
 
+static bool at_continuation(const struct props *p)
+{
+    return peek(p) == '\\' && p->at + 1 < p->text.n && memchr("\r\n", p->text.s[p->at + 1], 2);
+}
+
 static void skip_blanks(struct props *p)
 {
     while (at_blank(p)) p->at++;
@@ -127,7 +132,10 @@ int props_next(struct props *p)
     p->line = p->lines;
     int rc = read_part(p, true, &p->name);
     if (rc == 0) {
-        skip_blanks(p);
+        for (skip_blanks(p); at_continuation(p); skip_blanks(p)) {
+            p->at++;
+            skip_line_end(p);
+        }
         if (peek(p) == '=' || peek(p) == ':') p->at++;
         skip_blanks(p);
         rc = read_part(p, false, &p->value);

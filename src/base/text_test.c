@@ -32,6 +32,7 @@ TEST(properties_are_read_as_java_reads_them)
 {
     CHECK_STR(SETTINGS("a=1\n! no\n  b : 2 \r\nc d\re\\=f=\\u0041\\n\\t\\q\n#---\ng = x\\\r\n   y\n\\"),
               "0.1 a=1|0.3 b=2 |0.4 c=d|0.5 e=f=A\n\tq|1.7 g=xy|1.9 =|");
+    CHECK_STR(SETTINGS("a \\\n  = 1"), "0.1 a=1|");
     CHECK_STR(SETTINGS("a=\\ud83d\\ude00\\ud83dx\nb=\\u12x\nc=3"),
               "0.1 a=\xf0\x9f\x98\x80\xef\xbf\xbdx|2 bad|0.3 c=3|");
 }

@@ -258,6 +258,7 @@ static void *request_new(void *cls, const char *target, struct MHD_Connection *m
     q->web = w;
     q->mhd = mhd;
     q->conn = w->mhd.get_connection_info(mhd, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    if (q->conn) conn_wait(w, q->conn);
     strbuf_init(&q->pub.text);
     strbuf_init(&q->body);
     return q;

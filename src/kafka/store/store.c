@@ -36,7 +36,7 @@ static int backend_open(struct os *os, const struct store_conf *conf, struct sto
         return 0;
     }
     if (strncasecmp(url, "s3://", 5) == 0) {
-        if (strchr(url, '@') && strchr(url, '@') < strchrnul(url + 5, '/'))
+        if (strchr(url, '@') && url[5 + strcspn(url + 5, ":@/")] != '/')
             return url_refuse(url, "keys do not belong in the URL; set AWS_ACCESS_KEY_ID or AWS_PROFILE",
                               why);
         if (class_is_offline(conf->storage_class))

@@ -122,7 +122,7 @@ static int letters_send(struct tool *t, struct strbuf *why)
         else printf("%lld to %s\n", (long long)x->count, x->topic);
         t->incomplete |= x->problem != NULL;
     }
-    t->incomplete |= filter_undecided(t->filter) > 0;
+    t->incomplete |= filter_undecided(t->filter) > 0 || (t->back.scan->withheld && !t->back.chosen);
     if (t->back.execute) printf("Records written: %lld\n", (long long)t->back.written);
     else printf("Nothing was written; add --execute to send them.\n");
     send_back_fini(&t->back);

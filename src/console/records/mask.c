@@ -118,7 +118,7 @@ bool mask_hides_header(const struct mask *m, struct slice name)
                                           "deserialization-failure-cause"};
     for (size_t i = 0; i < NELEMS(endings); i++) {
         size_t n = strlen(endings[i]);
-        if (name.n >= n && memcmp(name.p + name.n - n, endings[i], n) == 0) return true;
+        if (name.n >= n && strncasecmp((const char *)name.p + name.n - n, endings[i], n) == 0) return true;
     }
     return mask_found_in(m, name);
 }

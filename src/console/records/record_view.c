@@ -119,6 +119,9 @@ static bool part_decode_by_schema(struct record_view *v, struct record_view_part
     if (!v->registry)
         strbuf_add_cstr(&p->problem, "it seems to name a schema, but no schema registry is configured");
     else if (p->size > VIEW_DECODE_BYTES_MAX) strbuf_add_cstr(&p->problem, "it is larger than 8 MB");
+    else if (p == &v->parts[VIEW_KEY] && p->wanted == VIEW_AUTO && !id_header.p &&
+             remote_key_is_long(v->registry, v->topic, p->bytes))
+        strbuf_add_cstr(&p->problem, "the schema that it seems to name is not one of keys");
     else if (part_decode_remotely(v, p, id_header, &type)) {
         p->format = type == SCHEMA_AVRO ? VIEW_AVRO : type == SCHEMA_PROTOBUF ? VIEW_PROTOBUF : VIEW_JSON;
         p->text = strbuf_slice(&p->decoded);
@@ -224,6 +227,7 @@ static void part_mask(struct record_view_part *p, const struct mask *m, enum rec
     if (!p->bytes.p) return;
     p->bytes = slice_of(NULL, 0);
     bool nameless = p->format == VIEW_HEX || (p->format == VIEW_PROTOBUF && p->schema_id < 0);
+    nameless |= p->problem.n || p->may_have_schema; /* its schema may name a hidden field */
     bool fields = json_text_valid(p->text, &json) && (json_text_is(json, '{') || json_text_is(json, '['));
     nameless |= fields && which == VIEW_VALUE && !has_named_fields(json, p->format == VIEW_MSGPACK);
     if (fields && !whole && !nameless) {

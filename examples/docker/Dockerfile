@@ -12,7 +12,7 @@ RUN make -C /src -j"$(nproc)" && make -C /src install DESTDIR=/out
 
 FROM debian:12-slim AS run
 RUN apt-get update && apt-get install -y --no-install-recommends librdkafka1 libjansson4 libssl3 libmicrohttpd12 libsqlite3-0 libyaml-0-2 libpcre2-8-0 tzdata \
-    && rm -rf /var/lib/apt/lists/*
+    libcurl4 ca-certificates && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/usr/local /usr/local
 USER nobody
 

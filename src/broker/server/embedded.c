@@ -149,7 +149,8 @@ static int embedded_configure(struct moldau_broker *b, const char *properties)
     const char *unfit = !c->solo                                    ? "process.roles or controller.quorum.*"
                         : conf_i64(c, CONF_MOLDAU_SHARDS) != 1      ? "moldau.shards"
                         : conf_has(c, CONF_MOLDAU_METRICS_LISTENER) ? "moldau.metrics.listener"
-                                                                    : NULL;
+                        : strcmp(conf_str(c, CONF_MOLDAU_SANDBOX), "always") == 0 ? "moldau.sandbox=always"
+                                                                                  : NULL;
     if (unfit) strbuf_printf(&b->why, "%s cannot be set for a broker inside a program", unfit);
     return unfit ? ERR_INVALID_CONFIG : 0;
 }

@@ -6,4 +6,5 @@ moldau=$here/moldau
 [ -x "$moldau" ] || moldau=$here/../build/moldau
 name=${0##*/}
 name=${name#kafka-}
+export MOLDAU_WAIT_FOR_BROKER="${MOLDAU_WAIT_FOR_BROKER-true}"
 exec "$moldau" "${name%.sh}" "$@"

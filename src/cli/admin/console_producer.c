@@ -7,7 +7,9 @@
 #include "connections/rk_tool.h"
 #include "connections/input.h"
 #include "connections/serde.h"
+#include "base/hash.h"
 #include "cli/tools.h"
+#include "libs/pattern.h"
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/number.h"
@@ -17,11 +19,13 @@
 #include <unistd.h>
 
 #define SERVE_MS 200
+#define RECORD_OVERHEAD_BYTES 7
 #define PROPAGATION_MS_MAX 3600000 /* that librdkafka takes */
 
 struct reader {
     bool parse_key, parse_headers, ignore_error;
     const char *key_separator, *headers_delimiter, *headers_separator, *headers_key_separator;
+    struct pattern *headers_pattern; /* NULL: their separator is plain text */
     const char *null_marker; /* NULL: nothing stands for null */
     int64_t line;
 };
@@ -34,6 +38,7 @@ struct console_producer {
     const char *topic;
     bool sync, prompt;
     int64_t lost, max_block_ms;
+    int64_t batch_bytes, keyless_bytes; /* the second begins at a random multiple of the first */
     bool connected; /* some broker answered once */
 };
 
@@ -62,6 +67,11 @@ static void reader_init(struct reader *r, struct properties *p)
         .headers_key_separator = text_of(p, "headers.key.separator", ":"),
         .null_marker = properties_get(p, "null.marker"),
     };
+    /* Kafka reads it as a regular expression, in which a lone | or . would be useless. */
+    if (strpbrk(r->headers_separator, "\\[") &&
+        pattern_compile(slice_cstr(r->headers_separator), PATTERN_JAVA, PATTERN_SEARCH | PATTERN_BYTES,
+                        &r->headers_pattern, NULL))
+        r->headers_pattern = NULL;
     reader_check(r->headers_delimiter, "headers.delimiter", r->headers_separator, "headers.separator");
     reader_check(r->headers_delimiter, "headers.delimiter", r->headers_key_separator,
                  "headers.key.separator");
@@ -89,15 +99,21 @@ static struct slice or_null(const struct reader *r, struct slice s)
     return r->null_marker && slice_eq_cstr(s, r->null_marker) ? (struct slice){0} : s;
 }
 
+static struct slice header_take(const struct reader *r, struct slice *text)
+{
+    struct slice pair = *text, found;
+    if (r->headers_pattern && pattern_find(r->headers_pattern, *text, 0, &found) == PATTERN_YES) {
+        pair.n = (size_t)(found.p - text->p);
+        *text = slice_of(found.p + found.n, text->n - pair.n - found.n);
+    } else if (cut(text, r->headers_separator, &pair)) text->n = 0;
+    return pair;
+}
+
 static int parse_headers(const struct reader *r, struct slice text, rd_kafka_headers_t *out,
                          struct strbuf *why)
 {
     do {
-        struct slice pair, name;
-        if (cut(&text, r->headers_separator, &pair)) {
-            pair = text;
-            text.n = 0;
-        }
+        struct slice pair = header_take(r, &text), name;
         struct slice value = pair;
         bool lacks = cut(&value, r->headers_key_separator, &name) != 0;
         if (lacks && !r->ignore_error) {
@@ -205,11 +221,13 @@ static void send_record(struct console_producer *p, rd_kafka_headers_t *headers,
         report(p, key, value, text);
         return;
     }
+    uintptr_t turn = (uintptr_t)(p->keyless_bytes / p->batch_bytes);
+    if (!key.p) p->keyless_bytes += (int64_t)value.n + RECORD_OVERHEAD_BYTES;
     for (;;) {
         err = rd_kafka_producev(p->rk, RD_KAFKA_V_TOPIC(p->topic), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
                                 RD_KAFKA_V_KEY(key.p, key.n),
                                 RD_KAFKA_V_VALUE((void *)(uintptr_t)value.p, value.n),
-                                RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_END);
+                                RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_OPAQUE((void *)turn), RD_KAFKA_V_END);
         if (err != RD_KAFKA_RESP_ERR__QUEUE_FULL || rk_signal) break;
         rd_kafka_poll(p->rk, SERVE_MS);
     }
@@ -277,7 +295,7 @@ static int send_all(struct console_producer *p)
     struct input in = {.producer = p->rk, .cr_ends_line = true};
     int rc = 0;
     prompt(p);
-    for (struct slice line; rc == 0 && input_next(&in, &line);) {
+    for (struct slice line; rc == 0 && !(p->sync && p->lost) && input_next(&in, &line);) {
         rc = send_line(p, line);
         if (rc == 0) prompt(p);
     }
@@ -340,6 +358,31 @@ static void complete(struct properties *p)
     properties_set(p, "log_level", "2");
 }
 
+/* As Java's, it moves records without keys to another partition after a batch's worth of bytes. librdkafka
+ * goes by time, in which a whole file may pass. */
+static int32_t partition_cb(const rd_kafka_topic_t *topic, const void *key, size_t key_n,
+                            int32_t partitions_n, void *topic_arg, void *turn)
+{
+    for (int32_t i = 0; !key && i < partitions_n; i++) {
+        int32_t partition = (int32_t)(((uintptr_t)turn + (uintptr_t)i) % (uintptr_t)partitions_n);
+        if (rd_kafka_topic_partition_available(topic, partition)) return partition;
+    }
+    if (!key)
+        return (int32_t)((uintptr_t)turn % (uintptr_t)partitions_n); /* none is, before the first metadata */
+    return rd_kafka_msg_partitioner_murmur2_random(topic, key, key_n, partitions_n, topic_arg, turn);
+}
+
+static void partitioner_set(struct console_producer *p, const struct properties *props, rd_kafka_conf_t *conf)
+{
+    p->batch_bytes = max_i64(rk_number_get(props, "batch.size", 1), 1);
+    p->keyless_bytes =
+        (int64_t)(hash_u64((uint64_t)os_now_wall_ms() + (uint64_t)getpid()) >> 48) * p->batch_bytes;
+    for (int i = 0; i < props->n; i++)
+        if (strstr(props->names[i], "partition")) return; /* the user has chosen */
+    if (rd_kafka_conf_set(conf, "sticky.partitioning.linger.ms", "0", NULL, 0) == RD_KAFKA_CONF_OK)
+        rd_kafka_topic_conf_set_partitioner_cb(rd_kafka_conf_get_default_topic_conf(conf), partition_cb);
+}
+
 static int run(struct console_producer *p, const struct properties *props)
 {
     struct strbuf why;
@@ -348,6 +391,7 @@ static int run(struct console_producer *p, const struct properties *props)
     strbuf_init(&why);
     int rc = rk_tool_conf(props, true, &conf, &why);
     if (rc == 0) {
+        partitioner_set(p, props, conf);
         rd_kafka_conf_set_opaque(conf, p);
         rd_kafka_conf_set_dr_msg_cb(conf, delivered_cb);
         rd_kafka_conf_set_error_cb(conf, error_cb);
@@ -370,6 +414,7 @@ static int run(struct console_producer *p, const struct properties *props)
     await_deliveries(p);
     if (rd_kafka_outq_len(p->rk) > 0) p->lost += rd_kafka_outq_len(p->rk);
     rk_client_free(p->rk);
+    pattern_free(p->reader.headers_pattern);
     strbuf_fini(&why);
     return rc || p->lost ? 1 : signal_at_end ? 128 + signal_at_end : 0;
 }

@@ -111,7 +111,9 @@ static void add_release(struct change *x, const char *release)
     const struct feature *f = features_known(&n);
     int16_t mv = storage_release(release, MV_LATEST)->level;
     add(x, slice_cstr(MV), mv);
-    for (size_t i = 0; i < n; i++) add(x, slice_cstr(f[i].name), feature_default(&f[i], mv));
+    for (size_t i = 0; i < n; i++)
+        if (x->type != UPGRADE || feature_default(&f[i], mv))
+            add(x, slice_cstr(f[i].name), feature_default(&f[i], mv));
 }
 static int by_feature(const void *a, const void *b)
 {

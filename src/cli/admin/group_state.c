@@ -508,6 +508,9 @@ int group_list(struct admin *a, const struct slice *states, int32_t states_n, co
     req.types_filter = take(a, types_n, sizeof *req.types_filter);
     for (int32_t i = 0; i < states_n; i++) req.states_filter[req.states_filter_n++] = states[i];
     for (int32_t i = 0; i < types_n; i++) req.types_filter[req.types_filter_n++] = types[i];
+    bool lists_classic = !types_n;
+    for (int32_t i = 0; i < types_n; i++)
+        lists_classic |= types[i].n == 7 && strncasecmp((const char *)types[i].p, "classic", 7) == 0;
     strbuf_reset(&a->why);
     int rc = caller_metadata(&a->c, NULL, 0, &m, &a->why);
     if (rc)
@@ -517,6 +520,8 @@ int group_list(struct admin *a, const struct slice *states, int32_t states_n, co
         rc = group_call(a, m.brokers[i].node_id, KP_API_LIST_GROUPS, -1, &req, &resp[i]);
         if (rc == 0 && resp[i].error_code)
             rc = admin_fail_code(a, resp[i].error_code, slice_cstr(group_error_text(resp[i].error_code)));
+        /* Before version 5, a broker has only classic groups, and no filter for them. */
+        if (rc == 0 && a->c.version < 5 && !lists_classic) resp[i].groups_n = 0;
         total += resp[i].groups_n;
     }
     if (rc) return rc;

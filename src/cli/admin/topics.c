@@ -678,8 +678,8 @@ static int describe(struct topics *t)
         for (int32_t p = 0; !overrides && p < d->parts_n; p++) {
             const struct part_desc *q = &d->parts[p];
             if (!parts_only || (under_replicated && q->isr.n < replication_factor(q)) ||
-                (unavailable && !is_alive(t, q->leader)) || (under_min && q->isr.n < min_isr) ||
-                (at_min && q->isr.n == min_isr)) {
+                (unavailable && !is_alive(t, q->leader)) ||
+                (under_min && (q->leader < 0 || q->isr.n < min_isr)) || (at_min && q->isr.n == min_isr)) {
                 if (parts) report_part(parts, q);
                 else print_part(d, q);
             }

@@ -388,10 +388,13 @@ static void collect(struct admin *a, const struct arg_command *c, int64_t older_
 static bool coordinated(struct admin *a, const struct all_listed *all, const struct open_txn *x)
 {
     for (int32_t i = 0; i < all->n; i++) {
-        described d;
+        described d = {0};
         int32_t node;
         if (all->v[i].producer_id != x->p.producer_id) continue;
-        if (describe_id(a, all->v[i].transactional_id, &d, &node)) return false;
+        if (describe_id(a, all->v[i].transactional_id, &d, &node) &&
+            d.error_code != KERR_TRANSACTIONAL_ID_NOT_FOUND)
+            cli_die("Failed to describe the transaction of producer %lld: %s", (long long)x->p.producer_id,
+                    strbuf_cstr(&a->why));
         for (int32_t t = 0; t < d.topics_n; t++)
             for (int32_t p = 0; p < d.topics[t].partitions_n && slice_eq(d.topics[t].topic, x->topic); p++)
                 if (d.topics[t].partitions[p] == x->partition) return true;

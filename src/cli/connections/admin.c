@@ -1,4 +1,5 @@
 #include "connections/admin.h"
+#include "base/props.h"
 #include "connections/rk_tool.h"
 #include "options/args.h"
 #include "os/blocking.h"
@@ -8,6 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+
+#define API_TIMEOUT_MS 60000 /* Kafka's default.api.timeout.ms */
 
 static int spring_file_pass(const char *path, void (*take)(void *to, const struct setting_source *from),
                             void *to, struct strbuf *why)
@@ -71,7 +74,18 @@ int admin_connect(struct admin *a, const char *bootstrap, const char *file)
                                .client_id = properties_get(&a->props, "client.id"),
                                .timeout_ms = a->timeout_ms,
                                .security = a->security};
+    /* Scripts for Kafka's tools rely on them to wait for a broker that is starting. */
+    bool waits = java_says(getenv("MOLDAU_WAIT_FOR_BROKER"), "true");
+    int64_t deadline_ms =
+        os_now_mono_ms() + rk_number_get(&a->props, timeouts[1], waits ? API_TIMEOUT_MS : 0);
     int rc = caller_open(&a->c, &conf, &a->why);
+    for (bool told = false; (rc == ERR_IO || rc == ERR_EOF) && os_now_mono_ms() < deadline_ms; told = true) {
+        if (!told) fprintf(stderr, "%s; retrying\n", strbuf_cstr(&a->why));
+        caller_close(&a->c);
+        strbuf_reset(&a->why);
+        os_sleep_ms(100);
+        rc = caller_open(&a->c, &conf, &a->why);
+    }
     if (rc)
         snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.%s",
                  rc != ERR_SASL_AUTHENTICATION_FAILED              ? "TimeoutException"

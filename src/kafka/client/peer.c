@@ -18,6 +18,10 @@
 #include "base/backoff.h"
 #include "base/grow.h"
 #include "kp/header.h"
+#include "kp/alter_partition_reassignments.h"
+#include "kp/create_delegation_token.h"
+#include "kp/elect_leaders.h"
+#include "kp/update_features.h"
 #include "os/lookup.h"
 #include "base/version.h"
 
@@ -131,19 +135,39 @@ static int16_t version_of(const struct client_peer *p, const struct kp_api *api,
     }
     return -1;
 }
+/* An older version has no field for some options, so the node would do something other than what was asked.
+ */
+static int16_t version_needed(const struct client_call *call)
+{
+    const void *req = call->req;
+    switch (call->key) {
+    case KP_API_ALTER_PARTITION_REASSIGNMENTS:
+        return !((const struct kp_alter_partition_reassignments_request *)req)
+                    ->allow_replication_factor_change;
+    case KP_API_CREATE_DELEGATION_TOKEN:
+        return ((const struct kp_create_delegation_token_request *)req)->owner_principal_name.n ? 3 : 0;
+    case KP_API_ELECT_LEADERS:
+        return ((const struct kp_elect_leaders_request *)req)->election_type != 0;
+    case KP_API_UPDATE_FEATURES:
+        return ((const struct kp_update_features_request *)req)->validate_only;
+    default:
+        return 0;
+    }
+}
 static void send_call(struct client_peer *p, struct client_call *call)
 {
     const struct kp_api *api = kp_api_find(call->key);
     int16_t version = version_of(p, api, call->version_max);
     list_remove(&call->link);
-    if (version >= 0) {
+    if (version >= version_needed(call)) {
         write_call(p, call, api, version);
         if (call->silent) call_taken(call);
         return;
     }
     call->peer = NULL;
     strbuf_reset(&call->why);
-    strbuf_printf(&call->why, "The node does not support %s", api->name);
+    strbuf_printf(&call->why, "The node does not support %s%s", api->name,
+                  version < 0 ? "" : " with these options");
     call_refuse(call, ERR_UNSUPPORTED_VERSION);
 }
 

@@ -5,6 +5,7 @@
  * most. Numbers are rk/number.c's. */
 #include "rk/conf.h"
 #include "base/err.h"
+#include "base/props.h"
 #include "base/text.h"
 #include "auth/jaas.h"
 #include "rk/iam.h"
@@ -108,6 +109,10 @@ static int set(struct rk_conf *c, const char *name, const char *value, struct st
 static int set_jaas(struct rk_conf *c, struct strbuf *why)
 {
     const char *user = jaas_option(&c->jaas, "username"), *password = jaas_option(&c->jaas, "password");
+    if (java_says(jaas_option(&c->jaas, "tokenauth"), "true")) {
+        strbuf_add_cstr(why, "librdkafka, which this program uses, cannot log in with a delegation token");
+        return ERR_INVALID_CONFIG;
+    }
     int rc = user ? set(c, "sasl.username", user, why) : 0;
     return rc == 0 && password ? set(c, "sasl.password", password, why) : rc;
 }

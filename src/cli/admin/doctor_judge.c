@@ -405,7 +405,8 @@ static void judge_disks(const struct exam *x, struct findings *f)
                     "the broker.",
                     TEXT(r->log_dir), x->brokers[i].id);
             if (r->error_code || r->total_bytes <= 0 || r->usable_bytes < 0) continue;
-            int64_t used = 100 - r->usable_bytes * 100 / r->total_bytes;
+            int64_t used = 100 - (int64_t)((double)min_i64(r->usable_bytes, r->total_bytes) * 100 /
+                                           (double)r->total_bytes);
             if (used >= FULL_PERCENT)
                 say(f, PROBLEM_DISK_FULL,
                     "The disk of %.*s at broker %d is %lld %% full: free some space, lower retention.ms and "

@@ -2,8 +2,7 @@
  * right is a note and no problem, since a login may be restricted on purpose. */
 #include "admin/doctor_int.h"
 #include "auth/acl.h"
-#include "connections/admin.h"
-#include "kp/describe_acls.h"
+#include "connections/hidden_topics.h"
 #include "tiered/ledger.h"
 
 #define X(id, name, subject, problems) {name, subject, problems},
@@ -81,30 +80,6 @@ int findings_refused_count(const struct findings *f)
     return n;
 }
 
-/* The list of all topics silently omits those that the login may not describe, but a request by name is
- * refused, whether or not the topic exists. The name "*" stands for the topics that no ACL names. */
-static bool topics_may_be_hidden(struct admin *a, struct findings *f)
-{
-    const struct kp_describe_acls_request q = {.resource_type_filter = ACL_TOPIC,
-                                               .pattern_type_filter = ACL_PATTERN_ANY,
-                                               .operation = ACL_OPERATION_ANY,
-                                               .permission_type = ACL_PERMISSION_ANY};
-    struct kp_describe_acls_response acls;
-    struct kp_metadata_response m;
-    int rc = admin_call(a, KP_API_DESCRIBE_ACLS, -1, &q, &acls);
-    if (findings_described(f, EXAM_HIDDEN_TOPICS, rc ? rc : err_of_kafka(acls.error_code)))
-        acls.resources_n = 0;
-    struct slice *names = arena_zalloc(&a->c.arena, (size_t)acls.resources_n + 1, sizeof *names);
-    names[0] = slice_cstr("*");
-    for (int32_t i = 0; i < acls.resources_n; i++) names[i + 1] = acls.resources[i].resource_name;
-    if (findings_described(f, EXAM_HIDDEN_TOPICS,
-                           caller_metadata(&a->c, names, acls.resources_n + 1, &m, &a->why)))
-        return false;
-    for (int32_t i = 0; i < m.topics_n; i++)
-        if (m.topics[i].error_code == KERR_TOPIC_AUTHORIZATION_FAILED) return true;
-    return false;
-}
-
 /* Marks the checks that a missing right cuts short without an error of their own. */
 static void refusals_infer(const struct exam *x, bool topics_hidden, struct findings *f)
 {
@@ -164,7 +139,9 @@ static void failures_report(struct findings *f)
 
 void doctor_rights(struct admin *a, const struct exam *x, struct findings *out)
 {
-    refusals_infer(x, topics_may_be_hidden(a, out), out);
+    bool hidden;
+    findings_described(out, EXAM_HIDDEN_TOPICS, hidden_topics_probe(a, &hidden));
+    refusals_infer(x, hidden, out);
     for (enum exam_right right = 0; right < EXAM_RIGHTS_N; right++) right_note(out, right);
     failures_report(out);
 }

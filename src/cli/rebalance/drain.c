@@ -1,5 +1,6 @@
 /* moldau drain: cordons a broker or one of its log directories (KIP-1066), and moves all replicas off it. */
 #include "rebalance/rebalance_int.h"
+#include "connections/hidden_topics.h"
 #include "cli/commands.h"
 #include "kp/describe_configs.h"
 #include "kp/describe_log_dirs.h"
@@ -197,6 +198,18 @@ static int32_t drain_hidden(const struct drain *d)
     return n;
 }
 
+/* Nobody lists a hidden partition whose only replicas are on brokers that are down. */
+static int drain_check_absent(struct drain *d)
+{
+    struct job *j = &d->job;
+    bool hidden;
+    if (d->broker >= 0 && j->survey.brokers[d->broker].live) return 0;
+    int rc = hidden_topics_probe(j->admin, &hidden);
+    if (rc == 0 && !hidden) return 0;
+    return job_fail(j, "%s is down, and may have replicas of topics that you may not describe%s", d->what,
+                    rc ? ": the ACLs cannot be listed" : "");
+}
+
 /* A broker does not list a replica whose files it cannot use, so that one may be in any directory. Returns a
  * sentence about such replicas, or NULL. */
 static const char *drain_unlisted(const struct drain *d)
@@ -288,8 +301,10 @@ static int drain_execute(struct drain *d)
         int32_t hidden = drain_hidden(d);
         const char *unlisted = drain_unlisted(d);
         if (j->plan.moves_n || j->survey.moving_n) rc = job_run(j);
-        else if (!hidden && !unlisted) break;
-        else if (os_now_mono_ms() < until) continue;
+        else if (!hidden && !unlisted) {
+            rc = drain_check_absent(d);
+            break;
+        } else if (os_now_mono_ms() < until) continue;
         else if (unlisted) rc = job_fail(j, "%s", unlisted);
         else
             rc = job_fail(j, "%s %s %d replicas of topics that you may not describe", d->what,

@@ -39,6 +39,9 @@ struct task {
     int32_t copies_n;
     bool listed;                                       /* as a reassignment, in this poll */
     const struct kp_metadata_response_partition *seen; /* in this poll; NULL: it does not exist */
+    bool rests;                                        /* its copies did not grow in the last poll */
+    int64_t bytes;
+    char fault[60]; /* that its leader or a destination reports in this poll */
     int64_t stalled_ms;                                /* since when it cannot go on; 0: it can */
 };
 struct run {
@@ -216,15 +219,25 @@ static void copy_see(struct copy *c, int32_t dir, const struct kp_describe_log_d
 static int poll_dirs(struct run *r, int32_t broker)
 {
     struct kp_describe_log_dirs_response dirs;
+    int32_t id = r->survey->cluster.brokers[broker].id;
     bool needed = false;
     for (const struct task *t = r->tasks; t < r->tasks + r->tasks_n; t++)
         for (struct copy *c = t->copies; t->state == RUNNING && c < t->copies + t->copies_n; c++) {
+            needed |= t->rests && t->seen && t->seen->leader_id == id;
             if (c->to.broker != broker) continue;
             c->dir = c->future_dir = -1;
             needed = true;
         }
     if (!needed || !r->live[broker]) return 0;
-    int rc = survey_log_dirs(r->job->admin, r->survey->cluster.brokers[broker].id, &dirs);
+    int rc = survey_log_dirs(r->job->admin, id, &dirs);
+    for (int32_t i = 0; rc == 0 && i < dirs.replica_faults_n; i++) {
+        const struct kp_describe_log_dirs_response_replica_fault *x = &dirs.replica_faults[i];
+        struct task *t = task_find(r, x->name, x->partition_index);
+        if (t && t->seen &&
+            (t->seen->leader_id == id || balance_find(t->move.replicas, t->move.replicas_n, broker)))
+            snprintf(t->fault, sizeof t->fault, "broker %d reports its replica as \"%.*s\"", id,
+                     TEXT(x->reason));
+    }
     for (int32_t d = 0; rc == 0 && d < dirs.results_n; d++) {
         const struct kp_describe_log_dirs_response_result *in = &dirs.results[d];
         int32_t dir = survey_dir(r->survey, broker, in->log_dir);
@@ -273,6 +286,7 @@ static bool task_is_stalled(const struct run *r, const struct task *t, char why[
     if (t->state == CHOSEN && !task_is_safe(r, t))
         return snprintf(why, 120, "it would be left with fewer in-sync replicas than min.insync.replicas");
     if (t->state == CHOSEN) return false;
+    if (t->rests && *t->fault) return snprintf(why, 120, "%s; see `moldau doctor`", t->fault);
     if (!t->listed && !task_sees(r, t, t->move.replicas, t->move.replicas_n))
         return snprintf(why, 120, "somebody else has cancelled or changed its reassignment");
     for (const struct balance_replica *x = t->move.replicas; x < t->move.replicas + t->move.replicas_n; x++)
@@ -314,6 +328,10 @@ static int task_review(struct run *r, struct task *t)
         task_end(r, t, true);
         return 0;
     }
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < t->copies_n; i++) bytes += t->copies[i].bytes;
+    t->rests = t->state == RUNNING && bytes == t->bytes;
+    t->bytes = bytes;
     if (!task_is_stalled(r, t, why)) t->stalled_ms = 0;
     else if (!t->stalled_ms) t->stalled_ms = os_now_mono_ms();
     else if (os_now_mono_ms() - t->stalled_ms >= r->job->patience_ms) {
@@ -450,6 +468,7 @@ static int run_poll(struct run *r)
 {
     tasks_choose(r);
     int rc = poll_partitions(r);
+    for (struct task *t = r->tasks; t < r->tasks + r->tasks_n; t++) *t->fault = 0;
     for (int32_t b = 0; rc == 0 && b < r->survey->cluster.brokers_n; b++) rc = poll_dirs(r, b);
     for (struct task *t = r->tasks; rc == 0 && t < r->tasks + r->tasks_n; t++)
         if (task_is_active(t)) rc = task_review(r, t);

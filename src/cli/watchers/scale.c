@@ -32,7 +32,7 @@ static struct cli_option options[] = {
                 "maximum number of consumers (default: 100; one per partition, except in a share group)"),
     USAGE_VALUE("lag-threshold", "target lag per consumer, in records (default: 10)"),
     USAGE_VALUE("polling-interval", "seconds between checks (default: 30)"),
-    USAGE_VALUE("cooldown-period", "seconds without lag before scaling down to the minimum (default: 300)"),
+    USAGE_VALUE("cooldown-period", "seconds without lag before scaling down to zero (default: 300)"),
     USAGE_FLAG("dry-run", "print the decisions without acting on them"),
     USAGE_VALUE("history",
                 "a file for recording decisions, shared with `moldau lag --history`; --replay reads the lag "

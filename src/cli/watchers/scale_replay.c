@@ -90,9 +90,14 @@ static void answered(void *arg, int status, struct strbuf *text)
         json_array_foreach(lags, k, lag) s->lag[k] = json_is_integer(lag) ? json_integer_value(lag) : -1;
         p->partitions_n = s->n > p->partitions_n ? s->n : p->partitions_n;
     }
-    json_array_foreach(json_array_size(parts) ? NULL : points, i, row) sample_add(
-        r, json_object_get(row, "time"), json_number_value(json_object_get(row, "consumed_per_second")))
-        ->total = json_integer_value(json_object_get(row, "lag"));
+    const json_t *first = json_object_get(json_array_get(parts, 0), "time");
+    json_array_foreach(points, i, row)
+    {
+        const json_t *time = json_object_get(row, "time");
+        if (first && json_integer_value(time) >= json_integer_value(first)) break;
+        sample_add(r, time, json_number_value(json_object_get(row, "consumed_per_second")))->total =
+            json_integer_value(json_object_get(row, "lag"));
+    }
     json_decref(all);
 }
 static void read_history(struct replay *r, int64_t from_s, int64_t to_s)

@@ -280,12 +280,13 @@ static bool read_query(struct reading *s, struct strbuf *why)
 {
     const json_t *stat = json_object_get(s->query, "MetricStat");
     const char *id = wire_text(s->query, "Id");
+    int64_t queries_n = (int64_t)json_array_size(json_object_get(s->call->wire.in, "MetricDataQueries"));
     if (!id || !stat || json_object_get(s->query, "Expression"))
         strbuf_add_cstr(why, "Each query must have an Id and a MetricStat; expressions are not supported.");
     else if (statistic_of(wire_text(stat, "Stat")) < 0)
         strbuf_printf(why, "%s: Stat must be Average, Minimum, Maximum, Sum or SampleCount.", id);
     else if (metric_read(s->call->cloudwatch, json_object_get(stat, "Metric"), &s->metric, why))
-        read_span(s, s->call->wire.in, stat, HISTORY_POINTS_MAX, why);
+        read_span(s, s->call->wire.in, stat, max_i64(DATAPOINTS_MAX / queries_n, HISTORY_POINTS_MAX), why);
     return !why->n;
 }
 /* Datapoints are counted through all queries; a page has MaxDatapoints of them, and NextToken is how many

@@ -53,6 +53,10 @@ double rule_metric(struct lag_store *store, int cluster, const struct rule_conf 
         rule_sample(store, cluster, slice_cstr(c->group), slice_cstr(c->topic), now_ms);
     return !x.lag.gap || alarm_is_above(&c->alarm, x.values[c->metric]) ? x.values[c->metric] : -1;
 }
+bool rule_has_gap(const struct rule *r, int64_t now_ms)
+{
+    return rule_observe(r, now_ms).gap != LAG_GAP_NONE;
+}
 bool rule_is_blind(const struct rule *r, int64_t now_ms)
 {
     enum alarm_missing wanted = r->alarm.state == ALARM_ALARM ? ALARM_BREACHING : ALARM_NOT_BREACHING;

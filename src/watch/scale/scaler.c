@@ -184,7 +184,9 @@ static int32_t by_steps(struct scaler *s, int64_t now, char why[WHY_MAX])
                             : down->state == ALARM_ALARM ? down
                                                          : NULL;
     if (!a || now - s->changed_ms < c->cooldown_ms) return wanted;
-    if (a == down && (rule_is_blind(s->down, now) || (!s->gap && now < s->held_ms))) return wanted;
+    /* An alarm that is not blind despite a gap in its own lag has been told to treat that as breaching. */
+    bool held = s->gap ? !rule_has_gap(s->down, now) : now < s->held_ms;
+    if (a == down && (rule_is_blind(s->down, now) || held)) return wanted;
     if (a == up && c->up_to >= wanted) s->guessed = false;
     struct strbuf reason;
     strbuf_init(&reason);

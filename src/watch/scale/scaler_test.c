@@ -265,6 +265,46 @@ TEST(steps_go_by_the_alarms_as_they_are_now)
     stage_fini(&s);
 }
 
+TEST(steps_remove_nobody_while_another_topic_is_unknown)
+{
+    static const char *const topics[] = {TOPIC, "other"};
+    const struct rule_conf down = {
+        .name = "down",
+        .group = GROUP,
+        .topic = TOPIC,
+        .alarm = {.comparison = ALARM_LESS_EQUAL, .period_ms = 10000, .periods = 1, .datapoints = 1}};
+    struct rule_conf up = down;
+    up.alarm.comparison = ALARM_GREATER;
+    struct stage s;
+    stage_init(&s);
+    s.conf.scaler.policy = SCALER_STEPS;
+    s.conf.scaler.up = &up;
+    s.conf.scaler.down = &down;
+    s.conf.scaler.cooldown_ms = 0;
+    s.conf.scaler.topics = topics;
+    s.conf.scaler.topics_n = 2;
+    struct rule *more = rule_new(NULL, &up, &s.store, 0, 0, rang, &s),
+                *less = rule_new(NULL, &down, &s.store, 0, 0, rang, &s);
+    s.target = target_new(NULL, &s.conf.target);
+    s.scaler = scaler_new(NULL, &s.conf.scaler, &s.store, 0, s.target, more, less, 0, told, &s);
+    ends(&s, 5);
+    commits(&s, 0);
+    lag_store_log_gap(&s.store, 0, slice_cstr("other"), 0, 1, LAG_GAP_LEADER);
+    for (; s.now_ms < 100000; s.now_ms += 1000) {
+        if (s.now_ms == 29000) commits(&s, 5);
+        if (s.now_ms % rule_every_ms(&up) == 0) {
+            rule_at(more, s.now_ms);
+            rule_at(less, s.now_ms);
+        }
+        scaler_at(s.scaler, s.now_ms);
+    }
+    CHECK_INT(rule_alarm(less)->state, ALARM_ALARM);
+    CHECK_INT(target_wanted(s.target), 8);
+    rule_free(more);
+    rule_free(less);
+    stage_fini(&s);
+}
+
 TEST(zeros_from_before_an_outage_do_not_scale_in)
 {
     struct rule_conf up = {.name = "up", .group = GROUP, .topic = TOPIC}, down = up;

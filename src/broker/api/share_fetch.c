@@ -74,6 +74,7 @@ struct share_request {
     int32_t stops_n, at;
     int64_t tours, records, bytes, bytes_max;
     bool last, full, failed;
+    bool awaits_lease; /* this tour has ended at its first partition, which has records but no lease */
 };
 
 /* ---- the response ---- */
@@ -205,7 +206,7 @@ static void tour_home(struct os_msg *m, void *owner)
     else {
         x->waiting = true;
         int64_t lease_ns = os_mono_ns(((struct shard *)owner)->os) + LEASE_WAIT_NS;
-        timer_set(owner, &x->timer, x->full ? min_i64(lease_ns, x->deadline_ns) : x->deadline_ns);
+        timer_set(owner, &x->timer, x->awaits_lease ? min_i64(lease_ns, x->deadline_ns) : x->deadline_ns);
     }
 }
 
@@ -225,7 +226,7 @@ static int tour_stop(struct share_request *x, struct share_item *it, struct brok
     };
     int rc = queue_fetch(b, &x->user, it->m.part.topic, it->m.part.index, &x->settings, &it->got);
     /* If the others answered meanwhile, a slow member would find this lease expired at every turn. */
-    if (rc == 0 && it->got.awaits_lease && x->at == 0 && x->tours == 1 && !x->last) x->full = true;
+    if (rc == 0 && it->got.awaits_lease && x->at == 0 && x->tours == 1 && !x->last) x->awaits_lease = true;
     if (rc || !it->got.range.seg) return rc;
     it->file = (struct req_file){it->got.range.seg->fd, it->got.range.pos};
     x->records += it->got.taking.records;
@@ -242,7 +243,7 @@ static void tour_on(struct os_msg *m, void *owner)
 {
     struct share_request *x = CONTAINER_OF(m, struct share_request, tour);
     struct shard *s = owner;
-    for (; x->at < x->stops_n && !x->full; x->at++, x->warm.tries = 0) {
+    for (; x->at < x->stops_n && !x->full && !x->awaits_lease; x->at++, x->warm.tries = 0) {
         struct share_item *it = x->stops[x->at];
         if (it->shard != s->id) {
             shard_send(s, it->shard, m);
@@ -267,7 +268,7 @@ static void tour_warmed(struct log_warm *w, void *owner)
 static void tour_begin(struct share_request *x)
 {
     struct shard *home = x->r->net->shard;
-    x->waiting = x->woken = x->full = false;
+    x->waiting = x->woken = x->awaits_lease = false;
     if (!x->stops_n || x->visitor.dismissed || x->r->conn->closing) {
         share_answer(x);
         return;

@@ -366,7 +366,8 @@ static void note_truncation(struct link *l, struct copy *c, struct part *p, int6
 static bool fails_back(const struct link *l, const struct copy *c, const struct part *p)
 {
     const struct import x = import_of(&l->b->image, p->topic_id);
-    return log_last_epoch(p->log) < x.shared_below && !c->agreed_below && c->current.time_ms <= x.began_ms;
+    return x.shared_below > 0 && log_last_epoch(p->log) < x.shared_below && !c->agreed_below &&
+           c->current.time_ms <= x.began_ms;
 }
 
 static int64_t take_records(struct link *l, struct copy *c, struct part *p, struct reader_partition *rp)

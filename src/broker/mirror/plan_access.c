@@ -117,10 +117,12 @@ static bool is_namesake(const struct acl_diff *x, struct slice name)
            !(x->plan->mirror.failback && plan_is_related(x->plan, t));
 }
 
-static bool acl_is_on_namesake(const struct acl_diff *x, const struct kp_backup_point_acl *e)
+/* A denial is still copied, since it may limit a wildcard. But as a topic's only ACL, it could lock everyone
+ * out. */
+static bool acl_spares_namesake(const struct acl_diff *x, const struct kp_backup_point_acl *e)
 {
-    return e->resource_type == ACL_TOPIC && e->pattern_type == ACL_LITERAL &&
-           is_namesake(x, e->resource_name);
+    return (e->permission == ACL_ALLOW || x->local->allow_unlisted) && e->resource_type == ACL_TOPIC &&
+           e->pattern_type == ACL_LITERAL && is_namesake(x, e->resource_name);
 }
 
 static void acl_change(struct acl_diff *x, struct kp_alter_mirror_request_acl e)
@@ -185,7 +187,7 @@ static void acl_missing(struct acl_diff *x, const struct state_difference *d)
         plan_say(&p->problems, "An ACL of %.*s on %.*s is not valid here.", TEXT(e.principal),
                  TEXT(e.resource_name));
     else if (was_removed_here(x, s)) acl_withhold(x, d);
-    else if (acl_is_on_namesake(x, s))
+    else if (acl_spares_namesake(x, s))
         plan_say_difference(&p->details, "Not copied: ", d, ", because the topic here is not a copy");
     else acl_change(x, e);
 }
@@ -440,7 +442,7 @@ static void other_topics_note(const struct acl_diff *x, const struct kp_backup_p
     for (int32_t i = 0; i < there->acls_n; i++) {
         const struct kp_backup_point_acl *e = &there->acls[i];
         const struct slice *name = state_acl_first_topic(e, names, n);
-        if (name && acl_is_wanted(p, e) && !was_removed_here(x, e) && !acl_is_on_namesake(x, e))
+        if (name && acl_is_wanted(p, e) && !was_removed_here(x, e) && !acl_spares_namesake(x, e))
             plan_say(&p->details,
                      "Topic %.*s is not mirrored, but the source's ACL of %.*s on %.*s applies to it too.",
                      TEXT(*name), TEXT(e->principal), TEXT(e->resource_name));

@@ -201,6 +201,19 @@ static int mechanism_load(const struct conf *c, const char *l, enum sasl_mechani
     return rc == 0 && (m == SASL_OAUTHBEARER || m == SASL_AWS_MSK_IAM) ? aws_keys_check(c, l, r, why) : rc;
 }
 
+/* A setting without a mechanism in its name concerns all that have settings. */
+static bool mechanism_is_unresolved(struct slice errors, const char *l, enum sasl_mechanism m)
+{
+    bool is = false;
+    while (errors.n && (m == SASL_PLAIN || m == SASL_GSSAPI || m == SASL_OAUTHBEARER)) {
+        struct slice line = text_take_until(&errors, '\n');
+        bool others = (m != SASL_PLAIN && secure_is_unresolved(line, l, ".plain.sasl.")) ||
+                      (m != SASL_GSSAPI && secure_is_unresolved(line, l, ".gssapi.sasl."));
+        is |= !others && secure_is_unresolved(line, l, "sasl.");
+    }
+    return is;
+}
+
 /* With `damaged`, a mechanism that cannot be loaded is switched off instead. */
 static int sasl_load(struct os *os, const struct conf *c, const char *l, const struct secure_damage *damaged,
                      struct sasl_rules **out, struct strbuf *why)
@@ -220,14 +233,14 @@ static int sasl_load(struct os *os, const struct conf *c, const char *l, const s
         p += n + (p[n] != 0);
     }
 
-    bool unresolved = damaged && secure_is_unresolved(strbuf_slice(&damaged->unresolved), l, "sasl.");
     for (enum sasl_mechanism m = 0; m < SASL_MECHANISMS_N && rc == 0; m++) {
         if (!r->enabled[m]) continue;
-        bool has_settings = m == SASL_PLAIN || m == SASL_GSSAPI || m == SASL_OAUTHBEARER;
-        rc = unresolved && has_settings ? ERR_INVALID_CONFIG : mechanism_load(c, l, m, r, why);
+        rc = damaged && mechanism_is_unresolved(strbuf_slice(&damaged->unresolved), l, m)
+                 ? ERR_INVALID_CONFIG
+                 : mechanism_load(c, l, m, r, why);
         if (rc == 0 || !damaged) continue;
-        logline(LOG_ERROR, l, "nobody can log in with %s until its stored settings are corrected",
-                sasl_mechanism_name(m));
+        logline(LOG_ERROR, l, "nobody can log in with %s until its stored settings are corrected%s",
+                sasl_mechanism_name(m), m == SASL_OAUTHBEARER ? ", and the node is restarted" : "");
         r->enabled[m] = false;
         rc = 0;
     }

@@ -136,6 +136,16 @@ int settings_try_security(struct os *os, const struct conf *c, struct strbuf *wa
     return security_try(os, c, PEERS_FAILS, warnings, why);
 }
 
+/* Whether the file alone fails in the same way. That stops the start, whatever is stored. */
+static bool file_is_to_blame(struct os *os, const struct conf *c, const struct strbuf *why)
+{
+    struct strbuf own = {0};
+    bool is =
+        security_try(os, c, PEERS_UNASKED, NULL, &own) && slice_eq(strbuf_slice(&own), strbuf_slice(why));
+    strbuf_fini(&own);
+    return is;
+}
+
 void settings_for_start(struct os *os, const struct conf *c, struct conf *out, struct secure_damage *damage)
 {
     struct stored x = {.conf = out};
@@ -147,7 +157,7 @@ void settings_for_start(struct os *os, const struct conf *c, struct conf *out, s
     if (uses_security(c))
         stored_broker_settings(os, dir, (int32_t)conf_i64(c, CONF_NODE_ID), &x, stored_take);
     if (x.any && (settings_resolve(os, out, NULL, &damage->unresolved) ||
-                  security_try(os, out, PEERS_UNASKED, NULL, &why))) {
+                  (security_try(os, out, PEERS_UNASKED, NULL, &why) && !file_is_to_blame(os, c, &why)))) {
         const char *cause = strbuf_cstr(why.n ? &why : &damage->unresolved);
         logline(
             LOG_ERROR, "config",

@@ -37,6 +37,7 @@ struct part_syncer {
     char *dir;
     const char *root;       /* the log directory; lives as long as the broker */
     bool name_made, parent; /* names in dir, dir's own name */
+    bool first;             /* of the names since the log was opened */
     int64_t names, root_names;
     int64_t aborts; /* log_aborts_made; their entries are synced, too */
     bool txns;
@@ -159,7 +160,7 @@ static void sync_run(struct os_job *j)
     if (y->rc == 0 && y->txns) y->rc = sync_txns(y);
     if (y->rc == 0 && y->upkeep) keep_state(y);
     /* Without the topic's ID, a later topic of this name would adopt these records. */
-    if (y->rc == 0 && y->parent) y->rc = part_dir_sync_mark(y->os, y->dir);
+    if (y->rc == 0 && y->first) y->rc = part_dir_sync_mark(y->os, y->dir);
     if (y->rc == 0 && (y->name_made || y->parent)) y->rc = sync_names(y->os, y->dir, y->parent);
     if (y->rc) snprintf(y->why, sizeof y->why, "%s", os_why());
     if (y->rc && !err_passes(y->rc)) os_mark_unsettled(y->os, y->root);
@@ -391,6 +392,7 @@ void part_start_sync(struct part *p)
     y->parent = root_unsynced(p);
     y->root_names = ps->roots[p->dir].names;
     y->name_made = p->names_synced < log_names_made(l);
+    y->first = p->names_synced <= 0;
     y->aborts = log_aborts_made(l);
     y->txns = p->aborts_synced < y->aborts;
     /* The producers' state is that of the log's end, so it must be what this sync makes durable. */

@@ -74,7 +74,7 @@
     X(PRODUCER_PURGATORY_PURGE_INTERVAL_REQUESTS, "producer.purgatory.purge.interval.requests", INT, "1000", ANY, READ_ONLY, NONE(POLLING), "Number of completed produce requests between purges.") \
     X(DELETE_RECORDS_PURGATORY_PURGE_INTERVAL_REQUESTS, "delete.records.purgatory.purge.interval.requests", INT, "1", ANY, READ_ONLY, NONE(POLLING), "Number of completed DeleteRecords requests between purges.") \
     X(SHARE_FETCH_PURGATORY_PURGE_INTERVAL_REQUESTS, "share.fetch.purgatory.purge.interval.requests", INT, "1000", ANY, READ_ONLY, NONE(POLLING), "Number of completed share fetches between purges.") \
-    X(FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE, "follower.fetch.last.tiered.offset.enable", BOOLEAN, "false", ANY, CLUSTER, EFFECT, "Whether a new follower skips records that are in tiered storage; moldau does so unless this is explicitly set to false.") \
+    X(FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE, "follower.fetch.last.tiered.offset.enable", BOOLEAN, "false", ANY, CLUSTER, EFFECT, "Whether a new follower skips records that are in tiered storage.") \
     X(REMOTE_LOG_STORAGE_SYSTEM_ENABLE, "remote.log.storage.system.enable", BOOLEAN, "false", ANY, READ_ONLY, EFFECT, "Enables tiered storage.") \
     X(REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME, "remote.log.storage.manager.class.name", STRING, NULL, NOT_EMPTY, READ_ONLY, EFFECT, "Java class that implements tiered storage.") \
     X(REMOTE_LOG_STORAGE_MANAGER_CLASS_PATH, "remote.log.storage.manager.class.path", STRING, NULL, ANY, READ_ONLY, NONE(TIER_PLUGINS), "Class path of tiered storage implementation.") \

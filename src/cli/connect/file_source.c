@@ -81,6 +81,12 @@ void file_source_run(void *arg)
         if (more) source_send_lines(&s, &file);
         if (!late && !more) rd_kafka_poll(c->rk, CONNECT_POLL_MS);
     }
+    if (file.is_stream && !c->failed && rd_kafka_outq_len(c->rk) > 0)
+        connector_fail(c,
+                       "The broker has not acknowledged the last lines, and a stream cannot be read again");
+    else if (file.is_stream && follow_unsent(&file).n)
+        rk_say("WARN", "[%s] Dropping the stream's last %zu bytes, which were not sent", c->name,
+               follow_unsent(&file).n);
     follow_fini(&file);
     strbuf_fini(&s.value);
 }

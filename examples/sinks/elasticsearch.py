@@ -10,7 +10,7 @@ from batches import Record, Rejected, Rounded, post, run, settings
 
 BAD_DOCUMENT = {"document_parsing_exception", "mapper_parsing_exception", "strict_dynamic_mapping_exception", "illegal_argument_exception"}
 # These are illegal arguments too, but no document is to blame.
-BAD_INDEX = re.compile(r"no write index is defined|pipeline with id \[.*\] does not exist")
+BAD_INDEX = re.compile(r"no write index is defined|pipeline with id \[.*\] does not exist|Validation Failed")
 
 URL, INDEX = settings()
 

@@ -10,6 +10,9 @@ import urllib.parse
 
 from batches import Record, Rejected, post, run, settings
 
+# A proxy, a wrong scheme and a full database give status 400 too.
+BAD_POINT = re.compile(r"pars(e|ing)|partial write|conflict|retention")
+
 URL, DATABASE = settings()
 
 
@@ -38,7 +41,8 @@ def point(r: Record) -> str:
 def store(batch: list[Record]) -> None:
     status, text = post(URL, "/write?" + urllib.parse.urlencode({"db": DATABASE}), "text/plain; charset=utf-8", "".join(map(point, batch)))
     if status != 204:
-        raise (Rejected if status in (400, 413, 422) else OSError)(f"status {status}: {text}")
+        blames_point = status in (400, 422) and BAD_POINT.search(text) and "limit exceeded" not in text
+        raise (Rejected if status == 413 or blames_point else OSError)(f"status {status}: {text}")
 
 
 run(store)

@@ -48,6 +48,9 @@ def store(batch: list[Record]) -> None:
             cursor.executemany(WRITE, [(r.timestamp_ms, key_of(r), value_of(r)) for r in (records[place] for place in new)])
     except (psycopg.DataError, psycopg.IntegrityError, psycopg.errors.ProgramLimitExceeded) as e:
         raise Rejected(e) from e
+    except psycopg.errors.ReadOnlySqlTransaction:
+        connection.close()  # after a failover, the next one may reach the primary
+        raise
     if len(new) < len(records):
         print(f"Left out {len(records) - len(new)} of {len(records)} records, which kafka_offsets lists as written to {TABLE}.", file=sys.stderr)
 

@@ -211,24 +211,32 @@ static bool is_filtered(struct member *m, const struct moldau_record *r)
     return true;
 }
 
+/* Nobody else can acknowledge them. In order, that would also commit what the listener still owes. */
+static void acknowledge_filtered(struct moldau_call *call)
+{
+    const struct member *m = call->m;
+    for (int i = 0; !m->o->async_acks && i < call->n; i++)
+        if (m->places[container_record_at(&m->core, call->from + i)->place].owed_below) return;
+    moldau_call_acknowledge(call);
+}
+
 static enum moldau_result call_listener(struct member *m, struct moldau_call *call)
 {
     const struct moldau_container_options *o = m->o;
-    int kept = 0;
-    if (o->on_record) {
-        if (is_filtered(m, m->records)) {
-            moldau_call_acknowledge(call);
-            return MOLDAU_OK;
-        }
-        return o->on_record(o->arg, m->records, call);
+    bool filters = has_filter(o);
+    int kept = filters ? 0 : call->n;
+    for (int i = 0; filters && i < call->n; i++) {
+        const struct container_record *r = container_record_at(&m->core, call->from + i);
+        if (!is_filtered(m, &m->records[i])) {
+            m->records[kept++] = m->records[i];
+            m->places[r->place].owed_below = r->offset + 1;
+        } else if (o->async_acks) /* the commit would wait for it */
+            acknowledge_filtered(&(struct moldau_call){.m = m, .from = call->from + i, .n = 1});
     }
-    for (int i = 0; has_filter(o) && i < call->n; i++)
-        if (!is_filtered(m, &m->records[i])) m->records[kept++] = m->records[i];
-        else if (o->async_acks) /* nobody else can, and the commit would wait for it */
-            moldau_call_acknowledge(&(struct moldau_call){.m = m, .from = call->from + i, .n = 1});
-    if (!has_filter(o)) kept = call->n;
-    if (kept) return o->on_batch(o->arg, m->records, (size_t)kept, call);
-    moldau_call_acknowledge(call);
+    if (kept)
+        return o->on_record ? o->on_record(o->arg, m->records, call)
+                            : o->on_batch(o->arg, m->records, (size_t)kept, call);
+    acknowledge_filtered(call);
     return MOLDAU_OK;
 }
 
@@ -345,6 +353,7 @@ struct moldau_template *moldau_call_template(struct moldau_call *call)
 
 static void acknowledged(struct member *m, int32_t place, int64_t offset)
 {
+    if (offset + 1 >= m->places[place].owed_below) m->places[place].owed_below = 0;
     struct container_event ev = {.type = CONTAINER_ACKED, .place = place, .offset = offset};
     member_step(m, &ev);
 }

@@ -53,6 +53,14 @@ static bool passes(rd_kafka_resp_err_t err)
            err == RD_KAFKA_RESP_ERR__WAIT_COORD || err == RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT;
 }
 
+static rd_kafka_resp_err_t commit_now(struct member *m, const rd_kafka_topic_partition_list_t *l)
+{
+    rd_kafka_resp_err_t err = 0;
+    for (int i = 0; i <= COMMIT_RETRIES; i++)
+        if (!(err = rd_kafka_commit(m->rk, l, 0)) || !passes(err)) break;
+    return err;
+}
+
 static void commit_in_transaction(struct member *m, rd_kafka_topic_partition_list_t *l)
 {
     struct strbuf why = {0};
@@ -79,9 +87,7 @@ void member_commit(struct member *m, const struct container_commit *c, int n, bo
         rd_kafka_resp_err_t err = rd_kafka_commit_queue(m->rk, l, m->queue, committed_later, m);
         if (err) not_committed(m, l, rd_kafka_err2str(err));
     } else {
-        rd_kafka_resp_err_t err = 0;
-        for (int i = 0; i <= COMMIT_RETRIES; i++)
-            if (!(err = rd_kafka_commit(m->rk, l, 0)) || !passes(err)) break;
+        rd_kafka_resp_err_t err = commit_now(m, l);
         if (err) not_committed(m, l, rd_kafka_err2str(err));
         else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
     }
@@ -147,6 +153,7 @@ static void seek_to(struct member *m, int32_t place, int64_t offset)
     p->held = true;
     p->epoch = epoch + 1;
     p->first_offset = -1;
+    p->owed_below = 0;
     member_step(m, &ev);
     rd_kafka_error_t *e = position_seek(m->rk, p->topic, p->partition, offset, POSITION_WAIT_MS);
     if (e) { /* what waited is dropped: going on would pass it over */
@@ -204,21 +211,28 @@ static void member_rebalance(struct member *m, bool given, const rd_kafka_topic_
  * first commit is not passed over after a restart (Spring's AssignmentCommitOption). */
 static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t *parts)
 {
-    if (!m->reset_latest || m->o->transactional_id || !parts->cnt) return;
+    if (!m->reset_latest || !parts->cnt) return;
     rd_kafka_topic_partition_list_t *known = rd_kafka_topic_partition_list_copy(parts),
                                     *begin = rd_kafka_topic_partition_list_new(parts->cnt);
     rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, known, MEMBER_CALL_MS);
     for (int i = 0; !err && i < known->cnt; i++) {
-        int64_t low, high;
+        int64_t low, high = 0;
         const rd_kafka_topic_partition_t *p = &known->elems[i];
-        if (p->err || p->offset >= 0 ||
-            rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition, &low, &high, MEMBER_CALL_MS))
+        if (!p->err && p->offset >= 0) continue;
+        rd_kafka_resp_err_t unknown = p->err ? p->err
+                                             : rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition,
+                                                                                &low, &high, MEMBER_CALL_MS);
+        if (unknown) {
+            member_log(m, "WARN", "%s-%d: cannot commit its start: %s", p->topic, p->partition,
+                       rd_kafka_err2str(unknown));
             continue;
+        }
         rd_kafka_topic_partition_list_add(begin, p->topic, p->partition)->offset = high;
         rd_kafka_topic_partition_list_set_offset(parts, p->topic, p->partition, high);
     }
+    if (err) member_log(m, "WARN", "cannot commit the start of new partitions: %s", rd_kafka_err2str(err));
     if (begin->cnt) {
-        err = rd_kafka_commit(m->rk, begin, 0);
+        err = commit_now(m, begin);
         if (err) member_log(m, "WARN", "commit failed: %s", rd_kafka_err2str(err));
         else member_tell(m, MOLDAU_COMMITTED, begin, NULL, NULL);
     }
@@ -235,6 +249,7 @@ static void hold(struct member *m, const rd_kafka_topic_partition_list_t *parts)
         m->places[place].held = true;
         m->places[place].epoch++;
         m->places[place].first_offset = -1;
+        m->places[place].owed_below = 0;
         member_step(m, &ev);
     }
 }

@@ -40,6 +40,11 @@ struct properties options_consumer_properties(const struct moldau_container_opti
     properties_set(&p, "client.id", strbuf_cstr(&name));
     for (size_t i = 0; i < o->properties_n; i++)
         properties_set(&p, o->properties[i].name, o->properties[i].value);
+    if (o->concurrency > 1 && properties_get(&p, "group.instance.id")) { /* or they would fence each other */
+        strbuf_reset(&name);
+        strbuf_printf(&name, "%s-%d", properties_get(&p, "group.instance.id"), index);
+        properties_set(&p, "group.instance.id", strbuf_cstr(&name));
+    }
     strbuf_reset(&name);
     strbuf_add_cstr(&name, o->group);
     if (retry_level >= 0) {

@@ -79,10 +79,11 @@ static void call_listener(struct pool *p, struct job *j, const struct moldau_rec
     struct moldau_call call = {.why = &j->why, .n = 1, .failed_at = -1, .nack_at = -1};
     struct strbuf why = {0};
     struct slice id;
+    j->result = LISTEN_OK;
+    if (p->o->filter && p->o->filter(p->o->arg, r)) return;
     bool once = p->c.once && once_id(r, p->o->once_by, &id);
     int rc = once ? once_begin(p->c.once, id, &why) : 0;
-    j->result = LISTEN_OK;
-    if (rc == 0 && !(p->o->filter && p->o->filter(p->o->arg, r))) {
+    if (rc == 0) {
         enum moldau_result result = p->o->on_record(p->o->arg, r, &call);
         if (result == MOLDAU_OK && call.nack_at >= 0) result = MOLDAU_RETRY;
         j->result = result == MOLDAU_OK ? LISTEN_OK : result == MOLDAU_RETRY ? LISTEN_RETRY : LISTEN_DEAD;

@@ -52,6 +52,8 @@ struct place {
     bool progressed; /* a record was finished while the commit was under way */
 };
 struct runtime {
+    struct listen_effect *due; /* of the outermost step and those within it */
+    int due_n, due_cap;
     struct runtime_options o;
     rd_kafka_t *consumer, *producer;
     rd_kafka_queue_t *queue, *reports, *commits;
@@ -228,9 +230,20 @@ static void step(struct runtime *r, struct listen_event *ev)
     ev->random = (double)(random >> 11) / (double)(1ull << 53);
     listen_step(&r->core, ev, &e);
     r->deadline_ms = e.deadline_ms;
-    /* An effect may lead to another step, whose effects come after these. */
-    for (int i = 0; i < e.n; i++) apply(r, &e.v[i]);
+    bool nested = r->due_n > 0;
+    for (int i = 0; i < e.n; i++) {
+        r->due = grown(r->due, r->due_n, &r->due_cap, sizeof *r->due);
+        r->due[r->due_n++] = e.v[i];
+    }
     listen_effects_fini(&e);
+    /* An effect may lead to another step, as each duplicate of a backlog does. Its effects come after these.
+     */
+    if (nested) return;
+    for (int i = 0; i < r->due_n; i++) {
+        const struct listen_effect x = r->due[i];
+        apply(r, &x);
+    }
+    r->due_n = 0;
 }
 
 static void failure_log(struct runtime *r, struct task *t)
@@ -929,5 +942,6 @@ void runtime_free(struct runtime *r)
     free(r->places);
     if (r->event >= 0) os_event_free(r->event);
     free(r->fatal);
+    free(r->due);
     free(r);
 }

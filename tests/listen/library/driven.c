@@ -59,6 +59,12 @@ static enum moldau_result on_batch(void *arg, const struct moldau_record *r, siz
     return result;
 }
 
+static bool is_third(void *arg, const struct moldau_record *r)
+{
+    (void)arg;
+    return r->offset == 2;
+}
+
 static void on_event(void *arg, const struct moldau_event_info *e)
 {
     (void)arg;
@@ -78,7 +84,7 @@ static void order(struct moldau_container *c, const char *topic, const char *lin
 
 int main(int argc, char **argv)
 {
-    static const struct moldau_property properties[] = {
+    struct moldau_property properties[] = {
         {"auto.offset.reset", "earliest"}, {"heartbeat.interval.ms", "100"}, {"fetch.wait.max.ms", "20"}};
     if (argc != 4) return 2;
     struct driven d = {.modes = argv[3]};
@@ -98,6 +104,11 @@ int main(int argc, char **argv)
     o.idle_event_ms = 200;
     o.on_event = on_event;
     o.arg = &d;
+    if (has(&d, "latest")) properties[0].value = "latest";
+    if (has(&d, "static")) properties[2] = (struct moldau_property){"group.instance.id", "host"};
+    if (has(&d, "static")) o.concurrency = 2;
+    if (has(&d, "manual")) o.ack_mode = MOLDAU_ACK_MANUAL;
+    if (has(&d, "filter")) o.filter = is_third;
     if (has(&d, "batch")) o.on_batch = on_batch;
     else o.on_record = on_record;
     if (has(&d, "transactions")) o.transactional_id = topic;

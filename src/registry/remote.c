@@ -33,7 +33,7 @@ struct cached {
     struct schema *schema;
     int32_t id;
     bool encrypts;
-    bool not_for_keys; /* the registry forbids it, or has it under a subject of values */
+    bool not_for_keys; /* the registry forbids it, or has it only under subjects of values */
     int rc;
     struct strbuf why;
     size_t text_bytes;
@@ -276,10 +276,33 @@ static bool guess_is_in_default_context(struct remote *r)
     return is;
 }
 
+static bool ends_with(const char *text, const char *end)
+{
+    return text && strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
+}
+
+/* Of the ID in r->path. A schema's description names only one of its subjects. */
+static bool id_is_only_for_values(struct remote *r)
+{
+    struct strbuf body = {0}, why = {0}, path = {0};
+    strbuf_printf(&path, "%.*s/subjects", (int)strcspn(r->path.s, "?"), r->path.s);
+    int rc = remote_http_call(r->http, path.s, NULL, &body, &why);
+    json_t *subjects = rc ? NULL : json_loadb(strbuf_cstr(&body), body.n, 0, NULL);
+    bool is = json_array_size(subjects) > 0;
+    for (size_t i = 0; is && i < json_array_size(subjects); i++)
+        is = ends_with(json_string_value(json_array_get(subjects, i)), "-value");
+    json_decref(subjects);
+    strbuf_fini(&body);
+    strbuf_fini(&why);
+    strbuf_fini(&path);
+    return is;
+}
+
 static int cached_load(struct remote *r, struct cached *e, enum path_kind kind)
 {
     enum schema_type type = SCHEMA_AVRO;
     json_t *response;
+    bool for_key = kind == PATH_GUESSED_SUBJECT && ends_with(r->path.s, "-key");
     int rc = json_call(r, NULL, &response, &e->why), status = remote_http_status(r->http);
     if (kind == PATH_GUESSED_SUBJECT &&
         (status == 404 || (status == 403 && (r->has_context || guess_is_in_default_context(r))))) {
@@ -287,9 +310,11 @@ static int cached_load(struct remote *r, struct cached *e, enum path_kind kind)
         octets_truncate(&r->path, strcspn(r->path.s, "?"));
         rc = json_call(r, NULL, &response, &e->why);
         status = remote_http_status(r->http);
-    }
-    const char *subject = jsondoc_text(response, "subject"), *suffix = subject ? strrchr(subject, '-') : NULL;
-    e->not_for_keys = status == 403 || (suffix && strcmp(suffix, "-value") == 0);
+    } else if (kind == PATH_GUESSED_SUBJECT && status == 403)
+        strbuf_add_cstr(&e->why,
+                        "; if no other context has that subject, end the registry's URL with /contexts/.");
+    e->not_for_keys = for_key && (status == 403 || (ends_with(jsondoc_text(response, "subject"), "-value") &&
+                                                    id_is_only_for_values(r)));
     const char *type_name = jsondoc_text(response, "schemaType");
     if (rc == 0 && type_name && !schema_type_parse(type_name, &type)) {
         strbuf_add_cstr(&e->why, "the schema is not Avro, Protobuf or JSON Schema");

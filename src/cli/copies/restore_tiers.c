@@ -368,9 +368,10 @@ static int gap_replay(struct restore_tiers *t, const struct replay *x, struct st
     struct kp_reader in = kp_reader_of(indexes.v[TIERED_INDEX_PRODUCERS]);
     if (rc == 0 && indexes.v[TIERED_INDEX_PRODUCERS].n &&
         (kp_read_i16(&in) != 1 || kp_producer_snapshot_read(&in, t->arena, 1, &open))) {
-        strbuf_printf(why, "the producers in %s" TIERED_SUFFIX_INDEXES " are damaged" SEGMENT_ADVICE, s->key);
+        strbuf_printf(why, "the producers in %s" TIERED_SUFFIX_INDEXES " are damaged", s->key);
         rc = ERR_FORMAT;
     }
+    if (backup_error_is_damage(rc)) strbuf_add_cstr(why, SEGMENT_ADVICE);
     int64_t offset = before->end;
     for (int32_t i = 0; rc == 0 && i < open.producer_entries_n && offset < x->piece->start; i++)
         if (open.producer_entries[i].current_txn_first_offset >= 0 && offset++ >= x->part->next)

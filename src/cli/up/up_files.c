@@ -46,7 +46,10 @@ void up_put_tools(const char *dir, const char *self)
     for (size_t i = 0; i < NELEMS(tools); i++) {
         char name[64];
         snprintf(name, sizeof name, "bin/kafka-%s.sh", tools[i]);
-        up_put_text(dir, name, "#!/bin/sh\nexec '%s' %s \"$@\"\n", self, tools[i]);
+        up_put_text(dir, name,
+                    "#!/bin/sh\nexport MOLDAU_WAIT_FOR_BROKER=\"${MOLDAU_WAIT_FOR_BROKER-true}\"\nexec '%s' "
+                    "%s \"$@\"\n",
+                    self, tools[i]);
         snprintf(path, sizeof path, "%s/%s", dir, name);
         if (chmod(path, 0700)) up_fail(path);
     }

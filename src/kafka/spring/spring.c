@@ -704,6 +704,8 @@ static bool platform_is_active(const struct reading *r, const char *name)
     const char *active = lookup(r, "spring.main.cloud-platform", strlen("spring.main.cloud-platform"));
     for (size_t i = 0; !active && i < NELEMS(marks); i++)
         if (env_value(r, marks[i][1], strlen(marks[i][1]))) active = marks[i][0];
+    const char *aws = env_value(r, "AWS_EXECUTION_ENV", strlen("AWS_EXECUTION_ENV"));
+    if (!active && aws && strncmp(aws, "AWS_ECS", 7) == 0) active = "aws-ecs";
     return is(name, active ? active : "none");
 }
 

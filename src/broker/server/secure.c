@@ -63,17 +63,43 @@ static void tls_settings_warn(const char *listener, const struct tls_conf *t)
                 "TLSv1.3 to ssl.enabled.protocols");
 }
 
-static int tls_stores_check(const char *listener, const struct tls_conf *t, struct strbuf *why)
+static bool is_set_at_run_time(const struct conf *c, const char *listener, enum conf_id id)
 {
-    const char *fault =
-        given(t->truststore) && given(t->trusted)
-            ? "set either ssl.truststore.location or ssl.truststore.certificates"
-        : t->key_from                         ? NULL
-        : given(t->keystore) && given(t->key) ? "set either ssl.keystore.location or ssl.keystore.key"
-        : given(t->key) && !given(t->chain)   ? "ssl.keystore.key needs ssl.keystore.certificate.chain"
-                                              : NULL;
-    if (fault) strbuf_printf(why, "listener %s: %s", listener, fault);
-    return fault ? ERR_INVALID_CONFIG : 0;
+    struct strbuf name = {0};
+    bool is = false;
+    listener_setting_name(&name, listener, NULL, id);
+    for (size_t i = 0; i < c->extras_n; i++)
+        for (int layer = CONF_LAYER_DYNAMIC_DEFAULT; layer < CONF_LAYERS; layer++)
+            is |= c->extras[i].text[layer].n && strcmp(c->extras[i].name, name.s) == 0;
+    strbuf_fini(&name);
+    return is;
+}
+
+/* A text wins over a file. A change of the file must not seem to succeed then. */
+static int tls_tie_check(const struct conf *c, const char *listener, enum conf_id file, const char *fault,
+                         struct strbuf *why)
+{
+    bool refuses = conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS) || is_set_at_run_time(c, listener, file);
+    if (refuses) strbuf_printf(why, "listener %s: %s", listener, fault);
+    else logline(LOG_WARN, listener, "%s; the file has no effect", fault);
+    return refuses ? ERR_INVALID_CONFIG : 0;
+}
+
+static int tls_stores_check(const struct conf *c, const char *listener, const struct tls_conf *t,
+                            struct strbuf *why)
+{
+    int rc = 0;
+    if (given(t->truststore) && given(t->trusted))
+        rc = tls_tie_check(c, listener, CONF_SSL_TRUSTSTORE_LOCATION,
+                           "set either ssl.truststore.location or ssl.truststore.certificates", why);
+    if (rc || t->key_from || !given(t->key)) return rc;
+    if (!given(t->chain)) {
+        strbuf_printf(why, "listener %s: ssl.keystore.key needs ssl.keystore.certificate.chain", listener);
+        return ERR_INVALID_CONFIG;
+    }
+    return given(t->keystore) ? tls_tie_check(c, listener, CONF_SSL_KEYSTORE_LOCATION,
+                                              "set either ssl.keystore.location or ssl.keystore.key", why)
+                              : 0;
 }
 
 static struct tls_conf tls_conf_of(const struct conf *c, const char *l, const struct tls_context *key_from)
@@ -104,7 +130,7 @@ int secure_tls(struct os *os, const struct conf *c, const char *l, const struct 
 {
     const struct tls_conf t = tls_conf_of(c, l, key_from);
     struct tls_context *context = NULL;
-    int rc = tls_stores_check(l, &t, why);
+    int rc = tls_stores_check(c, l, &t, why);
     if (rc == 0) rc = tls_context_new(os, &t, true, &context, why);
     if (rc == 0 && t.client_auth != TLS_CLIENT_NONE) rc = secure_trust_check(c, l, context, why);
     if (rc == 0 && !key_from) tls_settings_warn(l, &t);

@@ -27,7 +27,7 @@ void url_add_shown(struct strbuf *out, const char *url)
     const char *scheme = strstr(url, "://"), *host = scheme ? scheme + 3 : url;
     size_t n = strncmp(url, "{{", 2) == 0 || !scheme ? 0 : strcspn(host, "/?#{");
     const char *login = memrchr(host, '@', n);
-    /* A password may contain a slash. What looks like a host and a port is then the login's beginning. */
+    /* A password may contain a slash, so an apparent host and port may be the login's beginning. */
     if (!login && memchr(host, ':', n) && strchr(host + n, '@')) n = 0;
     if (login) n -= (size_t)(login + 1 - host), host = login + 1;
     if (n) strbuf_printf(out, "%.*s%.*s", (int)(scheme + 3 - url), url, (int)n, host);

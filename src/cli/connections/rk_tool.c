@@ -254,7 +254,7 @@ void rk_dead_letter_properties(struct properties *p, const struct properties *co
         for (size_t k = 0; k < NELEMS(weaker); k++) skip |= strcmp(weaker[k], s->producer.names[i]) == 0;
         const char *name = s->producer.names[i], *value = s->producer.values[i],
                    *common = is_way(name) ? properties_get(&s->consumer, name) : NULL;
-        /* What the file says for both clients, the command line overrides for both. */
+        /* The command line overrides a setting that the file gives to both clients. */
         if (common && strcmp(common, value) == 0 && properties_get(consumer, name))
             value = properties_get(consumer, name);
         if (!skip && !properties_get(p, name)) properties_set(p, name, value);

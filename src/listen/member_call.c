@@ -275,7 +275,6 @@ void member_deliver(struct member *m, const struct container_effect *x)
         member_fatal(m, template_fatal(m->dead_letters));
     ev.undone = m->o->transactional_id && (result != MOLDAU_OK || call.nack_at >= 0);
     if (ev.undone && template_in_transaction(m->dead_letters)) template_abort(m->dead_letters);
-    m->hopeless = result == MOLDAU_DEAD;
     ev.result = result == MOLDAU_OK      ? CONTAINER_OK
                 : result == MOLDAU_RETRY ? CONTAINER_RETRY
                                          : CONTAINER_DEAD;
@@ -296,8 +295,7 @@ void member_give_up(struct member *m, const struct container_effect *x)
     struct strbuf why = {0};
     records_of(m, x->from, 1, x->attempt);
     const struct moldau_record *r = m->records;
-    bool retry = m->c.retry_level + 1 < m->o->retry_topics && !m->hopeless,
-         letters = m->o->given_up == MOLDAU_DEAD_LETTER;
+    bool retry = m->c.retry_level + 1 < m->o->retry_topics, letters = m->o->given_up == MOLDAU_DEAD_LETTER;
     int rc = retry ? send_on(m, r, true, why_of(m), &why) : 0;
     if (rc == ERR_MESSAGE_TOO_LARGE && letters) {
         member_log(m, "WARN", "%s-%d at offset %lld is too large for its retry topic", r->topic, r->partition,

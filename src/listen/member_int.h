@@ -61,7 +61,6 @@ struct member {
     int64_t given_ms;
     int64_t worked_n, worked_ms; /* those of the polls before it */
     int64_t poll_interval_ms;    /* max.poll.interval.ms; 0: there is nothing to say of it, or it was said */
-    bool hopeless;               /* the last call returned MOLDAU_DEAD */
     struct moldau_record *records; /* of the call that runs */
     size_t records_cap;
     struct message_headers headers;

@@ -161,8 +161,7 @@ static void escape_translate(struct translation *t)
     char letter = t->p[1];
     uint32_t high = unit_at(t->p), low = high ? unit_at(t->p + 6) : 0;
     const char *quote_end = letter == 'Q' ? strstr(t->p, "\\E") : NULL;
-    /* Of a code point in Java's \x{...} or JavaScript's \u{...}, which PCRE2_ALT_BSUX would read as a letter.
-     */
+    /* PCRE2_ALT_BSUX would read Java's \x{...} and JavaScript's \u{...} as letters. */
     size_t digits =
         (letter == 'x' || letter == 'u') && t->p[2] == '{' ? strspn(t->p + 3, "0123456789abcdefABCDEF") : 0;
     if (high >> 10 == 0xd800 >> 10 && low >> 10 == 0xdc00 >> 10) {

@@ -138,7 +138,7 @@ static void oldest_take(struct verifying *v, const struct backup_catalog *c)
     strbuf_fini(&why);
 }
 
-/* What a backup's --keep removes meanwhile is not damage. It removes the points first. */
+/* Objects that a backup's --keep removes meanwhile are not damage. It removes the points first. */
 static void expiry_follow(struct verifying *v)
 {
     struct arena a = {0};

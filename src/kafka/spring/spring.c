@@ -1,6 +1,6 @@
 /* See spring.h.
  *
- *   text --(yaml.c, setting.c)--> names and values --(profiles)--> those that count --(placeholders)-->
+ *   files --(sources.c)--> the names and values that count --(placeholders)-->
  *   known name: checked, kept in its slot, the last one counts --(the environment, likewise)-->
  *   properties of the consumer and the producer, fields
  *
@@ -12,72 +12,27 @@
 #include "base/err.h"
 #include "base/grow.h"
 #include "base/text.h"
-#include "spring/profile.h"
 #include "spring/setting.h"
-#include "spring/spring_random.h"
+#include "spring/sources.h"
 #include "spring/spring_table.h"
 #include "spring/spring_value.h"
-#include "spring/yaml.h"
 
 #include <ctype.h>
 #include <librdkafka/rdkafka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#define EXPANSIONS_MAX 2000 /* placeholders looked up, in all */
-#define EXPANDED_MAX 65536  /* bytes of a value */
-#define NESTED_MAX 8        /* placeholders in placeholders */
-#define NAME_MAX_BYTES 256
-#define FILES_MAX 64 /* that add to one configuration */
-#define PROFILES_MAX 64
-
 struct reading {
     struct spring_settings *s;
-    const struct spring_source *from;
-    struct strbuf *why;
-    struct setting_list list; /* of the files */
-    struct arena arena;       /* file names and profiles */
-    const char *profiles;     /* the active ones, with commas between; NULL: not known yet */
-    const char *files[FILES_MAX];
-    int files_n;
+    struct sources in;
     char *slots[NELEMS(known)];
     struct properties maps[MAPS];
     rd_kafka_conf_t *rk; /* asked for names */
-    bool application;    /* the file has settings of more than a client */
-    int expansions;
 };
-
-/* ---- what is wrong ---- */
-static void add_place(const struct setting *t, struct strbuf *out)
-{
-    if (t->line) strbuf_printf(out, "%s:%d: %.*s", t->file, t->line, NAME_MAX_BYTES, t->name);
-    else strbuf_printf(out, "the environment: %.*s", NAME_MAX_BYTES, t->name);
-}
-
-static int refuse(struct reading *r, const struct setting *t, const char *fmt, ...) PRINTF_LIKE(3, 4);
-static int refuse(struct reading *r, const struct setting *t, const char *fmt, ...)
-{
-    va_list ap;
-    add_place(t, r->why);
-    va_start(ap, fmt);
-    strbuf_vprintf(r->why, fmt, ap);
-    va_end(ap);
-    return ERR_INVALID_CONFIG;
-}
-
-static void warn(struct reading *r, const struct setting *t, const char *text)
-{
-    struct strbuf b;
-    strbuf_init(&b);
-    add_place(t, &b);
-    strbuf_add_cstr(&b, text);
-    if (r->from->warn) r->from->warn(r->from->arg, b.s);
-    strbuf_fini(&b);
-}
 
 static int refuse_login(struct reading *r, const struct setting *t)
 {
-    return refuse(r, t, " is not supported; use spring.kafka.properties.sasl.jaas.config");
+    return sources_refuse(&r->in, t, " is not supported; use spring.kafka.properties.sasl.jaas.config");
 }
 
 /* ---- names ---- */
@@ -126,7 +81,7 @@ static void warn_unknown(struct reading *r, const struct setting *t, const char 
     struct strbuf b;
     strbuf_init(&b);
     bool near = nearest_tell(t->name, prefix, java, always ? NAME_MAX_BYTES : 2, &b);
-    if (near || always) warn(r, t, near ? b.s : " is not a known setting");
+    if (near || always) sources_warn(&r->in, t, near ? b.s : " is not a known setting");
     strbuf_fini(&b);
 }
 
@@ -175,109 +130,41 @@ static int convert(struct reading *r, const struct setting *t, enum form form, c
         add_list(text, out);
         return 0;
     case INTEGER:
-        if (!spring_integer(text, &n)) return refuse(r, t, ": a whole number was expected, not '%s'", text);
+        if (!spring_integer(text, &n))
+            return sources_refuse(&r->in, t, ": a whole number was expected, not '%s'", text);
         strbuf_printf(out, "%lld", (long long)n);
         return 0;
     case FLOAT: {
         char *end;
         double x = strtod(text, &end);
         if (*end || end == text || !(x >= 0 && x <= INT32_MAX))
-            return refuse(r, t, ": a non-negative number was expected, not '%s'", text);
+            return sources_refuse(&r->in, t, ": a non-negative number was expected, not '%s'", text);
         strbuf_add_cstr(out, text);
         return 0;
     }
     case BOOLEAN:
-        if (!spring_boolean(text, &yes)) return refuse(r, t, ": true or false was expected, not '%s'", text);
+        if (!spring_boolean(text, &yes))
+            return sources_refuse(&r->in, t, ": true or false was expected, not '%s'", text);
         strbuf_add_cstr(out, yes ? "true" : "false");
         return 0;
     case DURATION:
     case SECONDS:
         if (!spring_duration(text, form == SECONDS ? 1000 : 1, &n))
-            return refuse(r, t, ": a duration such as 500ms, 5s or PT5S was expected, not '%s'", text);
+            return sources_refuse(&r->in, t, ": a duration such as 500ms, 5s or PT5S was expected, not '%s'",
+                                  text);
         strbuf_printf(out, "%lld", (long long)n);
         return 0;
     case SIZE:
         if (!spring_data_size(text, &n))
-            return refuse(r, t, ": a size such as 16384, 64KB or 1MB was expected, not '%s'", text);
+            return sources_refuse(&r->in, t, ": a size such as 16384, 64KB or 1MB was expected, not '%s'",
+                                  text);
         strbuf_printf(out, "%lld", (long long)n);
         return 0;
     case CHOICE:
         if (choose(choices, text, out, &index)) return 0;
-        return refuse(r, t, ": '%s' is not one of %s", text, choices);
+        return sources_refuse(&r->in, t, ": '%s' is not one of %s", text, choices);
     }
     return 0;
-}
-
-/* ---- placeholders ---- */
-static const char *env_value(const struct reading *r, const char *name, size_t n)
-{
-    for (char *const *e = r->from->env; e && *e; e++)
-        if (strncmp(*e, name, n) == 0 && (*e)[n] == '=') return *e + n + 1;
-    return NULL;
-}
-
-static const char *lookup(const struct reading *r, const char *name, size_t n)
-{
-    char upper[NAME_MAX_BYTES];
-    const char *v = env_value(r, name, n);
-    for (size_t i = 0; i < n && n < sizeof upper; i++)
-        upper[i] = (char)(isalnum((unsigned char)name[i]) ? toupper((unsigned char)name[i]) : '_');
-    if (!v && n < sizeof upper) v = env_value(r, upper, n);
-    size_t joined = 0; /* Spring's own spelling drops the dashes */
-    for (size_t i = 0; i < n && n < sizeof upper; i++)
-        if (name[i] != '-') upper[joined++] = upper[i];
-    if (!v && joined) v = env_value(r, upper, joined);
-    for (int i = r->list.n - 1; !v && i >= 0; i--)
-        if (spring_same(r->list.v[i].name, strlen(r->list.v[i].name), name, n)) v = r->list.v[i].value;
-    return v;
-}
-
-/* The brace that ends what begins before p; NULL: none does. */
-static const char *brace_end(const char *p)
-{
-    for (int open = 1; *p; p++) {
-        if (p[0] == '$' && p[1] == '{') open++;
-        if (*p == '}' && --open == 0) return p;
-    }
-    return NULL;
-}
-
-static int expand(struct reading *r, const struct setting *t, const char *text, size_t n, int depth,
-                  struct strbuf *out);
-
-static int expand_one(struct reading *r, const struct setting *t, const char *name, const char *end,
-                      int depth, struct strbuf *out)
-{
-    const char *colon = memchr(name, ':', (size_t)(end - name)), *name_end = colon ? colon : end;
-    if (depth > NESTED_MAX) return refuse(r, t, ": placeholders are nested too deeply");
-    const char *v = lookup(r, name, (size_t)(name_end - name));
-    if (v) return expand(r, t, v, strlen(v), depth + 1, out);
-    int rc = spring_random_add(slice_of(name, (size_t)(name_end - name)), out);
-    if (rc == 0) return 0;
-    if (colon) return expand(r, t, colon + 1, (size_t)(end - colon - 1), depth + 1, out);
-    if (rc == ERR_FORMAT) return refuse(r, t, ": a random number needs a range such as (10) or [1024,65536]");
-    return refuse(
-        r, t,
-        ": ${%.*s} has no value: neither the environment nor the file defines it, and it has no default",
-        (int)min_size((size_t)(name_end - name), NAME_MAX_BYTES), name);
-}
-
-static int expand(struct reading *r, const struct setting *t, const char *text, size_t n, int depth,
-                  struct strbuf *out)
-{
-    int rc = 0;
-    if (n > EXPANDED_MAX) return refuse(r, t, " is too long");
-    for (const char *p = text, *end = text + n; p < end && rc == 0;) {
-        bool opens = end - p > 2 && p[0] == '$' && p[1] == '{';
-        if (opens && ++r->expansions > EXPANSIONS_MAX) return refuse(r, t, ": too many placeholders");
-        const char *close = opens ? brace_end(p + 2) : NULL;
-        if (close && close < end) {
-            rc = expand_one(r, t, p + 2, close, depth, out);
-            p = close + 1;
-        } else strbuf_add_char(out, *p++);
-        if (out->n > EXPANDED_MAX) return refuse(r, t, " is too long");
-    }
-    return rc;
 }
 
 /* ---- one setting ---- */
@@ -292,7 +179,7 @@ static void warn_class(struct reading *r, const struct setting *t, const char *c
     struct strbuf b;
     strbuf_init(&b);
     strbuf_printf(&b, ": the class %.200s is unknown; using the raw bytes", class);
-    warn(r, t, b.s);
+    sources_warn(&r->in, t, b.s);
     strbuf_fini(&b);
 }
 
@@ -315,8 +202,8 @@ static int check_class(struct reading *r, const struct setting *t, const char *j
     bool reads = ends_with(java, ".deserializer");
     if (type_of(class, reads) != SPRING_OTHER) return 0;
     if (type_of(class, !reads) != SPRING_OTHER)
-        return refuse(r, t, ": a %s was expected, but %.200s is not one",
-                      reads ? "deserializer" : "serializer", class);
+        return sources_refuse(&r->in, t, ": a %s was expected, but %.200s is not one",
+                              reads ? "deserializer" : "serializer", class);
     warn_class(r, t, class);
     return 0;
 }
@@ -350,8 +237,8 @@ static int check_range(struct reading *r, const struct setting *t, const char *n
     for (size_t i = 0; i < NELEMS(ranges); i++)
         if (strcmp(name, ranges[i].name) == 0 && spring_integer(text, &v) &&
             (v < ranges[i].min || v > ranges[i].max))
-            return refuse(r, t, ": a whole number from %lld to %lld was expected, not %lld",
-                          (long long)ranges[i].min, (long long)ranges[i].max, (long long)v);
+            return sources_refuse(&r->in, t, ": a whole number from %lld to %lld was expected, not %lld",
+                                  (long long)ranges[i].min, (long long)ranges[i].max, (long long)v);
     return 0;
 }
 
@@ -489,12 +376,12 @@ static int set_ssl(struct reading *r, const struct setting *t, const struct know
                    const char *text)
 {
     if (strncmp(text, "classpath:", 10) == 0)
-        return refuse(r, t, ": '%.200s' is a classpath resource; specify a file", text);
+        return sources_refuse(&r->in, t, ": '%.200s' is a classpath resource; specify a file", text);
     if (strncmp(text, "file:", 5) == 0) text += 5;
     for (size_t i = 0; i < NELEMS(ssl_names); i++)
         if (spring_same(ssl_names[i].spring, strlen(ssl_names[i].spring), name, strlen(name)))
             return set_client(r, t, m->map, ssl_names[i].java, text);
-    if (*text) warn(r, t, " has no effect here");
+    if (*text) sources_warn(&r->in, t, " has no effect here");
     return 0;
 }
 
@@ -514,13 +401,13 @@ static int set_named(struct reading *r, const struct setting *t, char *name, con
     if (m && client_knows(r, rest)) return set_client(r, t, m->map, rest, text);
     if (m) warn_unknown(r, t, m->prefix, true, true);
     else if (client_knows(r, name)) return set_client(r, t, MAP_COMMON, name, text);
-    else warn_unknown(r, t, "", true, !r->application || strncasecmp(name, "spring.kafka.", 13) == 0);
+    else warn_unknown(r, t, "", true, !r->in.application || strncasecmp(name, "spring.kafka.", 13) == 0);
     return 0;
 }
 
 static int set_one(struct reading *r, const struct setting *t, const char *as)
 {
-    if (r->application && strcmp(as, "debug") == 0 &&
+    if (r->in.application && strcmp(as, "debug") == 0 &&
         (!*t->value || !strcasecmp(t->value, "true") || !strcasecmp(t->value, "false")))
         return 0; /* Spring Boot's, not librdkafka's */
     struct strbuf text;
@@ -528,231 +415,19 @@ static int set_one(struct reading *r, const struct setting *t, const char *as)
     int rc = 0;
     strbuf_init(&text);
     /* What is not ours is not looked at closely: its placeholders may be for others. */
-    bool ours = !r->application || strncasecmp(name, "spring.kafka.", 13) == 0 ||
+    bool ours = !r->in.application || strncasecmp(name, "spring.kafka.", 13) == 0 ||
                 strcasecmp(name, "server.port") == 0 || client_knows(r, name);
-    if (ours) rc = expand(r, t, t->value, strlen(t->value), 0, &text);
+    if (ours) rc = sources_expand(&r->in, t, t->value, &text);
     if (rc == 0) rc = set_named(r, t, name, strbuf_cstr(&text));
     strbuf_fini(&text);
     free(name);
     return rc;
 }
 
-/* ---- profiles ---- */
+/* ---- the files and the environment ---- */
 static bool is(const char *name, const char *what)
 {
     return spring_same(name, strlen(name), what, strlen(what));
-}
-
-/* Leaves out empty if a placeholder has no value. That is no error: the application may have other sources.
- */
-static void expand_or_warn(struct reading *r, const struct setting *t, const char *text, bool warns,
-                           struct strbuf *out)
-{
-    struct strbuf *why = r->why, problem = {0};
-    r->why = &problem;
-    if (expand(r, t, text, strlen(text), 0, out)) {
-        strbuf_reset(out);
-        strbuf_add_cstr(&problem, "; the setting is ignored");
-        if (warns && r->from->warn) r->from->warn(r->from->arg, problem.s);
-    }
-    r->why = why;
-    strbuf_fini(&problem);
-}
-
-/* A setting's last value so far, with its placeholders replaced, or the environment's; "" if there is none.
- */
-static const char *config_value(struct reading *r, const char *name)
-{
-    struct setting t = {.name = arena_printf(&r->arena, "%s", name)};
-    struct strbuf text = {0};
-    const char *value = lookup(r, name, strlen(name));
-    for (int i = 0; i < r->list.n; i++)
-        if (r->list.v[i].value == value) t = r->list.v[i];
-    if (value) expand_or_warn(r, &t, value, true, &text);
-    const char *copy = arena_printf(&r->arena, "%s", strbuf_cstr(&text));
-    strbuf_fini(&text);
-    return copy;
-}
-
-/* Adds the profiles of a setting, each followed by the members of its group. */
-static int profiles_add(struct reading *r, const char *setting, struct strbuf *all, int *n)
-{
-    int rc = 0;
-    for (struct slice rest = slice_cstr(config_value(r, setting)), name;
-         rc == 0 && text_take_name(&rest, &name);) {
-        bool known_already = false;
-        for (struct slice have = strbuf_slice(all), one; text_take_name(&have, &one);)
-            known_already |= slice_eq(one, name);
-        if (known_already) continue;
-        if (++*n > PROFILES_MAX) {
-            strbuf_printf(r->why, "%s: more than %d profiles are active", r->from->file, PROFILES_MAX);
-            return ERR_INVALID_CONFIG;
-        }
-        strbuf_printf(all, "%s%.*s", all->n ? "," : "", (int)name.n, (const char *)name.p);
-        const char *group =
-            arena_printf(&r->arena, "spring.profiles.group.%.*s", (int)name.n, (const char *)name.p);
-        rc = profiles_add(r, group, all, n);
-    }
-    return rc;
-}
-
-static int profiles_find(struct reading *r)
-{
-    struct strbuf all = {0};
-    int n = 0, rc = profiles_add(r, "spring.profiles.include", &all, &n);
-    if (rc == 0) rc = profiles_add(r, "spring.profiles.active", &all, &n);
-    if (rc == 0 && !n) rc = profiles_add(r, "spring.profiles.default", &all, &n);
-    r->profiles = arena_printf(&r->arena, "%s", n ? all.s : "default");
-    strbuf_fini(&all);
-    return rc;
-}
-
-/* ---- the files ----
- *
- * They are read twice: first without anything that depends on a profile, to find the active profiles. Later
- * settings win, so a document is followed by its imports, and a file by the files of its profiles. */
-static int file_add(struct reading *r, const char *file, struct slice text);
-
-static bool file_is_yaml(const char *file)
-{
-    const char *ending = strrchr(file, '.');
-    return ending && (strcasecmp(ending, ".yml") == 0 || strcasecmp(ending, ".yaml") == 0);
-}
-
-/* ERR_NOENT, without a sentence, if there is no such file. */
-static int file_load(struct reading *r, const char *file)
-{
-    struct strbuf text = {0};
-    for (int i = 0; i < r->files_n; i++)
-        if (strcmp(r->files[i], file) == 0) return 0;
-    int rc = r->from->read ? r->from->read(r->from->arg, file, &text) : ERR_NOENT;
-    if (rc == 0) rc = file_add(r, file, strbuf_slice(&text)) ? ERR_INVALID_CONFIG : 0;
-    else if (rc != ERR_NOENT) strbuf_printf(r->why, "cannot read %s: %s", file, err_text(rc));
-    strbuf_fini(&text);
-    return rc;
-}
-
-/* application-prod.yml for application.yml. */
-static int profile_files_load(struct reading *r, const char *file)
-{
-    static const char *const endings[] = {"yaml", "yml", "properties"};
-    const char *dot = strrchr(file, '.');
-    if (!r->profiles || !r->application || !dot || strchr(dot, '/')) return 0;
-    for (struct slice rest = slice_cstr(r->profiles), name; text_take_name(&rest, &name);)
-        for (size_t i = 0; i < NELEMS(endings); i++) {
-            int rc = file_load(r, arena_printf(&r->arena, "%.*s-%.*s.%s", (int)(dot - file), file,
-                                               (int)name.n, (const char *)name.p, endings[i]));
-            if (rc && rc != ERR_NOENT) return rc;
-        }
-    return 0;
-}
-
-static bool prefix_take(const char **text, const char *prefix)
-{
-    bool has = strncmp(*text, prefix, strlen(prefix)) == 0;
-    if (has) *text += strlen(prefix);
-    return has;
-}
-
-/* The directory of --config stands in for the class path. */
-static int import_load(struct reading *r, const struct setting *t, const char *location)
-{
-    bool optional = prefix_take(&location, "optional:");
-    const char *beside = prefix_take(&location, "file:")        ? ""
-                         : prefix_take(&location, "classpath:") ? r->from->file
-                         : *location == '/'                     ? ""
-                                                                : t->file;
-    const char *slash = strrchr(beside, '/');
-    size_t scheme = strcspn(location, ":/");
-    if (*beside) location += strspn(location, "/");
-    if (location[scheme] == ':' || !*location || ends_with(location, "/") || ends_with(location, "]")) {
-        const char *what =
-            arena_printf(&r->arena, ": %.*s is not read; only single files with an extension are",
-                         (int)(location[scheme] == ':' ? scheme + 1 : strlen(location)), location);
-        if (r->profiles) warn(r, t, what);
-        return 0;
-    }
-    const char *file =
-        arena_printf(&r->arena, "%.*s%s", slash ? (int)(slash + 1 - beside) : 0, beside, location);
-    int rc = file_load(r, file);
-    if (rc == ERR_NOENT && !optional && r->profiles)
-        warn(r, t, arena_printf(&r->arena, ": %s does not exist", file));
-    return rc == 0 || rc == ERR_NOENT ? profile_files_load(r, file) : rc;
-}
-
-static int imports_load(struct reading *r, const struct setting *t)
-{
-    struct strbuf list = {0};
-    int rc = 0;
-    expand_or_warn(r, t, t->value, r->profiles != NULL, &list);
-    for (struct slice rest = strbuf_slice(&list), one; rc == 0 && text_take_name(&rest, &one);)
-        rc = import_load(r, t, arena_strndup(&r->arena, one.p, one.n));
-    strbuf_fini(&list);
-    return rc;
-}
-
-/* Spring Boot detects a platform by its variables. */
-static bool platform_is_active(const struct reading *r, const char *name)
-{
-    static const char *const marks[][2] = {{"cloud-foundry", "VCAP_APPLICATION"},
-                                           {"cloud-foundry", "VCAP_SERVICES"},
-                                           {"heroku", "DYNO"},
-                                           {"sap", "HC_LANDSCAPE"},
-                                           {"nomad", "NOMAD_ALLOC_ID"},
-                                           {"kubernetes", "KUBERNETES_SERVICE_HOST"},
-                                           {"azure-app-service", "WEBSITE_SITE_NAME"}};
-    const char *active = lookup(r, "spring.main.cloud-platform", strlen("spring.main.cloud-platform"));
-    for (size_t i = 0; !active && i < NELEMS(marks); i++)
-        if (env_value(r, marks[i][1], strlen(marks[i][1]))) active = marks[i][0];
-    const char *aws = env_value(r, "AWS_EXECUTION_ENV", strlen("AWS_EXECUTION_ENV"));
-    if (!active && aws && strncmp(aws, "AWS_ECS", 7) == 0) active = "aws-ecs";
-    return is(name, active ? active : "none");
-}
-
-static int document_add(struct reading *r, const struct setting *v, int n)
-{
-    bool on = true;
-    int rc = 0;
-    for (const struct setting *t = v; t < v + n; t++) {
-        if (is(t->name, "spring.config.activate.on-cloud-platform") && !platform_is_active(r, t->value))
-            return 0;
-        if (!is(t->name, "spring.config.activate.on-profile") && !is(t->name, "spring.profiles")) continue;
-        if (!r->profiles) return 0;
-        if (profile_match(r->profiles, t->value, &on))
-            return refuse(r, t, ": '%.200s' is not a valid profile expression", t->value);
-    }
-    for (const struct setting *t = v; on && t < v + n; t++) {
-        setting_add(&r->list, slice_cstr(t->name), slice_cstr(t->value), t->line, t->document);
-        r->list.v[r->list.n - 1].file = t->file;
-        r->list.v[r->list.n - 1].written = t->written ? xstrdup(t->written) : NULL;
-    }
-    for (const struct setting *t = v; on && rc == 0 && t < v + n; t++)
-        if (is(t->name, "spring.config.import") || strncmp(t->name, "spring.config.import[", 21) == 0)
-            rc = imports_load(r, t);
-    return rc;
-}
-
-static int file_add(struct reading *r, const char *file, struct slice text)
-{
-    struct setting_list l = {0};
-    if (r->files_n == FILES_MAX) {
-        strbuf_printf(r->why, "%s: the configuration has more than %d files", file, FILES_MAX);
-        return ERR_INVALID_CONFIG;
-    }
-    r->files[r->files_n++] = file;
-    r->application |= file_is_yaml(file);
-    int rc = file_is_yaml(file) ? yaml_settings(&l, file, text, r->why)
-                                : setting_properties(&l, file, text, r->why);
-    for (struct setting *t = l.v; l.n && t < l.v + l.n; t++) {
-        t->file = file;
-        r->application |= strncasecmp(t->name, "spring.", 7) == 0 || strncasecmp(t->name, "server.", 7) == 0;
-    }
-    for (int i = 0, end = 0; rc == 0 && i < l.n; i = end) {
-        while (end < l.n && l.v[end].document == l.v[i].document) end++;
-        rc = document_add(r, l.v + i, end - i);
-    }
-    setting_list_free(&l);
-    return rc;
 }
 
 /* Whether a variable's name begins with a setting's: SPRING_KAFKA_GROUPID or SPRING_KAFKA_GROUP_ID. How much
@@ -794,10 +469,10 @@ static bool env_setting(const char *variable, struct strbuf *name)
 /* Whether a later line or the environment replaces setting i. */
 static bool is_overridden(const struct reading *r, int i)
 {
-    const char *name = r->list.v[i].name;
+    const char *name = r->in.list.v[i].name;
     bool found = false;
-    while (!found && ++i < r->list.n) found = is(r->list.v[i].name, name);
-    for (char *const *e = r->from->env; !found && e && *e; e++) {
+    while (!found && ++i < r->in.list.n) found = is(r->in.list.v[i].name, name);
+    for (char *const *e = r->in.from->env; !found && e && *e; e++) {
         struct strbuf meant = {0};
         char *variable = xstrndup(*e, strcspn(*e, "="));
         found = is(env_setting(variable, &meant) ? meant.s : variable, name);
@@ -809,25 +484,11 @@ static bool is_overridden(const struct reading *r, int i)
 
 static int read_file(struct reading *r)
 {
-    static const char *const unread[] = {"SPRING_APPLICATION_JSON", "SPRING_CONFIG_IMPORT",
-                                         "SPRING_CONFIG_LOCATION",  "SPRING_CONFIG_ADDITIONAL_LOCATION",
-                                         "SPRING_CONFIG_NAME",      "SPRING_CONFIG_ADDITIONALLOCATION"};
-    const char *file = r->from->file;
-    for (size_t i = 0; i < NELEMS(unread); i++)
-        if (env_value(r, unread[i], strlen(unread[i])))
-            warn(r, &(struct setting){.name = arena_printf(&r->arena, "%s", unread[i])},
-                 " is not read; use --config, and spring.config.import in that file");
-    if (!file) return 0;
-    int rc = file_add(r, file, r->from->text);
-    if (rc == 0) rc = profiles_find(r);
-    setting_list_free(&r->list);
-    r->files_n = 0;
-    if (rc == 0) rc = file_add(r, file, r->from->text);
-    if (rc == 0) rc = profile_files_load(r, file);
-    for (int i = 0; i < r->list.n && rc == 0; i++) {
-        rc = set_one(r, &r->list.v[i], r->list.v[i].name);
+    int rc = sources_load(&r->in);
+    for (int i = 0; i < r->in.list.n && rc == 0; i++) {
+        rc = set_one(r, &r->in.list.v[i], r->in.list.v[i].name);
         if (rc == 0 || !is_overridden(r, i)) continue;
-        strbuf_reset(r->why);
+        strbuf_reset(r->in.why);
         rc = 0;
     }
     return rc;
@@ -848,7 +509,8 @@ static int read_variable(struct reading *r, const char *entry)
         for (const char *p = variable; *p; p++) strbuf_add_char(&name, *p == '_' ? '.' : *p);
         struct strbuf b;
         strbuf_init(&b);
-        warn(r, &t, nearest_tell(name.s, "", false, NAME_MAX_BYTES, &b) ? b.s : " is not a known setting");
+        sources_warn(&r->in, &t,
+                     nearest_tell(name.s, "", false, NAME_MAX_BYTES, &b) ? b.s : " is not a known setting");
         strbuf_fini(&b);
     }
     strbuf_fini(&name);
@@ -960,8 +622,8 @@ static void said_map(const struct reading *r, const struct properties *map, int 
 /* The group's, whichever of its names the file uses. */
 static char *group_written(const struct reading *r, const char *group)
 {
-    for (int i = r->list.n - 1; group && i >= 0; i--) {
-        const struct setting *t = &r->list.v[i];
+    for (int i = r->in.list.n - 1; group && i >= 0; i--) {
+        const struct setting *t = &r->in.list.v[i];
         const char *dot = strrchr(t->name, '.'), *last = dot ? dot + 1 : t->name;
         bool group_id = ends_with(t->name, "group.id") || spring_same(last, strlen(last), "group-id", 8);
         if (t->written && group_id && strcmp(t->value, group) == 0) return xstrdup(t->written);
@@ -992,7 +654,7 @@ static void finish(const struct reading *r)
 
 int spring_settings_read(struct spring_settings *s, const struct spring_source *from, struct strbuf *why)
 {
-    struct reading r = {.s = s, .from = from, .why = why, .rk = rd_kafka_conf_new()};
+    struct reading r = {.s = s, .in = {.from = from, .why = why}, .rk = rd_kafka_conf_new()};
     *s = (struct spring_settings){.ack_count = -1,
                                   .ack_time_ms = -1,
                                   .concurrency = -1,
@@ -1004,7 +666,7 @@ int spring_settings_read(struct spring_settings *s, const struct spring_source *
                                   .retry_random = -1,
                                   .retry_jitter_ms = -1,
                                   .retry_multiplier = -1};
-    arena_init(&r.arena);
+    arena_init(&r.in.arena);
     int rc = read_file(&r);
     for (char *const *e = from->env; e && *e && rc == 0; e++) rc = read_variable(&r, *e);
     if (rc == 0) finish(&r);
@@ -1012,8 +674,8 @@ int spring_settings_read(struct spring_settings *s, const struct spring_source *
     for (size_t i = 0; i < NELEMS(known); i++) free(r.slots[i]);
     for (int i = 0; i < MAPS; i++) properties_free(&r.maps[i]);
     rd_kafka_conf_destroy(r.rk);
-    setting_list_free(&r.list);
-    arena_fini(&r.arena);
+    setting_list_free(&r.in.list);
+    arena_fini(&r.in.arena);
     return rc;
 }
 

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "os/blocking.h"
 #include "rk/close.h"
+#include "rk/commit.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,7 +58,7 @@ static rd_kafka_resp_err_t commit_now(struct member *m, const rd_kafka_topic_par
 {
     rd_kafka_resp_err_t err = 0;
     for (int i = 0; i <= COMMIT_RETRIES; i++)
-        if (!(err = rd_kafka_commit(m->rk, l, 0)) || !passes(err)) break;
+        if (!(err = rk_commit(m->rk, l, RK_COMMIT_MS)) || !passes(err)) break;
     return err;
 }
 

@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "os/blocking.h"
 #include "rk/close.h"
+#include "rk/commit.h"
 #include "rk/conf.h"
 #include "rk/trouble.h"
 #include "os/child.h"
@@ -432,9 +433,7 @@ static rd_kafka_resp_err_t commit_wait(struct runtime *r, const rd_kafka_topic_p
         return RD_KAFKA_RESP_ERR__TIMED_OUT;
     }
     r->unanswered = false;
-    err = rd_kafka_event_error(ev); /* which is set only if every partition has failed */
-    const rd_kafka_topic_partition_list_t *results = rd_kafka_event_topic_partition_list(ev);
-    for (int i = 0; !err && results && i < results->cnt; i++) err = results->elems[i].err;
+    err = rk_commit_result(ev);
     rd_kafka_event_destroy(ev);
     return err;
 }

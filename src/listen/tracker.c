@@ -14,6 +14,7 @@
 #include "listen/subscription.h"
 #include "os/blocking.h"
 #include "rk/close.h"
+#include "rk/commit.h"
 #include "rk/number.h"
 #include "rk/trouble.h"
 
@@ -432,18 +433,13 @@ void tracker_assign(struct tracker *t, const rd_kafka_topic_partition_list_t *pa
 
 static void retractions_commit(struct tracker *t, rd_kafka_topic_partition_list_t *commits)
 {
-    rd_kafka_queue_t *results = rd_kafka_queue_new(t->rk);
     tracker_stamp(t, commits);
-    rd_kafka_resp_err_t err = rd_kafka_commit_queue(t->rk, commits, results, NULL, NULL);
-    rd_kafka_event_t *e = err ? NULL : rd_kafka_queue_poll(results, SURVEY_CALL_MS);
-    if (!err) err = e ? rd_kafka_event_error(e) : RD_KAFKA_RESP_ERR__TIMED_OUT;
+    rd_kafka_resp_err_t err = rk_commit(t->rk, commits, SURVEY_CALL_MS);
     if (err)
         tracker_log(
             t, "ERROR",
             "cannot commit the offsets of truncated logs: %s; reset them, or the group may skip records",
             rd_kafka_err2str(err));
-    rd_kafka_event_destroy(e);
-    rd_kafka_queue_destroy(results);
 }
 
 static bool tracker_hands_over(void *arg, const char *topic, int32_t index)

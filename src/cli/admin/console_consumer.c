@@ -20,6 +20,7 @@
 #include "os/blocking.h"
 #include "os/whole.h"
 #include "rk/close.h"
+#include "rk/commit.h"
 #include "rk/trouble.h"
 
 #include <errno.h>
@@ -104,11 +105,10 @@ static void unwritten_give_back(struct console_consumer *c)
         rd_kafka_offset_store(t, first->elems[i].partition, first->elems[i].offset - 1);
         rd_kafka_topic_destroy(t);
     }
-    rd_kafka_resp_err_t err = rd_kafka_commit(c->rk, first, 0);
-    for (const rd_kafka_topic_partition_t *p = first->elems; p < first->elems + first->cnt; p++) {
-        if (!err && !p->err) continue;
+    rd_kafka_resp_err_t err = rk_commit(c->rk, first, RK_COMMIT_MS);
+    for (const rd_kafka_topic_partition_t *p = first->elems; err && p < first->elems + first->cnt; p++) {
         rk_say("ERROR", "Cannot move group %s back to the unwritten offset %lld of %s-%d: %s", c->group,
-               (long long)p->offset, p->topic, p->partition, rd_kafka_err2str(err ? err : p->err));
+               (long long)p->offset, p->topic, p->partition, rd_kafka_err2str(err));
         c->write_failed = true;
     }
     rd_kafka_topic_partition_list_destroy(first);

@@ -17,6 +17,7 @@
 #include "listen/ahead.h"
 #include "os/blocking.h"
 #include "rk/close.h"
+#include "rk/commit.h"
 #include "rk/trouble.h"
 #include "connections/tracking.h"
 
@@ -171,8 +172,7 @@ static void commit(struct consumer *c, bool wait, const struct place *only)
      * takes that. */
     if (l->cnt && rd_kafka_assignment_lost(c->rk)) refused(c, "this consumer was removed from the group");
     else if (l->cnt) {
-        rd_kafka_resp_err_t err = rd_kafka_commit(c->rk, l, !wait);
-        for (int i = 0; wait && !err && i < l->cnt; i++) err = l->elems[i].err;
+        rd_kafka_resp_err_t err = wait ? rk_commit(c->rk, l, RK_COMMIT_MS) : rd_kafka_commit(c->rk, l, 1);
         if (err) tracker_commit_failed(c->o.tracker, err);
         if (err) refused(c, rd_kafka_err2str(err));
         else if (wait) c->refused_ms = -1;

@@ -13,6 +13,7 @@
 #include "listen/subscription.h"
 #include "os/blocking.h"
 #include "rk/close.h"
+#include "rk/commit.h"
 #include "rk/trouble.h"
 
 #include <stdio.h>
@@ -177,7 +178,7 @@ static void tutorial_commit(struct tutorial *t)
     }
     /* One that has left may commit like somebody without a group, as long as nobody else is in it. */
     rd_kafka_resp_err_t err = rd_kafka_assignment_lost(t->rk) ? RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID
-                                                              : rd_kafka_commit(t->rk, list, 0);
+                                                              : rk_commit(t->rk, list, RK_COMMIT_MS);
     if (err)
         rk_say("ERROR",
                "CommitFailedException: the group gave the partitions to another member (%s); %d processed "

@@ -7,6 +7,7 @@
 #include "listen/outage.h"
 #include "os/whole.h"
 #include "rk/close.h"
+#include "rk/commit.h"
 #include "rk/trouble.h"
 #include "base/topic_name.h"
 
@@ -15,6 +16,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#define COMMIT_MS 5000 /* as Connect's offset.flush.timeout.ms */
 #define BATCH_BYTES (1 << 20)
 
 struct sink {
@@ -216,7 +218,7 @@ static void sink_commit(struct sink *s)
     if (!sink_write(s) || !s->positions->cnt || rd_kafka_assignment_lost(c->rk)) return;
     rd_kafka_topic_partition_list_t *sent = rd_kafka_topic_partition_list_copy(s->positions);
     tracker_stamp(c->tracker, sent);
-    rd_kafka_resp_err_t err = rd_kafka_commit(c->rk, sent, 0);
+    rd_kafka_resp_err_t err = rk_commit(c->rk, sent, COMMIT_MS);
     rd_kafka_topic_partition_list_destroy(sent);
     if (err) {
         tracker_commit_failed(c->tracker, err);

@@ -9,6 +9,7 @@
 #include "listen/ahead.h"
 #include "os/blocking.h"
 #include "rk/number.h"
+#include "rk/commit.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -187,7 +188,7 @@ struct verifiable_consumer {
 
 static void verifiable_commit(struct perf_client *c, rd_kafka_topic_partition_list_t *list)
 {
-    rd_kafka_resp_err_t err = rd_kafka_commit(c->rk, list, 0);
+    rd_kafka_resp_err_t err = rk_commit(c->rk, list, RK_COMMIT_MS);
     event_begin("offsets_committed");
     printf(",\"offsets\":[");
     for (int i = 0; i < list->cnt; i++) {

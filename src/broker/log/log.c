@@ -299,7 +299,12 @@ int log_advance_start(struct log *l, int64_t offset, int64_t now_ms)
     ASSERT(offset <= l->end_offset);
     int rc = log_flush(l);
     if (rc || offset <= l->start_offset) return rc;
-    if (offset == l->end_offset && (rc = log_roll(l, now_ms)) != 0) return rc;
+    if (offset == l->end_offset && (rc = log_roll(l, now_ms)) != 0) {
+        /* If there is no room for a new segment, the sealed ones make some. */
+        int64_t base = log_active(l)->base_offset;
+        if (rc != ERR_NOSPACE || base == offset || (rc = log_advance_start(l, base, now_ms)) != 0) return rc;
+        if ((rc = log_roll(l, now_ms)) != 0) return rc;
+    }
     l->start_offset = offset;
     l->findings.lost_start = -1;
     log_trim_epochs(l, offset);
@@ -367,11 +372,7 @@ int log_retain(struct log *l, int64_t now_ms, int64_t high_watermark)
     if (n == 0) return 0;
     int64_t to = n < l->segs_n ? l->segs[n]->base_offset : l->end_offset;
     int rc = log_advance_start(l, to, now_ms);
-    if (rc == ERR_NOSPACE && n == l->segs_n &&
-        n > 1) { /* no room for a new segment: the old ones make some */
-        n--;
-        rc = log_advance_start(l, log_active(l)->base_offset, now_ms);
-    }
+    if (rc == ERR_NOSPACE && n > 1 && l->start_offset >= log_active(l)->base_offset) return n - 1;
     return rc ? rc : n;
 }
 

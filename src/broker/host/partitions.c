@@ -138,6 +138,7 @@ static void stays_unopened(struct broker *b, struct unopened *u, const struct un
                            const struct log_evidence *e, const char *cut)
 {
     enum log_state state = verdict_state(e);
+    bool explained = state == LOG_UNREADABLE || e->error == ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT;
     u->no_room = state == LOG_NO_ROOM;
     u->reason = state == LOG_MISSING      ? "directory_missing"
                 : state == LOG_UNREADABLE ? "damaged"
@@ -151,7 +152,7 @@ static void stays_unopened(struct broker *b, struct unopened *u, const struct un
                 u->index);
     else if (state != LOG_MISSING && (!before || before->no_room != u->no_room))
         logline(LOG_ERROR, u->topic, "cannot open partition %d in %s: %s; it stays offline%s", u->index,
-                b->node->dirs[u->dir].path, state == LOG_UNREADABLE && cut[0] ? cut : os_why(),
+                b->node->dirs[u->dir].path, explained && cut[0] ? cut : os_why(),
                 u->no_room ? " until space is freed" : "");
     unopened_put(&b->unopened, u);
     if (state == LOG_MISSING) return;

@@ -7,6 +7,7 @@
  *    its segment does.
  * 3. An index is only a shorter way: where it leads astray the segment's batches decide. */
 #include "log/log_int.h"
+#include "log/old_format.h"
 #include "base/logline.h"
 
 static int seg_index(const struct log *l, const struct log_seg *s)
@@ -55,7 +56,9 @@ static int head_at(struct log *l, struct log_seg *s, int64_t pos, struct batch_h
     if (n < BATCH_HEAD_BYTES || (rc == 0 || rc == ERR_EOF ? pos + h->bytes > size : false))
         return damaged(l, s, pos, "a batch that is truncated");
     if ((rc && rc != ERR_EOF) || h->base_offset < s->base_offset)
-        return damaged(l, s, pos, "bytes that are not a record batch");
+        return damaged(l, s, pos,
+                       old_format_is_at(s->os, s->fd, pos) ? OLD_FORMAT_TEXT
+                                                           : "bytes that are not a record batch");
     return 0;
 }
 

@@ -16,6 +16,7 @@
  *   log_open -> log_finish_swaps -> list_file (each name) -> open_listed -> open_segs -> open_seg -> log_scan
  *                                                    \--no segment--> create */
 #include "log/log_int.h"
+#include "log/old_format.h"
 #include "log/listing.h"
 #include "log/txn_index.h"
 #include "base/i64s.h"
@@ -275,6 +276,10 @@ static int below_recovery_point(const struct log_seg *s, int64_t pos, const char
     char path[LOG_PATH_MAX]; /* the next start must not trust indexes that end at the damage */
     log_path(s->log, s->base_offset, "timeindex", path, sizeof path);
     if (os_unlink(s->os, path)) logline(LOG_WARN, path, "cannot remove it: %s", os_why());
+    if (old_format_is_at(s->os, s->fd, pos)) {
+        snprintf(o->cut, sizeof o->cut, "segment %020lld has " OLD_FORMAT_TEXT, (long long)s->base_offset);
+        return ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT;
+    }
     snprintf(o->cut, sizeof o->cut,
              "found damage at position %lld of segment %020lld, which had already been synced: %s",
              (long long)pos, (long long)s->base_offset, why);
@@ -349,7 +354,8 @@ static int open_seg(struct log *l, int i, bool verify, bool has_txns, struct log
         if (rc == 0 && o->scan_cb) rc = txn_index_rewrite(s);
         if (rc) return rc;
         s->size = end;
-        if (why && *next < log_open_keeps_below(o)) return below_recovery_point(s, end, why, o);
+        if (why && (*next < log_open_keeps_below(o) || old_format_is_at(s->os, s->fd, end)))
+            return below_recovery_point(s, end, why, o);
         if (why) {
             *stop = true;
             if ((rc = truncate_files(l, i, end, o, why)) != 0) return rc;

@@ -1,4 +1,5 @@
 #include "server/storage.h"
+#include "log/old_format.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,11 +17,12 @@ static int32_t number(const char *s)
 
 int meta_parse(char *text, struct meta *m)
 {
-    int version = -1, rc = 0;
+    int version = 0, broker_id = -1, rc = 0;
     char *save, *line = strtok_r(text, "\r\n", &save);
     *m = (struct meta){.node_id = -1, .found = true};
     for (; line; line = strtok_r(NULL, "\r\n", &save)) {
         if (strncmp(line, "version=", 8) == 0) version = number(line + 8);
+        else if (strncmp(line, "broker.id=", 10) == 0) broker_id = number(line + 10);
         else if (strncmp(line, "node.id=", 8) == 0) m->node_id = number(line + 8);
         else if (strncmp(line, "cluster.id=", 11) == 0) {
             if (strlen(line + 11) >= sizeof m->cluster_id) return ERR_FORMAT;
@@ -28,7 +30,8 @@ int meta_parse(char *text, struct meta *m)
         } else if (strncmp(line, "directory.id=", 13) == 0 && uuid_parse(slice_cstr(line + 13), &m->dir_id))
             rc = ERR_FORMAT;
     }
-    return version != 1 || m->node_id < 0 || !m->cluster_id[0] ? ERR_FORMAT : rc;
+    if (version == 0) m->node_id = broker_id; /* a broker that was migrated from ZooKeeper keeps that file */
+    return version < 0 || version > 1 || m->node_id < 0 || !m->cluster_id[0] ? ERR_FORMAT : rc;
 }
 
 int storage_meta_read(struct os *os, const char *dir, struct meta *m, struct strbuf *why)
@@ -47,7 +50,10 @@ int storage_meta_read(struct os *os, const char *dir, struct meta *m, struct str
     else {
         rc = meta_parse(b.s ? b.s : (char[]){""}, m);
         if (rc)
-            strbuf_printf(why, "%s is not a meta.properties of version 1 with node.id and cluster.id", path);
+            strbuf_printf(why,
+                          "%s is not a meta.properties of version 1 with node.id and cluster.id, or of "
+                          "version 0 with broker.id",
+                          path);
     }
     strbuf_fini(&b);
     return rc;
@@ -323,6 +329,8 @@ bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const 
         if (strcmp(p->path, n->meta_dir) == 0) meta_readable = readable;
         if (!p->dir) continue;
         p->dir->online = readable;
+        if (readable && old_format_report(os, p->path, out->problems))
+            strbuf_printf(out->notes, "Not checked: cannot list %s: %s\n", p->path, os_why());
         online++;
     }
     if (!online && out->problems->n == problems_n)

@@ -1,6 +1,11 @@
 #include "access/access.h"
 #include "base/props.h"
 #include "kp/access_control_entry_record.h"
+#include "kp/remove_access_control_entry_record.h"
+
+#include <stdlib.h>
+
+#define ID_BYTES 16 /* both kinds of record begin with the entry's id */
 
 static bool ends_with(const char *s, const char *tail)
 {
@@ -30,16 +35,24 @@ int access_check(const struct conf *c, struct strbuf *why)
     return why->n ? ERR_INVALID_CONFIG : 0;
 }
 
+static void list_init_from(struct acls *list, const struct conf *c, uint64_t seed)
+{
+    acls_init(list, seed);
+    acls_super_users(list, conf_extra(c, "super.users"));
+    list->allow_unlisted = java_says(conf_extra(c, "allow.everyone.if.no.acl.found"), "true");
+}
+
 void access_init(struct access *a, const struct conf *c, uint64_t seed)
 {
     a->on = *conf_str(c, CONF_AUTHORIZER_CLASS_NAME) != 0;
-    acls_init(&a->acls, seed);
-    acls_super_users(&a->acls, conf_extra(c, "super.users"));
-    a->acls.allow_unlisted = java_says(conf_extra(c, "allow.everyone.if.no.acl.found"), "true");
+    a->stored_offset = -1;
+    list_init_from(&a->acls, c, seed);
+    list_init_from(&a->stored, c, seed);
 }
 void access_fini(struct access *a)
 {
     acls_fini(&a->acls);
+    acls_fini(&a->stored);
 }
 
 int access_read(struct arena *a, struct slice record, struct acl *out)
@@ -55,16 +68,46 @@ int access_read(struct arena *a, struct slice record, struct acl *out)
     return 0;
 }
 
-void access_changed(struct access *a, const struct image *im, struct slice id)
+static void list_update(struct acls *list, struct slice id, struct slice record)
 {
-    const struct image_fact *f = image_fact(im, IMAGE_ACL, id);
     struct acl_id key;
     struct acl e;
     struct arena mem;
     ASSERT(id.n == sizeof key.b);
     memcpy(key.b, id.p, sizeof key.b);
     arena_init(&mem);
-    if (f && access_read(&mem, image_fact_record(f), &e) == 0) acls_put(&a->acls, &key, &e);
-    else acls_drop(&a->acls, &key);
+    if (record.n && access_read(&mem, record, &e) == 0) acls_put(list, &key, &e);
+    else acls_drop(list, &key);
     arena_fini(&mem);
+}
+
+void access_changed(struct access *a, const struct image *im, struct slice id)
+{
+    const struct image_fact *f = image_fact(im, IMAGE_ACL, id);
+    list_update(&a->acls, id, f ? image_fact_record(f) : (struct slice){0});
+}
+
+void access_note_stored(struct access *a, const struct image *im, struct slice record, int64_t offset)
+{
+    struct kp_reader in = kp_reader_of(record);
+    (void)kp_read_uvarint(&in);
+    uint32_t type = kp_read_uvarint(&in);
+    (void)kp_read_uvarint(&in);
+    bool adds = type == KP_ACCESS_CONTROL_ENTRY_RECORD_KEY;
+    if (!a->on || (!adds && type != KP_REMOVE_ACCESS_CONTROL_ENTRY_RECORD_KEY) || kp_left(&in) < ID_BYTES)
+        return;
+
+    int n = 0;
+    struct image_fact **facts = a->stored_offset < 0 ? image_facts(im, IMAGE_ACL, &n) : NULL;
+    for (int i = 0; i < n; i++)
+        list_update(&a->stored, slice_of(facts[i]->bytes, facts[i]->key_n), image_fact_record(facts[i]));
+    free(facts);
+
+    list_update(&a->stored, slice_of(in.p, ID_BYTES), adds ? record : (struct slice){0});
+    a->stored_offset = offset;
+}
+
+const struct acls *access_list(const struct access *a, const struct image *im)
+{
+    return im->offset < a->stored_offset ? &a->stored : &a->acls;
 }

@@ -81,7 +81,7 @@ static void ask_policies(const struct broker *b, struct req_context context, con
 
 static void judge(struct req *r, struct acl_ask *q, bool any, struct judgement *out)
 {
-    const struct access *a = &req_broker(r)->access;
+    const struct acls *acls = access_list(&req_broker(r)->access, &req_broker(r)->image);
     char host[CONN_HOST_BYTES];
     *out = (struct judgement){0};
     q->host = req_host(r, host);
@@ -89,9 +89,9 @@ static void judge(struct req *r, struct acl_ask *q, bool any, struct judgement *
     q->also = slice_cstr(req_also(r));
     if (is_identity(r))
         ask_policies(req_broker(r), api_context(r), policy_action(q->resource, q->operation), q, any, out);
-    else if (any) out->allowed = acls_decide_any(&a->acls, q);
+    else if (any) out->allowed = acls_decide_any(acls, q);
     else {
-        out->list = acls_decide(&a->acls, q);
+        out->list = acls_decide(acls, q);
         out->allowed = out->list.allowed;
     }
 }

@@ -103,6 +103,10 @@ void subject_old_name(const struct openssl *o, X509 *x, struct strbuf *out)
     o->X509_NAME_print_ex(b, o->X509_get_subject_name(x), 0,
                           XN_FLAG_RFC2253 & ~(unsigned long)ASN1_STRFLGS_ESC_MSB);
     long n = o->BIO_ctrl(b, BIO_CTRL_INFO, 0, &p);
-    if (n > 0) strbuf_add(out, p, (size_t)n);
+    /* OpenSSL leaves "=" in a value unescaped, where a rule could take it for the start of an attribute. */
+    int equals_n = 0;
+    for (long i = 0; i < n; i++) equals_n += p[i] == '=';
+    if (equals_n > o->X509_NAME_entry_count(o->X509_get_subject_name(x))) subject_name(o, x, out);
+    else if (n > 0) strbuf_add(out, p, (size_t)n);
     o->BIO_free(b);
 }

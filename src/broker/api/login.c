@@ -205,6 +205,8 @@ static void let_in(struct req *r, int64_t now_ms, struct strbuf *out)
     sasl_proof_take(l->sasl, &proof);
     if (strcmp(name, CONN_NOBODY) == 0 || !api_may_connect(r, name, &proof)) {
         sasl_proof_fini(&proof);
+        if (strcmp(name, CONN_NOBODY) == 0)
+            note_refused(r, ": the name is reserved for clients without a login");
         refuse(r, KERR_SASL_AUTHENTICATION_FAILED, slice_cstr("Access denied"));
         return;
     }
@@ -255,9 +257,14 @@ static void step_done(struct os_job *j, void *owner)
         l->sasl = x->sasl;
         if (sasl_key_unknown(l->sasl)) ask_for_key(r);
         if (x->got == SASL_DONE) let_in(r, x->world.now_ms, &x->out);
-        else if (x->got == SASL_MORE) answer(r, 0, (struct slice){0}, strbuf_slice(&x->out), 0);
-        else {
-            note_refused(r, strbuf_cstr(&x->why));
+        else if (x->got == SASL_MORE) {
+            if (*sasl_complaint(l->sasl)) {
+                note_refused(r, sasl_complaint(l->sasl));
+                conn_refused(r->conn);
+            }
+            answer(r, 0, (struct slice){0}, strbuf_slice(&x->out), 0);
+        } else {
+            if (!*sasl_complaint(l->sasl)) note_refused(r, strbuf_cstr(&x->why));
             refuse(r, KERR_SASL_AUTHENTICATION_FAILED, strbuf_slice(&x->out));
         }
     }

@@ -231,7 +231,7 @@ static void add_directories(struct reach *r, const struct conf *c)
     if (meta) add(r, slice_cstr(meta), true);
     for (int i = first; i < r->n; i++) (void)!os_mkdir_p(NULL, r->v[i].path); /* who opens it tells why not */
     for (int i = first, end = r->n; i < end; i++) add_each(r, r->v[i].path, add_linked_partition);
-    if (audit && *audit) add_folder_of(r, audit, true);
+    if (audit && *audit && strncmp(audit, "/dev/std", 8) != 0) add_folder_of(r, audit, true);
     if (audit && os_is_link(audit)) add(r, slice_cstr(audit), true);
 }
 /* For a link whose target may lie in a folder that must stay closed, such as the home folder. */

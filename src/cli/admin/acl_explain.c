@@ -1,6 +1,7 @@
 /* moldau acl explain: whether a principal may do something, and which rule says so. The entries come from the
  * cluster, and are judged by the broker's own code. */
 #include "auth/iam.h"
+#include "base/props.h"
 #include "admin/acls_int.h"
 #include "conf/conf.h"
 #include "kp/describe_configs.h"
@@ -122,7 +123,7 @@ static int by_lists(struct admin *a, const struct settings *s, const struct acl_
     if (rc) return rc;
     acls_init(&acls, 0);
     acls_super_users(&acls, s->super_users);
-    acls.allow_unlisted = s->open && strcmp(s->open, "true") == 0;
+    acls.allow_unlisted = java_says(s->open, "true");
     for (int32_t i = 0; i < resp.resources_n; i++)
         for (int32_t k = 0; k < resp.resources[i].acls_n; k++) {
             struct acl_id key = {{0}};

@@ -140,6 +140,7 @@ int os_pwritev(struct os *os, int fd, struct iovec *iov, int iov_n, int64_t off)
     (void)os;
     while (iov_n > 0) {
         ssize_t r = pwritev(fd, iov, iov_n > 1024 ? 1024 : iov_n, off);
+        if (r < 0 && errno == ESPIPE) r = writev(fd, iov, iov_n > 1024 ? 1024 : iov_n); /* a pipe */
         if (r < 0 && errno == EINTR) continue;
         if (r < 0) return err_of(errno);
         off += r;

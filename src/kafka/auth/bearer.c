@@ -82,7 +82,7 @@ SASL_STEP(bearer_step)
         return SASL_REFUSED;
     }
     strbuf_init(&name);
-    why = &s->complaint; /* the log has it when the conversation ends */
+    why = &s->complaint;
     strbuf_add_cstr(why, ": ");
     if (!read_message(in, &name, &token)) strbuf_add_cstr(why, "the message has no bearer token");
     else if (memchr(token.p, '.', token.n)) got = take_jwt(s, w, token, strbuf_slice(&name), why);

@@ -147,6 +147,10 @@ bool sasl_by_token(const struct sasl *s)
 {
     return s->by_token;
 }
+const char *sasl_complaint(const struct sasl *s)
+{
+    return strbuf_cstr(&s->complaint);
+}
 bool sasl_key_unknown(const struct sasl *s)
 {
     return s->key_unknown;

@@ -79,6 +79,8 @@ void sasl_proof_take(struct sasl *s, struct sasl_proof *out);
 const char *sasl_hint(const struct sasl *s);
 /* By a delegation token. */
 bool sasl_by_token(const struct sasl *s);
+/* Why a token was refused, or "". Its client learns that in a challenge, and need not answer. */
+const char *sasl_complaint(const struct sasl *s);
 /* A token names a key that is not among token_keys: it may have come since they were read. */
 bool sasl_key_unknown(const struct sasl *s);
 

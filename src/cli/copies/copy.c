@@ -45,14 +45,21 @@ static void topic_continue(struct run *r, struct kp_backup_point_topic *t)
     else if (state_topic(&r->copy->point, t->name))
         say_as("backup", "%.*s was deleted and created again. Earlier points keep the old topic.",
                SLICE_ARGS(t->name));
+    const struct kp_backup_point_topic *whole =
+        r->copy->resumed ? state_topic(&r->copy->whole, t->name) : was;
+    if (whole && !uuid_eq(whole->id, t->id)) whole = NULL;
     bool copied = false;
     for (int32_t i = 0; i < t->partitions_n; i++) copied |= t->partitions[i].copied_offset > 0;
     for (int32_t i = 0; i < t->partitions_n; i++) {
         struct run_part *x = arena_alloc(&r->arena, sizeof *x);
-        *x = (struct run_part){.topic = t,
-                               .stored = &t->partitions[i],
-                               .is_known = t->partitions[i].stream != 0,
-                               .read_ms = t->partitions[i].read_ms};
+        *x = (struct run_part){
+            .topic = t, .stored = &t->partitions[i], .is_added = was && i >= was->partitions_n};
+        if (whole && i < whole->partitions_n) {
+            x->is_known = whole->partitions[i].stream != 0;
+            x->read_ms = whole->partitions[i].read_ms;
+            if (whole->partitions[i].stream != x->stored->stream) x->replaced = whole->partitions[i];
+            x->replaced.lost = 0; /* that was reported with its point */
+        }
         x->stored->read_ms = 0;
         r->pull.parts[r->pull.parts_n++] = (struct pull_part){.topic = t->name,
                                                               .topic_id = t->id,
@@ -209,7 +216,8 @@ static int streams_prepare(struct run *r)
         /* An empty stream has no batch by which overlap_check could notice a source that was rolled back. */
         bool regrown = !part->gone && p->copied_offset == p->start_offset && part->listed < p->start_offset;
         if (!p->stream || truncated || damaged || regrown || stream_is_stale(r, part->arg))
-            stream_replace(r, part->arg, max_i64(part->listed, 0));
+            stream_replace(r, part->arg,
+                           ((struct run_part *)part->arg)->is_added ? 0 : max_i64(part->listed, 0));
         backup_stream_trim(p, part->listed);
         bool overlaps = p->copied_offset > p->start_offset &&
                         (p->copied_offset < part->limit || ((struct run_part *)part->arg)->doubted);
@@ -548,6 +556,24 @@ static void audit_advance(struct copy *c)
     strbuf_fini(&why);
 }
 
+/* Progress may hold a stream that is half copied. A partition that cannot be read falls back on the last
+ * point. */
+static int copy_open(struct copy *c)
+{
+    struct backup_writer *w = &c->writer;
+    arena_fini(&c->arena);
+    c->whole = (struct kp_backup_point){0};
+    int rc = backup_writer_open(w, &c->arena, &c->point, &c->admin->why);
+    c->resumed = w->progress.n > 0;
+    if (rc || !c->resumed || !w->newest.step) return rc;
+    rc = backup_point_read(w->store, backup_key_of_point(w->newest), &c->whole_arena, &c->whole,
+                           &c->admin->why);
+    if (!backup_error_is_damage(rc)) return rc;
+    c->whole = (struct kp_backup_point){0};
+    strbuf_reset(&c->admin->why);
+    return 0;
+}
+
 int copy_run(struct copy *c)
 {
     bool finished = false;
@@ -559,13 +585,12 @@ int copy_run(struct copy *c)
         for (int32_t i = 0; i < c->point.topics_n; i++)
             for (int32_t k = 0; k < c->point.topics[i].partitions_n; k++)
                 c->point.topics[i].partitions[k].lost = 0;
-    else {
-        arena_fini(&c->arena);
-        rc = backup_writer_open(&c->writer, &c->arena, &c->point, &c->admin->why);
-    }
+    else rc = copy_open(c);
     if (rc == 0) audit_advance(c);
     for (int cut = 1; rc == 0 && !finished; cut++) rc = cut_and_copy(c, cut, &finished);
     c->open = rc == 0;
+    c->resumed = false;
+    arena_fini(&c->whole_arena);
     if (rc) {
         c->unchecked = c->recopied = false;
         backup_writer_close(&c->writer);

@@ -24,6 +24,9 @@ struct copy {
     bool open;
     bool pauses;        /* transactions were under way at the last cut */
     struct arena arena; /* holds the point */
+    bool resumed;       /* this run continues from progress */
+    struct kp_backup_point whole; /* then, the last point that was finished */
+    struct arena whole_arena;
 };
 
 /* Leaves the reason of a failure in the admin's `why`. It can be called again in either case. */

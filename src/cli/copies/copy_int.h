@@ -11,13 +11,14 @@
 struct run_part {
     struct kp_backup_point_topic *topic;
     struct kp_backup_point_partition *stored;  /* its stream is 0 while it has none */
-    struct kp_backup_point_partition replaced; /* the stream that this run has ended, if any */
+    struct kp_backup_point_partition replaced; /* the last point's stream, if it has been ended */
     int64_t cut;
     int64_t start;   /* just before the cut, if its consumers may purge it; otherwise INT64_MAX */
     int64_t read_ms; /* as in the last point */
     const char *why; /* it cannot be read */
     bool doubted;    /* it may have replaced copied records without growing */
     bool is_known;   /* the last point has it */
+    bool is_added;   /* to a topic of the last run, so it began at offset 0 since then */
     bool overtaken;  /* compaction may have removed a value in favour of one beyond the cut */
 };
 /* The arg of each partition of __consumer_offsets. */

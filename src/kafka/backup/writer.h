@@ -27,6 +27,8 @@ struct backup_writer {
     /* ---- may be read ---- */
     int64_t step;  /* the next one */
     int64_t bytes; /* of all batches added */
+    struct i64s progress;       /* the steps whose progress objects may exist */
+    struct backup_entry newest; /* of the points; its step is 0 if there is none */
     /* ---- private ---- */
     struct kp_backup_index index;
     struct kp_backup_index_pack pack;
@@ -35,8 +37,6 @@ struct backup_writer {
     int64_t entries;
     struct arena arena;
     struct strbuf pack_data;
-    struct i64s progress; /* the steps whose progress objects may exist */
-    struct backup_entry newest; /* of the points; its step is 0 if there is none */
     bool swept;
 };
 

@@ -48,10 +48,8 @@ static bool log_settled(struct raft *r)
     return e->truncate_to < 0 && !e->append_fetched && !e->write_snapshot && r->installing.offset < 0 &&
            r->synced == raft_log_end(r).offset;
 }
-void raft_fetch(struct raft *r)
+static void fetch_from(struct raft *r, struct raft_dest to)
 {
-    struct raft_dest to;
-    if (raft_calls_any(r) || r->now < r->pause_ms || !log_settled(r) || !pick(r, &to)) return;
     struct raft_request q = {.epoch = r->election.epoch, .from = r->conf.self.key, .to = {.id = -1}};
     if (r->snapshot.offset >= 0 && to.node_id == r->election.leader_id) {
         q.api = RAFT_FETCH_SNAPSHOT;
@@ -64,6 +62,19 @@ void raft_fetch(struct raft *r)
         q.fetch.wait_ms = FETCH_WAIT_MS;
     }
     raft_call(r, &to, &q);
+}
+
+void raft_fetch(struct raft *r)
+{
+    struct raft_dest to;
+    if (!raft_calls_any(r) && r->now >= r->pause_ms && log_settled(r) && pick(r, &to)) fetch_from(r, to);
+}
+
+void raft_fetch_bootstrap(struct raft *r, uint32_t turn)
+{
+    if (!r->conf.bootstrap_n) return;
+    struct raft_dest to = dest_bootstrap((int32_t)(turn % (uint32_t)r->conf.bootstrap_n));
+    if (raft_can_call(r, &to) && r->now >= r->pause_ms && log_settled(r)) fetch_from(r, to);
 }
 
 /* ---- its own entry among the voters ---- */
@@ -130,6 +141,7 @@ void raft_unsound(struct raft *r, int64_t offset)
 static void fetched(struct raft *r)
 {
     r->has_fetched = true;
+    r->stands_n = 0;
     r->leader_resigned = false;
     r->timer_ms = raft_fetch_timeout(r);
 }

@@ -62,6 +62,7 @@ struct raft {
     const struct raft_endpoint *leader_endpoints; /* there is one for each leader that is known */
     int32_t leader_endpoints_n;
     int64_t timer_ms;  /* of a follower: the fetch timeout; of a leader: check quorum; else the election's */
+    uint32_t stands_n; /* how often it has stood since it last led or fetched */
     int64_t synced;    /* the log below it is on the disk */
     int64_t committed; /* the high watermark as this node knows it; -1 */
 
@@ -185,6 +186,8 @@ int16_t raft_leader_error(const struct raft *r, int32_t epoch);
 
 /* ---- follow.c ---- */
 void raft_fetch(struct raft *r);
+/* Fetches from the bootstrap server whose turn it is, beside any other calls. */
+void raft_fetch_bootstrap(struct raft *r, uint32_t turn);
 bool raft_follow_turn(struct raft *r);
 void raft_fetch_answered(struct raft *r, const struct call *c, const struct raft_answer *a);
 void raft_snapshot_answered(struct raft *r, const struct call *c, const struct raft_answer *a);

@@ -70,6 +70,7 @@ static void follow(struct raft *r, int32_t epoch, int32_t leader_id, const struc
 static void stand(struct raft *r)
 {
     enter(r, RAFT_PROSPECTIVE);
+    r->stands_n++;
     r->timer_ms = election_timeout(r);
 }
 static void run(struct raft *r)
@@ -114,6 +115,7 @@ static void lead(struct raft *r)
     r->election = (struct raft_election){r->election.epoch, r->conf.self.key.id, nobody};
     r->epoch_start = raft_log_end(r).offset;
     enter(r, RAFT_LEADER);
+    r->stands_n = 0;
     r->timer_ms = raft_check_timeout(r);
 }
 
@@ -170,6 +172,8 @@ static bool nominee_turn(struct raft *r)
     else if (r->role == RAFT_PROSPECTIVE && (lost || late)) raft_stand_down(r);
     else {
         if (!lost) ask_for_votes(r);
+        /* The voters that it knows may all have moved, or been replaced. */
+        if (r->role == RAFT_PROSPECTIVE && r->stands_n > 1) raft_fetch_bootstrap(r, r->stands_n);
         return false;
     }
     return true;

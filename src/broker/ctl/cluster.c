@@ -6,6 +6,7 @@
 #include "kp/update_features.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 int ctl_unregister_broker(const struct image *im, struct ctl_now *now, int32_t id, struct ctl_records *rs,
                           struct strbuf *why)
@@ -67,7 +68,26 @@ static int invalid(struct strbuf *why, update *u, const char *reason)
     return ERR_INVALID_UPDATE_VERSION;
 }
 
-/* NULL: neither this code nor a registered broker has anything against it. */
+/* A controller that replays a level beyond its range exits, and may take the quorum with it. */
+static bool controller_objects(const struct image_fact *f, update *u, char text[160])
+{
+    struct kp_reader in = kp_reader_of(image_fact_record(f));
+    struct kp_register_controller_record r;
+    struct arena a = {0};
+    int16_t min = 0, max = 0;
+    in.mem_max = 64 * f->record_n + 65536;
+    (void)kp_read_uvarint(&in), (void)kp_read_uvarint(&in); /* frame version, type */
+    int16_t version = (int16_t)kp_read_uvarint(&in);
+    if (kp_register_controller_record_read(&in, &a, version, &r) == 0)
+        for (int32_t i = 0; i < r.features_n; i++)
+            if (slice_eq(r.features[i].name, u->feature))
+                min = r.features[i].min_supported_version, max = r.features[i].max_supported_version;
+    arena_fini(&a);
+    snprintf(text, 160, "Controller %d only supports versions %d-%d", (int32_t)load_be32(f->bytes), min, max);
+    return u->max_version_level < min || u->max_version_level > max;
+}
+
+/* NULL: neither this code nor a registered node has anything against it. */
 static const char *not_supported(const struct image *im, int self, update *u, char text[160])
 {
     size_t n;
@@ -87,7 +107,13 @@ static const char *not_supported(const struct image *im, int self, update *u, ch
         snprintf(text, 160, "Broker %d only supports versions %d-%d", im->brokers[i].id, r->min, r->max);
         return text;
     }
-    return NULL;
+    int facts_n = 0;
+    bool objects = false;
+    struct image_fact **facts = image_facts(im, IMAGE_CONTROLLER, &facts_n);
+    for (int i = 0; i < facts_n && !objects; i++)
+        objects = (int32_t)load_be32(facts[i]->bytes) != self && controller_objects(facts[i], u, text);
+    free(facts);
+    return objects ? text : NULL;
 }
 
 static int16_t level_now(const struct image *im, struct slice name)

@@ -1,5 +1,6 @@
 /* DescribeConfigs, AlterConfigs, IncrementalAlterConfigs, ListConfigResources. */
 #include "api/handlers.h"
+#include "base/props.h"
 #include "auth/jaas.h"
 #include "base/topic_name.h"
 #include "controller/controller.h"
@@ -458,6 +459,11 @@ static int network_check(const struct broker *zero, const struct conf_override *
         (slice_eq_cstr(set->name, "listeners") || slice_eq_cstr(set->name, "listener.security.protocol.map")))
         return refuse(why, ERR_INVALID_REQUEST,
                       "%s cannot be changed at run time. Change the file, and restart the node.", set->name);
+    int64_t n;
+    if (zero->conf.solo && slice_eq_cstr(set->name, "max.connections") &&
+        text_i64(java_trim(set->value), &n) && n == 0)
+        return refuse(why, ERR_INVALID_REQUEST, "%s=0 would admit no connection through which to undo it.",
+                      set->name);
     if (!slice_eq_cstr(set->name, "max.connections.per.ip") &&
         !slice_eq_cstr(set->name, "max.connections.per.ip.overrides"))
         return 0;
@@ -747,11 +753,17 @@ static void alter_build(struct ctl_op *op, struct broker *zero, struct ctl_now *
     if (alter_too_many(al)) return;
     struct strbuf why;
     strbuf_init(&why);
+    bool has_broker = false;
+    for (int32_t i = 0; i < al->n; i++) has_broker |= al->v[i].type == RESOURCE_BROKER;
     for (int32_t i = 0; i < al->n; i++) {
         struct alter_resource *x = &al->v[i];
         if (x->error) continue;
         int rc = x->twice ? ERR_INVALID_REQUEST : 0;
         if (rc) strbuf_add_cstr(&why, "Each resource must appear at most once.");
+        /* Each change is compared with the settings from before the request. */
+        else if (has_broker && x->type == RESOURCE_TOPIC && protect_has(&zero->conf, x->name))
+            rc = refuse(&why, ERR_POLICY_VIOLATION,
+                        "Topic %s is protected; change it in a request without brokers.", x->name);
         else rc = alter_one(zero, al, x, rs, &why);
         if (rc) {
             x->error = err_kafka(rc);

@@ -37,6 +37,13 @@ static void limit_doubt(const struct settings_change *c, const char *name, int64
     if (before && !after) *now = 0;
 }
 
+/* The same for a time that compaction waits, where more keeps more. */
+static void lag_doubt(const struct settings_change *c, const char *name, int64_t *was, int64_t *now)
+{
+    limit_doubt(c, name, was, now);
+    if (*was < 0) *was = INT64_MAX;
+}
+
 int protected_topic_check(const struct broker *zero, const struct settings_change *c, struct strbuf *why)
 {
     struct conf_topic was, now;
@@ -47,6 +54,8 @@ int protected_topic_check(const struct broker *zero, const struct settings_chang
         if (swaps_default(c, "cleanup.policy")) return refuse(c->resource, why);
         limit_doubt(c, "retention.ms", &was.retention_ms, &now.retention_ms);
         limit_doubt(c, "retention.bytes", &was.retention_bytes, &now.retention_bytes);
+        lag_doubt(c, "min.compaction.lag.ms", &was.min_compaction_lag_ms, &now.min_compaction_lag_ms);
+        lag_doubt(c, "delete.retention.ms", &was.delete_retention_ms, &now.delete_retention_ms);
     }
     return protect_keeps_less(&was, &now) ? refuse(c->resource, why) : 0;
 }
@@ -80,6 +89,11 @@ static bool topic_keeps_less(const struct broker *zero, struct slice name, const
         limit_doubt(c, "log.retention.ms", &was.retention_ms, &now.retention_ms);
     if (doubts(zero) && !has(v, n, "retention.bytes"))
         limit_doubt(c, "log.retention.bytes", &was.retention_bytes, &now.retention_bytes);
+    if (doubts(zero) && !has(v, n, "min.compaction.lag.ms"))
+        lag_doubt(c, "log.cleaner.min.compaction.lag.ms", &was.min_compaction_lag_ms,
+                  &now.min_compaction_lag_ms);
+    if (doubts(zero) && !has(v, n, "delete.retention.ms"))
+        lag_doubt(c, "log.cleaner.delete.retention.ms", &was.delete_retention_ms, &now.delete_retention_ms);
     bool unknown = doubts(zero) && !has(v, n, "cleanup.policy") && swaps_default(c, "log.cleanup.policy");
     free(v);
     return unknown || protect_keeps_less(&was, &now);

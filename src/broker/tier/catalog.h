@@ -24,6 +24,7 @@ struct tier_segment {
     /* Not stored: */
     bool swept; /* its objects were removed */
     bool gone;  /* and no late request can bring them back */
+    bool uploaded; /* by this process */
     bool told;  /* a failure to read it has been logged */
 };
 

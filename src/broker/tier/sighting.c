@@ -1,6 +1,6 @@
 /* A replica looks for a segment in the store before it deletes its own copy. The broker that uploaded it may
- * have another store, such as a mount point without its disk. An outage proves nothing, and only delays the
- * deletion. */
+ * have another store, such as a mount point without its disk. Only a segment that this broker has uploaded
+ * itself may go while the store does not answer. */
 #include "tier/tier_int.h"
 
 #include <stdlib.h>
@@ -11,6 +11,7 @@ struct tier_sighting {
     struct uuid segment;
     char *key;
     int64_t retry_ns;
+    int failures; /* of earlier attempts at this segment */
 };
 
 void tier_sighting_free(struct tier_sighting *x)
@@ -38,19 +39,24 @@ static int sighting_run(struct tier_job *j)
 static void sighting_done(struct tier_job *j)
 {
     struct tier_sighting *x = CONTAINER_OF(j, struct tier_sighting, job);
-    if (j->rc == ERR_NOENT) x->retry_ns = tier_back_off(x->tp, INT16_MAX);
+    if (j->rc) x->retry_ns = tier_back_off(x->tp, j->rc == ERR_NOENT ? INT16_MAX : x->failures + 1);
     tier_poke(x->tp);
 }
 
 bool tier_sighting_step(struct tier_part *tp, const struct tier_segment *s)
 {
     struct tier_sighting *x = tp->sighting;
+    int failures = 0;
     if (x && x->job.busy) return false;
     if (x && uuid_eq(x->segment, s->id)) {
-        if (x->job.rc != ERR_NOENT) return true;
+        bool missing = x->job.rc == ERR_NOENT;
+        if (x->job.rc == 0 || (s->uploaded && !missing)) return true;
         tp->local_delete = (struct tier_block){
-            "store_error", "an uploaded segment is not in this broker's store; do all brokers share one?",
+            "store_error",
+            missing ? "an uploaded segment is not in this broker's store; do all brokers share one?"
+                    : "an uploaded segment cannot be read from this broker's store",
             true};
+        failures = x->failures + 1;
         if (tier_now_ns(tp->tiers) < x->retry_ns) return false;
     }
     tier_sighting_free(x);
@@ -58,6 +64,7 @@ bool tier_sighting_step(struct tier_part *tp, const struct tier_segment *s)
     *x = (struct tier_sighting){.job = {.kind = TIER_WORK_READ, .run = sighting_run, .done = sighting_done},
                                 .tp = tp,
                                 .segment = s->id,
+                                .failures = failures,
                                 .key = tier_key(tp, s)};
     tier_job_submit(&tp->tiers->workers, &x->job);
     return false;

@@ -373,8 +373,10 @@ static void advance(struct tier_upload *u, struct part *p, const struct tier_seg
         u->phase = PUTTING;
         u->touched = true;
         job_submit(u, TIER_WORK_COPY, put_run);
-    } else if (s->state == TIERED_COPY_STARTED) tier_emit_state(tp, s->id, TIERED_COPY_FINISHED);
-    else if (!is_usable(tp, p, s)) {
+    } else if (s->state == TIERED_COPY_STARTED) {
+        tier_catalog_find(&tp->catalog, s->id)->uploaded = true;
+        tier_emit_state(tp, s->id, TIERED_COPY_FINISHED);
+    } else if (!is_usable(tp, p, s)) {
         unseat(u); /* another copy would be no better */
         tp->copy = (struct tier_block){"local_error",
                                        "the leader epochs of a segment contradict " LOG_EPOCHS_FILE, true};

@@ -25,6 +25,8 @@ void broker_topic_conf(struct broker *b, const struct image_topic *t, struct con
     conf_topic_init(out, &b->conf, o, c ? (size_t)c->n : 0);
     free(o);
     import_configure(&b->image, t->id, out);
+    /* A topic's own settings cannot combine these, but a later default could. */
+    if (out->remote_storage_enable) out->cleanup_compact = false;
     /* Coordinators read only the local log. Clearing remote_storage_enable would delete earlier uploads. */
     if (topic_name_is_internal(slice_cstr(t->name))) {
         out->remote_log_copy_disable = true;

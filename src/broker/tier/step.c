@@ -170,11 +170,19 @@ static bool is_past_local_retention(const struct part *p, int64_t now_ms)
     return ms >= 0 && now_ms - log_seg_newest_time(s, now_ms, true) > ms; /* KAFKA-20609 */
 }
 
-/* So that an idle partition ends up wholly remote. */
+/* So that an idle partition ends up wholly remote. Records with old timestamps are past their retention on
+ * arrival, and without a pause each few would become a segment. */
 static void roll(struct tier_part *tp, struct part *p, int64_t now_ms)
 {
-    if (p->cfg.remote_log_copy_disable || part_roll(p, now_ms)) return;
-    tier_poke_in(tp, 0);
+    int64_t now_ns = tier_now_ns(tp->tiers);
+    int64_t pause_ms = conf_ms(&tp->tiers->b->conf, CONF_LOG_RETENTION_CHECK_INTERVAL_MS);
+    if (p->cfg.local_retention_ms >= 0) pause_ms = min_i64(pause_ms, p->cfg.local_retention_ms);
+    if (p->cfg.remote_log_copy_disable) return;
+
+    int64_t left_ms = tp->rolled_ns && !p->full ? pause_ms - (now_ns - tp->rolled_ns) / 1000000 : 0;
+    if (left_ms <= 0 && part_roll(p, now_ms)) return;
+    if (left_ms <= 0) tp->rolled_ns = now_ns;
+    tier_poke_in(tp, max_i64(left_ms, 0));
 }
 
 /* A follower needs a few requests to the store before it fetches again. With a short local retention, its

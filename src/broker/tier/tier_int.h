@@ -29,6 +29,7 @@ struct tier_part {
     int32_t opened_epoch;   /* earlier segments may be foreign */
     int64_t lost_end;       /* the metadata topic may have lost the events of segments below this offset */
     bool was_off;           /* its topic was seen with remote segments but without tiering */
+    int64_t rolled_ns;      /* when local retention last rolled the log, or 0 */
     int64_t hold_until_ns;  /* local segments stay until then */
     int64_t await_until_ns; /* the same while a follower is out of sync; 0: none has skipped records */
     int64_t below_start_ns; /* since when local segments lie below the start offset; 0: none do */

@@ -186,9 +186,13 @@ static const char *identity_read(struct tiers_setup *t, struct os *os, const str
     return last;
 }
 
+/* A topic's objects lie in a folder whose name ends with its id. A mount point may hold other folders. */
 static int entry_cb(void *arg, const char *name, bool is_dir)
 {
-    *(bool *)arg |= is_dir && strcmp(name, "lost+found") != 0;
+    size_t n = strlen(name), id_n = UUID_TEXT_BYTES - 1;
+    struct uuid id;
+    *(bool *)arg |= is_dir && n > id_n + 1 && name[n - id_n - 1] == '-' &&
+                    uuid_parse(slice_cstr(name + n - id_n), &id) == 0;
     return 0;
 }
 
@@ -200,7 +204,11 @@ static int directory_check(struct tiers_setup *t, struct os *os, const char *roo
     struct os_stat st;
     bool has_objects = false;
     if (os_stat(os, marker, &st) == 0) return 0;
+    const char *prefix = t->place.key_prefix, *slash = strrchr(prefix, '/');
     int rc = os_list_dir(os, root, entry_cb, &has_objects);
+    if (rc == 0 && slash) /* that folder need not exist */
+        (void)!os_list_dir(os, arena_printf(&t->arena, "%s/%.*s", root, (int)(slash - prefix), prefix),
+                           entry_cb, &has_objects);
     const char *evidence = rc == 0 && !has_objects ? evidence_find(os, n, &t->arena) : NULL;
     if (rc == 0 && !has_objects && !evidence && strcmp(identity_read(t, os, n), store_identity(t)) == 0) {
         strbuf_printf(why, "%s has lost its marker; is its disk mounted? If so, create the file %s", root,

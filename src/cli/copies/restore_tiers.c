@@ -153,6 +153,25 @@ static void gap_warn(struct restore_tiers *t, const struct backup_part *part, in
              SLICE_ARGS(part->topic->stored->name), part->index, (long long)start, (long long)end - 1);
 }
 
+/* Two clusters upload one topic id if one mirrors the other. */
+static void divergence_warn(struct restore_tiers *t, const struct backup_part *part,
+                            const struct tiered_history *h, const struct segment *v, size_t n)
+{
+    int64_t first = INT64_MAX, last = -1;
+    for (size_t i = 0; i < n; i++) {
+        int64_t at = tiered_diverges_at(h, &v[i].event);
+        if (at < 0) continue;
+        first = min_i64(first, at);
+        last = max_i64(last, v[i].event.end_offset);
+    }
+    if (last >= 0)
+        warn(t,
+             "%.*s-%d has a second history at the offsets %lld to %lld, from an unclean election or from "
+             "another "
+             "cluster that shares this store; only the one with the highest leader epoch is restored",
+             SLICE_ARGS(part->topic->stored->name), part->index, (long long)first, (long long)last);
+}
+
 static int partition_plan(struct restore_tiers *t, struct backup_part *part, const struct segment *v,
                           size_t n, struct strbuf *why)
 {
@@ -160,9 +179,11 @@ static int partition_plan(struct restore_tiers *t, struct backup_part *part, con
     struct tiered_history history = {0};
     int64_t end = v->event.end_offset + 1;
     int rc = 0;
-    for (size_t i = 0; i < n && rc == 0 && !history.n; i++)
-        rc = damage_skip(t, history_get(t, &v[i], &history, why), why);
+    size_t tried = 0;
+    while (tried < n && rc == 0 && !history.n)
+        rc = damage_skip(t, history_get(t, &v[tried++], &history, why), why);
     if (rc) return rc;
+    if (history.n) divergence_warn(t, part, &history, v + tried, n - tried);
     for (size_t i = 0; i < n; i++) p.pieces[i].segment = &v[i].event;
     if (history.n) p.pieces_n = tiered_pieces_choose(&history, p.pieces, n);
     for (const struct tiered_piece *x = p.pieces; x < p.pieces + p.pieces_n; x++) {

@@ -55,6 +55,13 @@ static void piece_narrow(const struct tiered_history *h, struct tiered_piece *p)
     }
 }
 
+int64_t tiered_diverges_at(const struct tiered_history *h, const struct tiered_event *segment)
+{
+    struct tiered_piece p = {.segment = segment};
+    piece_narrow(h, &p);
+    return p.end <= segment->end_offset ? p.end : -1;
+}
+
 /* By start, and the longest first. */
 static int piece_order(const void *a, const void *b)
 {

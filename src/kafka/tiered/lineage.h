@@ -19,6 +19,8 @@ int tiered_history_read(struct slice text, const struct tiered_event *segment, s
                         struct tiered_history *out) MUST_USE;
 /* Returns true if a's leader came later than b's, or the same leader wrote it later. */
 bool tiered_is_newer(const struct tiered_event *a, const struct tiered_event *b);
+/* Returns the first offset of a segment that is not part of the history, or -1. */
+int64_t tiered_diverges_at(const struct tiered_history *h, const struct tiered_event *segment);
 
 struct tiered_piece {
     const struct tiered_event *segment;

@@ -395,8 +395,11 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
         copy_fail(
             l, c,
             "the copy fell behind for longer than delete.retention.ms, and the source has compacted offset "
-            "%lld meanwhile, so deletions may be missing. Delete the topic here to copy it anew",
-            (long long)got.hole);
+            "%lld meanwhile, so deletions may be missing. %s the topic here to copy it anew",
+            (long long)got.hole,
+            c->filling ? "Raise delete.retention.ms at the source above the time that the whole copy takes, "
+                         "and delete"
+                       : "Delete");
         return 0;
     }
     if (rp->malformed && !x.batches.n) {

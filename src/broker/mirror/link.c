@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define FILES_PREFIX ".moldau-mirror-"
 #define RECONCILE_MS 10 /* once for the many changes of a large topic */
 #define LOAD_AGAIN_MS 5000
 
@@ -48,8 +49,24 @@ void link_note_trouble(struct link *l, const char *text)
 /* ---- the login ---- */
 static const char *files_prefix(const struct link *l, struct arena *a)
 {
-    return arena_printf(a, "%s/.moldau-mirror-%s-%lld-%d-", l->b->node->meta_dir, l->name,
+    return arena_printf(a, "%s/" FILES_PREFIX "%s-%lld-%d-", l->b->node->meta_dir, l->name,
                         (long long)l->version, l->b->shard->id);
+}
+
+static int leftover_remove_cb(void *arg, const char *name, bool is_dir)
+{
+    const struct broker *b = arg;
+    char path[4400];
+    if (is_dir || strncmp(name, FILES_PREFIX, strlen(FILES_PREFIX)) != 0) return 0;
+    snprintf(path, sizeof path, "%s/%s", b->node->meta_dir, name);
+    return os_unlink(b->shard->os, path);
+}
+
+void mirrors_remove_leftovers(struct broker *b)
+{
+    if (os_list_dir(b->shard->os, b->node->meta_dir, leftover_remove_cb, b))
+        logline(LOG_WARN, b->node->meta_dir, "cannot remove the login files of earlier mirrors: %s",
+                os_why());
 }
 
 static void job_free(struct login_job *x)

@@ -23,6 +23,8 @@ void mirrors_changed(struct broker *b);
 void mirrors_stop(struct broker *b);
 /* Call it after the pool and the controller have ended. */
 void mirrors_free(struct broker *b);
+/* Removes the key stores that a crash has left. Call it once, before any shard runs. */
+void mirrors_remove_leftovers(struct broker *b);
 
 /* Checks the address, regular expression, login and ACLs in a request. A login may name only files that come
  * with it. Returns ERR_INVALID_CONFIG with why, which never quotes a secret. */

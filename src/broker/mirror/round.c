@@ -16,6 +16,7 @@
 
 #include <stdlib.h>
 
+#define USERS_NAMED_MAX 20 /* more would crowd out other notes */
 #define AGAIN_MS 50     /* after a round that changed topics, whose epochs rise in the next */
 #define SHARES_MS 60000 /* each position of a share group costs a record in the metadata log */
 #define STATUS_MS 5000
@@ -313,6 +314,7 @@ static void take_users(struct round *r)
     const struct kp_describe_user_scram_credentials_response *resp = &r->census.users;
     const struct census_result result = r->census.users_result;
     struct strbuf key = {0};
+    int missing_n = 0;
     for (int32_t i = 0; i < resp->results_n; i++) {
         const struct kp_describe_user_scram_credentials_response_result *u = &resp->results[i];
         bool missing = false;
@@ -322,10 +324,15 @@ static void take_users(struct round *r)
             strbuf_add_slice(&key, u->user);
             missing |= !image_fact(r->plan.im, IMAGE_SCRAM, strbuf_slice(&key));
         }
-        if (missing)
+        if (missing && ++missing_n <= USERS_NAMED_MAX)
             plan_say(&r->plan.notes, "Create the SCRAM user %.*s here: the source does not reveal passwords.",
                      TEXT(u->user));
     }
+    if (missing_n > USERS_NAMED_MAX)
+        plan_say(&r->plan.notes,
+                 "Create %d more SCRAM users here; `moldau configs --describe --entity-type users` lists "
+                 "those of the source.",
+                 missing_n - USERS_NAMED_MAX);
     if (result.rc && result.status != CENSUS_UNSUPPORTED)
         plan_say(&r->plan.notes, "The source does not list its SCRAM users: %s", result.why);
     /* ListGroups needs the same right, but without it silently lists fewer groups. */

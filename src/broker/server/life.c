@@ -396,6 +396,7 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     }
     rc = storage_format(sv->shards[0].os, st, &sv->node, prng, why);
     if (rc == 0) last_run_note_leftovers(sv);
+    if (rc == 0) mirrors_remove_leftovers(&sv->brokers[0]);
     if (rc == 0 && sv->conf.others) rc = controller_join(&sv->brokers[0], &sv->node, why);
     else if (rc == 0) rc = controller_start(&sv->brokers[0], images, sv->shards_n, &sv->node, why);
     if (rc == 0 && !sv->conf.others && !sv->conf.solo) rc = kraft_new(sv->brokers[0].ctl, why);

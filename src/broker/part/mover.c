@@ -171,6 +171,9 @@ static int take_copy(struct mover *m, struct move *x)
         return ERR_FORMAT;
     }
     log_continue(new, old);
+    /* The copy may hold segments that were deleted meanwhile, and a crash would bring their records back. */
+    if (!log_config(new)->tiered && log_drop_below(new, log_start_offset(new)))
+        logline(LOG_WARN, path, "cannot remove the segments below its start: %s", os_why());
     logline(LOG_INFO, path, "moved here from %s: %lld bytes", p->root,
             (long long)log_copy_done_bytes(x->copy));
     part_take_log(p, new, x->dir, x->root);
@@ -309,6 +312,7 @@ void mover_configure(struct mover *m, int64_t bytes_per_s)
 void mover_request(struct mover *m, struct part *p, int dir, const char *root)
 {
     if (p->move && p->move->dir == dir) return;
+    if (p->move && p->move == first(m) && !m->away) wake_after(m, 0); /* to drop its copy */
     p->move = NULL;
     if (p->dir == dir) return;
     struct move *x = xcalloc(1, sizeof *x);

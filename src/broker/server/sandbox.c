@@ -239,7 +239,12 @@ static void add_alone(struct reach *r, const char *path)
 {
     add(r, slice_cstr(path), false);
 }
-/* What the AWS credential chain and TLS read. A profile may name a token's file. */
+static void aws_file_cb(void *r, const char *path)
+{
+    if (path && strcmp(path, "/dev/null") != 0) add_file(r, path);
+}
+/* What the AWS credential chain and TLS read. Any profile may be the source of another, and
+ * name a token's file. */
 static void add_aws(struct reach *r)
 {
     static const char *const names[] = {"AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE", "AWS_CA_BUNDLE",
@@ -247,20 +252,13 @@ static void add_aws(struct reach *r)
                                         "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"};
     struct strbuf path = {0};
     struct aws_profiles files;
-    for (size_t i = 0; i < NELEMS(names); i++) {
-        const char *v = getenv(names[i]);
-        if (v && strcmp(v, "/dev/null") != 0) add_file(r, v);
-    }
+    for (size_t i = 0; i < NELEMS(names); i++) aws_file_cb(r, getenv(names[i]));
     strbuf_printf(&path, "%s/.aws", getenv("HOME") ? getenv("HOME") : "");
     add(r, strbuf_slice(&path), false);
     add_each(r, path.s, add_alone);
     aws_profiles_read(NULL, &files);
-    char *token = aws_profile_get(&files, aws_profile_default(), "web_identity_token_file");
-    if (token) add_file(r, token);
-    free(token);
-    char *bundle = aws_profile_ca_bundle(&files, aws_profile_default());
-    if (bundle && strcmp(bundle, "/dev/null") != 0) add_file(r, bundle);
-    free(bundle);
+    aws_profiles_each(&files, "web_identity_token_file", aws_file_cb, r);
+    aws_profiles_each(&files, "ca_bundle", aws_file_cb, r);
     aws_profiles_fini(&files);
     strbuf_fini(&path);
 }

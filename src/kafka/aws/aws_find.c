@@ -160,6 +160,19 @@ static int of_process(struct aws_search *s, const char *command, struct aws_key 
     return rc ? ERR_INVALID_CONFIG : 0;
 }
 
+/* Whether a profile without a key still names a login. The search must not go on to another identity. */
+static bool names_a_login(struct aws_search *s, const char *name)
+{
+    static const char *const settings[] = {"sso_role_name", "web_identity_token_file", "login_session"};
+    bool found = false;
+    for (size_t i = 0; i < NELEMS(settings); i++) {
+        char *value = get(s, name, settings[i]);
+        found |= value != NULL;
+        free(value);
+    }
+    return found;
+}
+
 static int of_profile(struct aws_search *s, const char *name, int depth, struct aws_key *out)
 {
     char *role = get(s, name, "role_arn"), *web = get(s, name, "web_identity_token_file"),
@@ -179,6 +192,9 @@ static int of_profile(struct aws_search *s, const char *name, int depth, struct 
         rc = 0;
     } else if (id || secret) {
         strbuf_printf(s->why, "profile %s needs both aws_access_key_id and aws_secret_access_key", name);
+        rc = ERR_INVALID_CONFIG;
+    } else if (names_a_login(s, name)) {
+        strbuf_printf(s->why, "profile %s is incomplete, or has a kind of login that is not supported", name);
         rc = ERR_INVALID_CONFIG;
     } else if (depth) strbuf_printf(s->why, "there is no profile %s with a key", name);
     if (secret) explicit_bzero(secret, strlen(secret));

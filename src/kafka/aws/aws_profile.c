@@ -89,6 +89,20 @@ char *aws_profile_get(const struct aws_profiles *p, const char *profile, const c
 {
     return profile_find(p, profile, NULL, setting);
 }
+void aws_profiles_each(const struct aws_profiles *p, const char *setting, aws_value_cb *cb, void *arg)
+{
+    const struct strbuf *files[] = {&p->credentials, &p->config};
+    for (size_t k = 0; k < NELEMS(files); k++) {
+        struct ini i;
+        ini_init(&i, strbuf_slice(files[k]));
+        for (enum ini_row row; (row = ini_next(&i)) != INI_END;) {
+            if (row != INI_SETTING || !i.value.n || !ini_is(&i, setting)) continue;
+            char *value = xstrndup(i.value.p, i.value.n);
+            cb(arg, value);
+            free(value);
+        }
+    }
+}
 char *aws_session_get(const struct aws_profiles *p, const char *session, const char *setting)
 {
     return find_of(&p->config, "sso-session", session, NULL, setting);

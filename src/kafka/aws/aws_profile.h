@@ -15,7 +15,10 @@ void aws_profiles_fini(struct aws_profiles *p);
 bool aws_profile_exists(const struct aws_profiles *p, const char *profile);
 /* On the heap; NULL: it has no such setting. */
 char *aws_profile_get(const struct aws_profiles *p, const char *profile, const char *setting);
-/* The same of [sso-session NAME]. */
+/* Calls cb with the setting's value in every profile. */
+typedef void aws_value_cb(void *arg, const char *value);
+void aws_profiles_each(const struct aws_profiles *p, const char *setting, aws_value_cb *cb, void *arg);
+/* As aws_profile_get, of [sso-session NAME]. */
 char *aws_session_get(const struct aws_profiles *p, const char *session, const char *setting);
 /* The URL that the environment or the profile gives a service, such as "s3", in the AWS CLI's order. It is on
  * the heap, or NULL. */

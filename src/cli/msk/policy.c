@@ -6,25 +6,40 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* 123456789012 and arn:aws:iam::123456789012:root are everybody of that account. */
-static void add_principal(json_t *out, const char *p)
+#define NOBODY "arn:aws:iam::nobody:nobody"
+
+struct principals {
+    json_t *arns;
+    const char *account; /* the cluster's */
+    bool allows;
+};
+
+/* 123456789012 and arn:aws:iam::123456789012:root are everybody of that account. An Allow for them, or for an
+ * identity of another account, only delegates: that identity's own policy decides. */
+static void add_principal(struct principals *out, const char *p)
 {
-    static const char root[] = ":root";
-    size_t n = strlen(p);
-    char account[13] = "", arn[64];
-    if (strspn(p, "0123456789") == 12 && n == 12) snprintf(account, sizeof account, "%s", p);
-    else if (n == 30 && strncmp(p, "arn:aws:iam::", 13) == 0 && strcmp(p + n - strlen(root), root) == 0)
-        snprintf(account, sizeof account, "%.12s", p + 13);
-    if (!*account) {
-        json_array_append_new(out, json_string(p));
-        return;
+    char account[13] = "", arn[1024];
+    int at = 0;
+    bool bare = strspn(p, "0123456789") == 12 && !p[12];
+    if (bare) snprintf(account, sizeof account, "%s", p);
+    else if (sscanf(p, "arn:%*[^:]:%*[^:]::%12[0-9]:%n", account, &at) != 1 || !at) *account = 0;
+    bool everybody = bare || (*account && strcmp(p + at, "root") == 0);
+    bool delegates = everybody || (*account && strncmp(account, out->account, 12) != 0);
+
+    if (out->allows && delegates) json_array_append_new(out->arns, json_string(NOBODY));
+    else if (everybody) {
+        snprintf(arn, sizeof arn, "arn:aws:*::%s:*", account);
+        json_array_append_new(out->arns, json_string(arn));
+    } else {
+        json_array_append_new(out->arns, json_string(p));
+        if (!*account || strncmp(p + at, "role/", 5) != 0 || !strchr(p + at + 5, '/')) return;
+        snprintf(arn, sizeof arn, "%.*srole%s", at, p, strrchr(p, '/')); /* a session shows no path */
+        json_array_append_new(out->arns, json_string(arn));
     }
-    snprintf(arn, sizeof arn, "arn:aws:*::%s:*", account);
-    json_array_append_new(out, json_string(arn));
 }
 
 /* False: it is nobody who can be told. */
-static bool principals(const json_t *v, json_t *out)
+static bool principals(const json_t *v, struct principals *out)
 {
     const json_t *aws = json_is_object(v) ? json_object_get(v, "AWS") : v;
     if (json_is_object(v) && json_object_size(v) != 1) return false;
@@ -33,7 +48,7 @@ static bool principals(const json_t *v, json_t *out)
         if (!json_is_string(json_array_get(aws, i))) return false;
         add_principal(out, json_string_value(json_array_get(aws, i)));
     }
-    return json_array_size(out) > 0;
+    return json_array_size(out->arns) > 0;
 }
 
 /* aws:PrincipalArn has only the role of a session. */
@@ -44,10 +59,11 @@ static const char *principal_key(const json_t *arns)
     return "aws:PrincipalArn";
 }
 
-static bool translate_statement(json_t *s)
+static bool translate_statement(json_t *s, const char *account)
 {
     json_t *who = json_array(), *condition = json_object_get(s, "Condition");
-    bool well = json_is_object(s) && principals(json_object_get(s, "Principal"), who) &&
+    struct principals named = {who, account, strcmp(msk_text(s, "Effect"), "Allow") == 0};
+    bool well = json_is_object(s) && principals(json_object_get(s, "Principal"), &named) &&
                 (!condition || (json_is_object(condition) && !json_object_get(condition, "ArnLike")));
     if (well && !condition) {
         condition = json_object();
@@ -60,7 +76,7 @@ static bool translate_statement(json_t *s)
 }
 
 /* The same for brokers; NULL: out says what is wrong. */
-static char *translate(const char *text, struct msk_reply *out)
+static char *translate(const char *text, const char *account, struct msk_reply *out)
 {
     json_error_t e;
     json_t *doc = json_loads(text, JSON_REJECT_DUPLICATES, &e), *all = json_object_get(doc, "Statement"), *s;
@@ -70,7 +86,7 @@ static char *translate(const char *text, struct msk_reply *out)
         msk_refuse(out, BAD, "policy", "A policy must be an object with a list called Statement.");
     json_array_foreach(all, i, s)
     {
-        if (!out->error && !translate_statement(s))
+        if (!out->error && !translate_statement(s, account))
             msk_refuse(
                 out, BAD, "policy",
                 "Statement %zu needs a Principal ({\"AWS\": [...]}), and must not have an ArnLike condition.",
@@ -94,7 +110,9 @@ void msk_put_policy(struct msk *m, const struct msk_call *c, struct msk_reply *o
                    msk_text(k, "policyVersion"));
         return;
     }
-    char *brokers = translate(text, out);
+    char account[13] = "";
+    sscanf(msk_text(msk_at(k, "info"), "clusterArn"), "arn:%*[^:]:kafka:%*[^:]:%12[0-9]", account);
+    char *brokers = translate(text, account, out);
     strbuf_init(&why);
     if (brokers && (jansson_load(&j, &why) || policy_read(&j, slice_cstr(brokers), &p, &why)))
         msk_refuse(out, BAD, "policy", "The policy is not valid for Amazon MSK: %s", strbuf_cstr(&why));

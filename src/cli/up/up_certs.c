@@ -130,8 +130,13 @@ void up_certs_make(struct up_certs *c)
                                             "subjectKeyIdentifier",
                                             "hash",
                                             NULL},
-                             *const server[] = {"subjectAltName", "DNS:localhost,IP:127.0.0.1",
-                                                "extendedKeyUsage", "serverAuth", NULL};
+                             *const server[] = {"subjectAltName",
+                                                "DNS:localhost,IP:127.0.0.1",
+                                                "extendedKeyUsage",
+                                                "serverAuth",
+                                                "authorityKeyIdentifier",
+                                                "keyid",
+                                                NULL};
     EVP_PKEY *ca_key = EVP_RSA_gen(2048), *key = EVP_RSA_gen(2048);
     ASSERT(ca_key && key);
     X509 *ca = certificate("moldau's local authority", ca_key, NULL, NULL, authority),

@@ -2,6 +2,7 @@
  * restart goes node by node from here, so that it can be broken off at any time with no node left half way.
  */
 #include "up/up_int.h"
+#include "base/text.h"
 #include "admin/group_reset.h"
 #include "output/report.h"
 #include "options/words.h"
@@ -130,34 +131,62 @@ static struct client_security *login(const struct up_cluster *c)
 }
 
 /* only: numbers with commas between; NULL: all nodes. */
-static bool is_asked_for(const char *only, int id)
+static void nodes_select(const struct up_cluster *c, const char *only, bool *asked)
 {
-    for (const char *p = only; p && *p; p += strcspn(p, ",") + (strchr(p, ',') != NULL))
-        if (atoi(p) == id) return true;
-    return !only;
+    bool any = !only;
+    for (int i = 0; i < c->nodes_n; i++) asked[i] = !only;
+    for (struct slice rest = slice_cstr(only ? only : ""), name; text_take_name(&rest, &name); any = true) {
+        int64_t id;
+        int i = text_i64(name, &id) ? 0 : c->nodes_n;
+        while (i < c->nodes_n && c->nodes[i].id != id) i++;
+        if (i == c->nodes_n) cli_die("The cluster has no node %.*s.", (int)name.n, (const char *)name.p);
+        asked[i] = true;
+    }
+    if (!any) cli_die("The cluster has no node %s.", only);
 }
+
+static void node_restart(const struct up_cluster *c, int id)
+{
+    char text[32];
+    snprintf(text, sizeof text, "restart %d", id);
+    if (!request(c, text, NULL)) cli_die("The cluster was stopped in the meantime.");
+}
+
+/* Their partitions cannot be in sync until they run. */
+static void nodes_revive(const struct up_cluster *c, bool *asked)
+{
+    json_t *rows = json_array();
+    if (!request(c, "status", rows)) cli_die("The cluster was stopped in the meantime.");
+    for (int i = 0; i < c->nodes_n; i++) {
+        if (!asked[i] || !json_is_null(json_object_get(json_array_get(rows, (size_t)i), "pid"))) continue;
+        node_restart(c, c->nodes[i].id);
+        printf("node-%d was down, and is back\n", c->nodes[i].id);
+        fflush(stdout);
+        asked[i] = false;
+    }
+    json_decref(rows);
+}
+
 static int restart(const struct up_cluster *c, const char *only)
 {
     struct strbuf bootstrap;
     struct client_security *security = login(c);
+    bool asked[UP_NODES_MAX];
     strbuf_init(&bootstrap);
     up_bootstrap(c, &bootstrap);
     os_close_wait(connect_to(c)); /* says so if it does not run */
+    nodes_select(c, only, asked);
+    nodes_revive(c, asked);
     wait_in_sync(strbuf_cstr(&bootstrap), security);
-    int restarted = 0;
     for (int i = 0; i < c->nodes_n; i++) {
-        char text[32];
         int64_t began = os_now_mono_ms();
-        if (!is_asked_for(only, c->nodes[i].id)) continue;
-        snprintf(text, sizeof text, "restart %d", c->nodes[i].id);
-        if (!request(c, text, NULL)) cli_die("The cluster was stopped in the meantime.");
+        if (!asked[i]) continue;
+        node_restart(c, c->nodes[i].id);
         wait_in_sync(strbuf_cstr(&bootstrap), security);
         printf("node-%d is back after %.1f s, and all partitions are in sync\n", c->nodes[i].id,
                (double)(os_now_mono_ms() - began) / 1000);
         fflush(stdout);
-        restarted++;
     }
-    if (!restarted) cli_die("The cluster has no node %s.", only);
     strbuf_fini(&bootstrap);
     client_security_free(security);
     return 0;

@@ -1,5 +1,6 @@
 /* A member and its listener: calls, acknowledgements, and what becomes of a record that is given up. */
 #include "listen/member_int.h"
+#include "base/hash.h"
 #include "base/backoff.h"
 #include "listen/call.h"
 #include "listen/own_letters.h"
@@ -51,6 +52,24 @@ static const char *const of_dead[] = {"kafka_dlt-original-topic", "kafka_dlt-ori
 static const char *const of_retries[] = {"kafka_original-topic", "kafka_original-partition",
                                          "kafka_original-offset", "kafka_original-timestamp",
                                          "kafka_original-timestamp-type"};
+
+/* A refusal ends a transaction, so the next one must know that the record does not fit. */
+static int send_unless_refused(struct member *m, const struct moldau_record *out, int64_t id,
+                               rd_kafka_resp_err_t *err, struct strbuf *why)
+{
+    for (int i = 0; out->value && i < m->too_large.n; i++) {
+        if (m->too_large.v[i] != id) continue;
+        *err = RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
+        strbuf_printf(why, "it is too large for %s", out->topic);
+        return ERR_IO;
+    }
+    int rc = template_send_sync(m->dead_letters, out, NULL, NULL, err, why);
+    if (m->o->transactional_id && out->value && *err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) {
+        i64s_add(&m->too_large, id);
+        *err = 0;
+    }
+    return rc;
+}
 
 /* Returns ERR_MESSAGE_TOO_LARGE if the record does not fit. Only a dead letter may go without its value. */
 static int send_on(struct member *m, const struct moldau_record *r, bool retry, const char *why_failed,
@@ -115,12 +134,13 @@ static int send_on(struct member *m, const struct moldau_record *r, bool retry, 
     out.topic = to.s;
     out.headers = v;
     out.headers_n = e.n;
-    out.timestamp_ms = retry ? 0 : r->timestamp_ms;
+    out.timestamp_ms = 0; /* with the original's, retention could delete it at once */
+    int64_t id = (int64_t)hash_bytes(hash_u64((uint64_t)r->offset) + (uint64_t)r->partition, to.s, to.n);
     int rc = m->o->transactional_id && !template_in_transaction(t) ? template_begin(t, why) : 0;
     for (bool again = rc == 0; again;) {
         rd_kafka_resp_err_t err = 0;
         strbuf_reset(why);
-        rc = template_send_sync(t, &out, NULL, NULL, &err, why);
+        rc = send_unless_refused(m, &out, id, &err, why);
         if (rc && err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) rc = ERR_MESSAGE_TOO_LARGE;
         again = rc && ((err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && out.partition >= 0) ||
                        (err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && out.value && !retry));
@@ -270,6 +290,11 @@ void member_deliver(struct member *m, const struct container_effect *x)
     enum moldau_result result = MOLDAU_RETRY;
     if (m->o->transactional_id && template_begin(m->dead_letters, &why)) set_why(m, strbuf_cstr(&why));
     else result = call_listener(m, &call);
+    /* At the commit, this failure would count as no attempt. */
+    if (m->o->transactional_id && result == MOLDAU_OK && template_is_refused(m->dead_letters, &why)) {
+        set_why(m, strbuf_cstr(&why));
+        result = MOLDAU_RETRY;
+    }
     strbuf_fini(&why);
     if (m->o->transactional_id && template_fatal(m->dead_letters))
         member_fatal(m, template_fatal(m->dead_letters));

@@ -76,7 +76,10 @@ static void commit_in_transaction(struct member *m, rd_kafka_topic_partition_lis
         member_tell(m, MOLDAU_COMMIT_FAILED, l, NULL, strbuf_cstr(&why));
         if (template_fatal(m->dead_letters)) member_fatal(m, strbuf_cstr(&why));
         m->rewind = true;
-    } else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
+    } else {
+        m->too_large.n = 0;
+        member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
+    }
     strbuf_fini(&why);
 }
 

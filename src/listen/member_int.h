@@ -4,6 +4,7 @@
 #define MOLDAU_MEMBER_INT_H
 
 #include "base/list.h"
+#include "base/grow.h"
 #include "listen/ahead.h"
 #include "listen/audit.h"
 #include "listen/member.h"
@@ -67,6 +68,7 @@ struct member {
     int64_t told_idle_ms;
     int64_t away_ms;                                   /* no other word of brokers that are away before */
     bool idle, core_paused, waiting_paused, is_paused; /* is_paused: librdkafka was told so */
+    struct i64s too_large; /* hashes of the letters that were refused since the last commit */
     bool reset_latest, rewind, logged_own_letters;
     uint64_t random;
     char *why; /* of the last failure */

@@ -38,9 +38,10 @@ struct moldau_template {
     rd_kafka_t *rk;
     rd_kafka_queue_t *reports;
     struct os_thread *thread;
-    pthread_mutex_t lock; /* topics, random, failed_n, failure */
+    pthread_mutex_t lock; /* topics, random, failed_n, failure, refusal */
     int64_t failed_n;     /* records without a callback whose failure nobody was told of */
     char failure[400];    /* the first of them */
+    char refusal[400];    /* the first record of this transaction that can never be written */
     struct list topics;
     uint64_t random;
     char *default_topic;
@@ -59,6 +60,13 @@ struct sending {
 };
 
 /* ---- reports ---- */
+static bool blames_record(rd_kafka_resp_err_t err)
+{
+    return err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE || err == RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE ||
+           err == RD_KAFKA_RESP_ERR_INVALID_RECORD || err == RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP ||
+           err == RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION;
+}
+
 static void delivered(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
 {
     struct sending *s = m->_private;
@@ -66,11 +74,12 @@ static void delivered(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
     struct moldau_record r;
     struct moldau_template *t = opaque;
     (void)rk;
-    if (!s && m->err) {
+    if (m->err) {
+        const char *topic = rd_kafka_topic_name(m->rkt), *error = rd_kafka_err2str(m->err);
         pthread_mutex_lock(&t->lock);
-        if (!t->failed_n++)
-            snprintf(t->failure, sizeof t->failure, "%s: %s", rd_kafka_topic_name(m->rkt),
-                     rd_kafka_err2str(m->err));
+        if (!s && !t->failed_n++) snprintf(t->failure, sizeof t->failure, "%s: %s", topic, error);
+        if (blames_record(m->err) && !t->refusal[0])
+            snprintf(t->refusal, sizeof t->refusal, "%s refused a record: %s", topic, error);
         pthread_mutex_unlock(&t->lock);
     }
     if (!s) return;
@@ -318,7 +327,20 @@ int template_begin(struct moldau_template *t, struct strbuf *why)
     rd_kafka_error_t *e = rc ? NULL : rd_kafka_begin_transaction(t->rk);
     if (e) rc = tx_error(t, e, "cannot begin a transaction", why);
     t->in_transaction = rc == 0;
+    pthread_mutex_lock(&t->lock);
+    t->refusal[0] = 0;
+    pthread_mutex_unlock(&t->lock);
     return rc;
+}
+
+bool template_is_refused(struct moldau_template *t, struct strbuf *why)
+{
+    rd_kafka_flush(t->rk, CALL_MS);
+    pthread_mutex_lock(&t->lock);
+    bool refused = t->refusal[0];
+    strbuf_add_cstr(why, t->refusal);
+    pthread_mutex_unlock(&t->lock);
+    return refused;
 }
 
 void template_abort(struct moldau_template *t)

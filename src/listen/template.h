@@ -17,6 +17,9 @@ int template_send_sync(struct moldau_template *t, const struct moldau_record *r,
 /* Takes the transactional id over from whoever had it; waits for max.block.ms at most. */
 int template_ready(struct moldau_template *t, struct strbuf *why) MUST_USE;
 int template_begin(struct moldau_template *t, struct strbuf *why) MUST_USE;
+/* Waits for the transaction's records. Returns true if one is unacceptable, so that a retry would fail too.
+ */
+bool template_is_refused(struct moldau_template *t, struct strbuf *why);
 /* offsets: of consumer's partitions; NULL: none. After an error the transaction is aborted. */
 int template_commit(struct moldau_template *t, const rd_kafka_topic_partition_list_t *offsets,
                     rd_kafka_t *consumer, struct strbuf *why) MUST_USE;

@@ -12,7 +12,7 @@
 
 static int fd;
 static long work_us, fail_every;
-static const char *dead_value = "";
+static const char *dead_value = "", *forward_to;
 
 static enum moldau_result handle(void *arg, const struct moldau_record *r, struct moldau_call *call)
 {
@@ -25,6 +25,12 @@ static enum moldau_result handle(void *arg, const struct moldau_record *r, struc
     if (r->value_n == strlen(dead_value) && r->value && memcmp(r->value, dead_value, r->value_n) == 0) {
         moldau_call_why(call, "this one is dead");
         return MOLDAU_DEAD;
+    }
+    if (forward_to) {
+        const struct moldau_record copy = {.topic = forward_to, .value = r->value, .value_n = r->value_n};
+        if (moldau_template_send(moldau_call_template(call), &copy, NULL, NULL, line, sizeof line))
+            return MOLDAU_RETRY;
+        return MOLDAU_OK;
     }
     if (fail_every && r->attempt == 1 && r->offset % fail_every == 0) return MOLDAU_RETRY;
     int n = snprintf(line, sizeof line, "%.*s %.*s %d\n", (int)r->key_n, r->key ? (const char *)r->key : "",
@@ -79,6 +85,7 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "work-us") == 0) work_us = atol(v);
         else if (strcmp(argv[i], "fail-every") == 0) fail_every = atol(v);
         else if (strcmp(argv[i], "dead") == 0) dead_value = v;
+        else if (strcmp(argv[i], "forward") == 0) forward_to = v;
         else if (strcmp(argv[i], "dlt") == 0) o.given_up = MOLDAU_DEAD_LETTER;
         else if (strcmp(argv[i], "attempts") == 0) o.attempts = atoi(v);
         else if (strcmp(argv[i], "retry-topics") == 0) o.retry_topics = atoi(v);

@@ -7,6 +7,7 @@
 #include "spring/yaml.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 #define EXPANSIONS_MAX 2000 /* placeholders looked up, in all */
 #define EXPANDED_MAX 65536  /* bytes of a value */
@@ -138,6 +139,34 @@ static void expand_or_warn(struct sources *s, const struct setting *t, const cha
     }
     s->why = why;
     strbuf_fini(&problem);
+}
+
+/* Whether name is "list[n]", with n above 0. */
+static bool continues_list(const char *name, const char *list)
+{
+    const char *bracket = strrchr(name, '[');
+    return bracket && spring_same(name, (size_t)(bracket - name), list, strlen(list)) && bracket[1] != '0';
+}
+
+/* A .properties file may write a list as name[0], name[1] and so on. Each such list becomes one setting. */
+static void lists_join(struct setting_list *l)
+{
+    for (struct setting *t = l->v; l->n && t < l->v + l->n; t++) {
+        size_t n = strlen(t->name);
+        if (n < 3 || strcmp(t->name + n - 3, "[0]") != 0 ||
+            (strncasecmp(t->name, "spring.profiles", 15) != 0 &&
+             strncasecmp(t->name, "spring.config.activate.", 23) != 0))
+            continue;
+        struct strbuf all = {0};
+        t->name[n - 3] = 0;
+        strbuf_add_cstr(&all, t->value);
+        for (const struct setting *x = l->v; x < l->v + l->n && all.n <= EXPANDED_MAX; x++)
+            if (x->document == t->document && continues_list(x->name, t->name))
+                strbuf_printf(&all, ",%s", x->value);
+        free(t->value);
+        t->value = xstrdup(strbuf_cstr(&all));
+        strbuf_fini(&all);
+    }
 }
 
 /* A setting's last value so far, with its placeholders replaced, or the environment's; "" if there is none.
@@ -324,6 +353,7 @@ static int file_add(struct sources *s, const char *file, struct slice text)
     s->application |= file_is_yaml(file);
     int rc = file_is_yaml(file) ? yaml_settings(&l, file, text, s->why)
                                 : setting_properties(&l, file, text, s->why);
+    lists_join(&l);
     for (struct setting *t = l.v; l.n && t < l.v + l.n; t++) {
         t->file = file;
         s->application |= strncasecmp(t->name, "spring.", 7) == 0 || strncasecmp(t->name, "server.", 7) == 0;

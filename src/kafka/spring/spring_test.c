@@ -252,6 +252,14 @@ TEST(profiles_and_imports_add_files)
         CHECK_STR(consumer(&r, "client.id"), cases[i][2]);
         read_fini(&r);
     }
+    read_text(&r, "conf/app.properties",
+              "spring.profiles.include[0]=other\nspring.profiles.group.other[0]=prod\nspring.profiles.group."
+              "other[1]=eu\n"
+              "#---\nspring.config.activate.on-profile[0]=a\nspring.config.activate.on-profile[1]=b\nspring."
+              "kafka.client-id=wrong\n");
+    CHECK_STR(consumer(&r, "group.id"), "eu");
+    CHECK(!consumer(&r, "client.id") || strcmp(consumer(&r, "client.id"), "wrong") != 0);
+    read_fini(&r);
     read_text(&r, "conf/app.yml", "spring.profiles.active: broken\n");
     CHECK(r.rc && strstr(r.why.s, "conf/app-broken.yml:2: "));
     read_fini(&r);

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static const char *setting_cb(const void *arg, const char *name)
 {
@@ -72,6 +73,7 @@ struct choice {
     const char *side;
     enum schema_type type;
     struct strbuf text, subject, *why;
+    json_t *stored; /* the registry's description, if an ID names the schema */
 };
 
 static const char *choice_get(const struct choice *c, const char *name)
@@ -158,29 +160,80 @@ static int choice_subject(struct choice *c, const char *topic)
     return 0;
 }
 
-static int choice_register(const struct choice *c, struct serde_writer *w)
+/* As Confluent's tools, this takes an ID for its text, which then belongs under the subject like any other.
+ */
+static int choice_fetch(struct choice *c, const struct serde_writer *w)
+{
+    struct strbuf body = {0};
+    char path[40];
+    snprintf(path, sizeof path, "/schemas/ids/%d", w->id);
+    int rc = remote_get(w->registry, path, &body, c->why);
+    c->stored = rc ? NULL : json_loads(strbuf_cstr(&body), JSON_ALLOW_NUL, NULL);
+    strbuf_fini(&body);
+    if (rc) return rc;
+
+    const char *type = json_string_value(json_object_get(c->stored, "schemaType"));
+    strbuf_add_slice(&c->text, slice_cstr(json_string_value(json_object_get(c->stored, "schema"))));
+    return c->text.n && schema_type_parse(type ? type : "AVRO", &c->type)
+               ? 0
+               : choice_refuse(c, "schema.id", "names a schema that the registry does not describe");
+}
+
+static int choice_extras(const struct choice *c, struct strbuf *request)
 {
     static const char *const extras[][2] = {
         {"refs", "references"}, {"metadata", "metadata"}, {"rule.set", "ruleSet"}};
+    for (size_t i = 0; i < NELEMS(extras); i++) {
+        const char *given = choice_get(c, extras[i][0]);
+        if (given && (c->stored || !c->text.n))
+            return choice_refuse(c, extras[i][0], "needs a schema's text or file");
+        json_t *value =
+            given ? json_loads(given, 0, NULL) : json_incref(json_object_get(c->stored, extras[i][1]));
+        char *text = value && !given ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
+        json_decref(value);
+        if (given && !value) return choice_refuse(c, extras[i][0], "is not valid JSON");
+        if (given || text) strbuf_printf(request, ",\"%s\":%s", extras[i][1], given ? given : text);
+        free(text);
+    }
+    return 0;
+}
+
+static bool may_register(const struct properties *p)
+{
+    return properties_flag(p, "auto.register.schemas", properties_flag(p, "auto.register", true));
+}
+
+static int choice_register(const struct choice *c, struct serde_writer *w)
+{
     const struct properties *p = c->properties;
-    bool create = properties_flag(p, "auto.register.schemas", properties_flag(p, "auto.register", true));
-    struct strbuf request = {0};
-    int rc = 0;
-    if (!create && properties_flag(p, "use.latest.version", false)) return 0;
+    bool create = may_register(p), normalize = properties_flag(p, "normalize.schemas", false) && !c->stored;
+    struct strbuf request = {0}, ignored = {0};
     strbuf_printf(&request, "{\"schemaType\":\"%s\",\"schema\":", schema_type_name(c->type));
     strbuf_add_json(&request, strbuf_slice(&c->text));
-    for (size_t i = 0; rc == 0 && i < NELEMS(extras); i++) {
-        const char *text = choice_get(c, extras[i][0]);
-        json_t *parsed = text ? json_loads(text, 0, NULL) : NULL;
-        if (parsed) strbuf_printf(&request, ",\"%s\":%s", extras[i][1], text);
-        else if (text) rc = choice_refuse(c, extras[i][0], "is not valid JSON");
-        json_decref(parsed);
-    }
+    int rc = choice_extras(c, &request);
     strbuf_add_char(&request, '}');
-    if (rc == 0)
-        rc = remote_register(w->registry, c->subject.s, request.s, create,
-                             properties_flag(p, "normalize.schemas", false), &w->id, c->why);
+
+    bool skips = !c->text.n || (!create && properties_flag(p, "use.latest.version", false));
+    int32_t id = w->id;
+    if (rc == 0 && !skips && c->stored &&
+        create) /* a login that may not register can still use its subject's schemas */
+        skips = remote_register(w->registry, c->subject.s, request.s, false, false, &id, &ignored) == 0;
+    if (rc == 0 && !skips)
+        rc = remote_register(w->registry, c->subject.s, request.s, create, normalize, &id, c->why);
+    if (!c->stored) w->id = id;
     strbuf_fini(&request);
+    strbuf_fini(&ignored);
+    return rc;
+}
+
+/* Readers take an ID from the context of the topic's own subject. */
+static int choice_check_context(const struct choice *c, const char *topic, const struct serde_writer *w)
+{
+    struct strbuf own = {0};
+    strbuf_printf(&own, "%s-%s", topic, c->side);
+    int rc = remote_check_context(w->registry, c->subject.s, w->id, c->why);
+    if (rc == 0) rc = remote_check_context(w->registry, own.s, w->id, c->why);
+    strbuf_fini(&own);
     return rc;
 }
 
@@ -188,17 +241,16 @@ static int choice_register(const struct choice *c, struct serde_writer *w)
 static int choice_resolve(const struct choice *c, struct serde_writer *w)
 {
     struct strbuf reason = {0};
-    bool named = w->id >= 0 && c->subject.n; /* a lookup may have found that ID in another context */
     int rc = remote_resolve(w->registry, c->subject.s, &w->id, &reason);
-    if (rc == 0 && named) rc = remote_check_context(w->registry, c->subject.s, w->id, &reason);
     bool unnamed = rc == ERR_NOENT && w->id < 0 && !c->text.n && !choice_get(c, "subject");
-    if (unnamed && strcmp(c->side, "key") == 0) {
+    if (unnamed && strcmp(c->side, "key") == 0 && !choice_get(c, "serializer") &&
+        !choice_get(c, "schema.full.name")) {
         w->registry = NULL;
         rc = 0;
     } else if (unnamed)
         strbuf_printf(c->why,
-                      "the subject %s has no schema; give one with --reader-property value.schema.file=FILE",
-                      c->subject.s);
+                      "the subject %s has no schema; give one with --reader-property %s.schema.file=FILE",
+                      c->subject.s, c->side);
     else strbuf_add_slice(c->why, strbuf_slice(&reason));
     strbuf_fini(&reason);
     return rc;
@@ -221,17 +273,23 @@ int serde_writer_init(struct serde_writer *w, struct remote *registry, const str
     struct choice c = {.properties = p, .side = side, .why = why};
     const char *serializer = choice_get(&c, "serializer"), *id_text = choice_get(&c, "schema.id");
     int64_t id = -1;
+    if (!id_text && strcmp(side, "value") == 0 && !may_register(p))
+        id_text = properties_get(p, "use.schema.id");
+    if (id_text && !choice_get(&c, "schema.id") && strcmp(id_text, "-1") == 0)
+        id_text = NULL; /* its default */
     if (serializer && !serde_class(serializer, "Serializer", NULL)) return choice_plain(&c, serializer, w);
     if (id_text && (!parse_i64(id_text, &id) || id < 0 || id > INT32_MAX))
         return choice_refuse(&c, "schema.id", "must be a number from 0 to 2147483647");
     *w = (struct serde_writer){
         .registry = registry, .id = (int32_t)id, .message = choice_get(&c, "schema.full.name")};
-    if (id_text) return choice_resolve(&c, w);
-    int rc = choice_read(&c);
-    if (rc == 0) rc = choice_type(&c);
+    int rc = id_text ? choice_fetch(&c, w) : choice_read(&c);
+    if (rc == 0 && !id_text) rc = choice_type(&c);
     if (rc == 0) rc = choice_subject(&c, topic);
-    if (rc == 0 && c.text.n) rc = choice_register(&c, w);
+    if (rc == 0 && id_text) rc = choice_check_context(&c, topic, w); /* before anything is registered */
+    if (rc == 0) rc = choice_register(&c, w);
     if (rc == 0) rc = choice_resolve(&c, w);
+    if (rc == 0 && w->registry) rc = choice_check_context(&c, topic, w);
+    json_decref(c.stored);
     strbuf_fini(&c.text);
     strbuf_fini(&c.subject);
     return rc;
@@ -262,6 +320,9 @@ int serde_encode(struct serde_writer *w, struct slice *data, struct strbuf *why)
     int rc = w->registry ? remote_encode(w->registry, NULL, w->id, w->message, SCHEMA_INPUT_STANDARD, *data,
                                          &w->out, why)
                          : integer_encode(w, *data, why);
-    if (rc == 0) *data = strbuf_slice(&w->out);
+    /* Confluent's serializer writes Avro's null as a tombstone. */
+    bool is_null = rc == 0 && w->registry && slice_eq_cstr(java_trim(*data), "null") &&
+                   remote_is_avro(w->registry, w->id);
+    if (rc == 0) *data = is_null ? (struct slice){0} : strbuf_slice(&w->out);
     return rc;
 }

@@ -162,9 +162,11 @@ static struct slice part_read(struct reader *x, struct slice object, const char 
         reader_fail(x, part, "names a schema, but no schema registry is configured");
     else if (x->rules->may_use && !x->rules->may_use(x->rules->arg, subject, (int32_t)id))
         reader_fail(x, part, "names a schema that your role does not let you see");
-    else if (x->rc == 0 && (json_encode(x, subject, (int32_t)id, text, x->why) ||
-                            (!subject && s && s->subject &&
-                             remote_check_context(x->rules->registry, s->subject, (int32_t)id, x->why))))
+    else if (x->rc == 0 &&
+             (json_encode(x, subject, (int32_t)id, text, x->why) ||
+              ((!subject || *subject != ':') && s && s->subject &&
+               remote_check_context(x->rules->registry, s->subject,
+                                    (int32_t)load_be32((const uint8_t *)x->scratch.s + 1), x->why))))
         x->rc = ERR_FORMAT;
     return scratch_keep(x);
 }

@@ -62,6 +62,7 @@ printf '%s\n' root:x:0:0::/:/bin/bash appuser:x:1000:0::/home/appuser:/bin/bash 
 echo root:x:0: >etc/group
 
 install -t etc/confluent/docker "$here"/{run,configure,configureDefaults,ensure,launch,bash-config,bitnami,storage,setup,entrypoint}
+install -m 644 opt/kafka/config/server.properties etc/confluent/docker/sample
 for name in run configure configureDefaults launch bash-config; do ln -s /etc/confluent/docker/$name etc/kafka/docker; done
 for path in {.,opt/bitnami/scripts/kafka}/run.sh; do ln -s /etc/confluent/docker/run "$path"; done
 for path in {__cacert_,,opt/bitnami/scripts/kafka/}entrypoint.sh; do ln -s /etc/confluent/docker/entrypoint "$path"; done

@@ -94,7 +94,7 @@ void text_decode_java(struct slice file, struct strbuf *out)
 {
     if (utf16_order(file) != NOT_UTF16 || text_is_utf8(file, NULL)) text_decode(file, out);
     else
-        for (size_t i = 0; i < file.n; i++) utf8_add(out, file.p[i]);
+        for (size_t i = file.n - text_skip_mark(file).n; i < file.n; i++) utf8_add(out, file.p[i]);
 }
 
 void text_add_printable(struct strbuf *out, struct slice text)

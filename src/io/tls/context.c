@@ -80,6 +80,7 @@ static int ciphers(struct tls_context *c, const char *list, bool server, struct 
     struct strbuf three, two;
     if (server) ASSERT(c->o.SSL_CTX_set_cipher_list(c->ctx, OWN_CHOICE));
     if (!list || !*list) return 0;
+    if (server) c->o.SSL_CTX_ctrl(c->ctx, SSL_CTRL_SET_DH_AUTO, 1, NULL); /* the list may name DHE suites */
     strbuf_init(&three);
     strbuf_init(&two);
     ciphers_sort(&c->o, list, &three, &two);

@@ -1,6 +1,7 @@
 /* moldau client-metrics: kafka-client-metrics.sh of Apache Kafka 4.4. A subscription is a resource with three
  * settings. */
 #include "cli/commands.h"
+#include "base/text.h"
 #include "output/report.h"
 #include "cli/tools.h"
 #include "options/usage.h"
@@ -17,6 +18,20 @@ static const struct {
     const char *option, *name;
 } settings[] = {{"interval", "interval.ms"}, {"match", "match"}, {"metrics", "metrics"}};
 
+/* Kafka's parser drops the empty items of a list. */
+static struct slice list_value(struct arena *a, const struct cli_option *o, const char *option)
+{
+    struct strbuf kept = {0};
+    for (struct slice rest = usage_joined(a, o, option); rest.n;) {
+        struct slice item = text_take_until(&rest, ',');
+        if (item.n && kept.n) strbuf_add_char(&kept, ',');
+        strbuf_add_slice(&kept, item);
+    }
+    struct slice value = slice_cstr(arena_printf(a, "%s", strbuf_cstr(&kept)));
+    strbuf_fini(&kept);
+    return value;
+}
+
 static int subscription_alter(struct admin *a, const struct cli_option *o, const char *name, bool deletes)
 {
     struct kp_incremental_alter_configs_request_alter_configs_resource r = {
@@ -28,7 +43,7 @@ static int subscription_alter(struct admin *a, const struct cli_option *o, const
         if (!deletes && !cli_given(o, settings[i].option)) continue;
         struct slice value = strcmp(settings[i].option, "interval") == 0
                                  ? slice_cstr(usage_value(o, "interval", ""))
-                                 : usage_joined(&a->c.arena, o, settings[i].option);
+                                 : list_value(&a->c.arena, o, settings[i].option);
         r.configs[r.configs_n].name = slice_cstr(settings[i].name);
         r.configs[r.configs_n].value = value;
         r.configs[r.configs_n++].config_operation = value.n ? OP_SET : OP_DELETE;

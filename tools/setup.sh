@@ -35,7 +35,7 @@ moldau_have() {
     maven) command -v mvn ;;
     python3) command -v python3 ;;
     python3-venv) python3 -c 'import venv, ensurepip' ;;
-    *) dpkg-query -W -f='${Status}' "$1" 2>/dev/null | grep -q '^install ok installed' ;;
+    *) dpkg-query -W -f='${Status}' "$1" 2>/dev/null | grep -q ' ok installed' ;;
     esac >/dev/null 2>&1
 }
 moldau_setup() {
@@ -53,7 +53,7 @@ moldau_setup() {
     local sudo=
     [ "$(id -u)" = 0 ] || sudo=sudo
     $sudo apt-get update -qq >&2
-    DEBIAN_FRONTEND=noninteractive $sudo apt-get install -y -qq --no-install-recommends "${missing[@]}" >&2 || {
+    $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >&2 || {
         echo "moldau: apt could not install ${missing[*]}" >&2
         return 1
     }

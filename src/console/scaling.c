@@ -56,6 +56,76 @@ static json_t *monitor_get(struct ask *a, const char *path, struct http_request 
     return upstream_call(a, WHO, a->cluster->setup->services, path, q);
 }
 
+/* ---- a monitor of several clusters ---- */
+/* A role for one cluster must not reach the alarms of another. */
+struct scope {
+    json_t *clusters; /* the monitor's names that belong to the request's cluster */
+    bool partial;     /* it has others */
+};
+
+static struct scope scope_get(struct ask *a)
+{
+    const struct setup *setup = a->console->setup;
+    const struct setup_cluster *own = a->cluster->setup;
+    json_t *response = monitor_get(a, "/v3/kafka", &(struct http_request){0});
+    json_t *all = json_incref(json_object_get(response, "clusters"));
+    json_decref(response);
+    if (json_array_size(all) < 2 || setup->clusters_n < 2) return (struct scope){all, false};
+
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *name = json_string_value(json_array_get(all, i));
+        if (!name || strcasecmp(name, own->name) != 0) continue;
+        json_t *one = json_pack("[s]", name);
+        json_decref(all);
+        return (struct scope){one, true};
+    }
+    for (const struct setup_cluster *c = setup->clusters; c < setup->clusters + setup->clusters_n; c++)
+        if (c != own && c->services && strcmp(c->services, own->services) == 0)
+            ask_fail(a, 500, WHO " serves several of these clusters, but has none named %s", own->name);
+    return (struct scope){all, false};
+}
+
+static bool scope_has(const struct scope *s, const char *monitored)
+{
+    return !s->partial ||
+           (monitored && strcmp(monitored, json_string_value(json_array_get(s->clusters, 0))) == 0);
+}
+
+static bool scope_has_alarm(const struct scope *s, const json_t *alarm)
+{
+    const json_t *dimensions = json_object_get(alarm, "Dimensions");
+    bool found = !s->partial;
+    for (size_t i = 0; i < json_array_size(dimensions); i++) {
+        const json_t *d = json_array_get(dimensions, i);
+        if (!slice_eq_cstr(slice_cstr(json_string_value(json_object_get(d, "Name"))), "Cluster Name"))
+            continue;
+        if (!scope_has(s, json_string_value(json_object_get(d, "Value")))) return false;
+        found = true;
+    }
+    return found;
+}
+
+static json_t *scope_alarms(struct ask *a, const struct scope *s)
+{
+    json_t *alarms = api_list(a, &CLOUDWATCH, "DescribeAlarms", json_object(), "MetricAlarms", "NextToken");
+    for (size_t i = json_array_size(alarms); i-- > 0;)
+        if (!scope_has_alarm(s, json_array_get(alarms, i))) json_array_remove(alarms, i);
+    return alarms;
+}
+
+/* Returns the alarm of this name, or NULL. Fails if it, or its replacement, is another cluster's. */
+static json_t *alarm_to_change(struct ask *a, const char *name, const json_t *replacement)
+{
+    struct scope s = scope_get(a);
+    json_t *found = api_call(a, &CLOUDWATCH, "DescribeAlarms", json_pack("{s:[s]}", "AlarmNames", name));
+    json_t *old = json_incref(json_array_get(json_object_get(found, "MetricAlarms"), 0));
+    if ((old && !scope_has_alarm(&s, old)) || (replacement && !scope_has_alarm(&s, replacement)))
+        ask_fail(a, 403, "this alarm belongs to another cluster");
+    json_decref(found);
+    json_decref(s.clusters);
+    return old;
+}
+
 /* ---- descriptions ---- */
 static bool is_arn(const json_t *action)
 {
@@ -119,11 +189,10 @@ static void result_as_data(struct ask *a)
 
 static void alarms_put(struct ask *a)
 {
-    json_t *alarms = api_list(a, &CLOUDWATCH, "DescribeAlarms", json_object(), "MetricAlarms", "NextToken"),
-           *clusters = monitor_get(a, "/v3/kafka", &(struct http_request){0});
+    struct scope s = scope_get(a);
+    json_t *alarms = scope_alarms(a, &s);
     for (size_t i = 0; i < json_array_size(alarms); i++) hooks_hide(json_array_get(alarms, i));
-    ask_put(a, "{s:o, s:O?}", "alarms", alarms, "clusters", json_object_get(clusters, "clusters"));
-    json_decref(clusters);
+    ask_put(a, "{s:o, s:o?}", "alarms", alarms, "clusters", s.clusters);
 }
 
 static void alarms_read(struct ask *a)
@@ -159,10 +228,26 @@ static long long span_s(struct ask *a)
     return ask_number(a, "seconds", 3600, 60, YEAR_S);
 }
 
+static void events_keep_own(struct ask *a, json_t *events)
+{
+    struct scope s = scope_get(a);
+    json_t *alarms = s.partial ? scope_alarms(a, &s) : NULL;
+    for (size_t i = json_array_size(events); s.partial && i-- > 0;) {
+        const json_t *subject = json_object_get(json_array_get(events, i), "subject");
+        bool own = false;
+        for (size_t k = 0; k < json_array_size(alarms); k++)
+            own |= json_equal(json_object_get(json_array_get(alarms, k), "AlarmName"), subject);
+        if (!own) json_array_remove(events, i);
+    }
+    json_decref(alarms);
+    json_decref(s.clusters);
+}
+
 static void events_read(struct ask *a)
 {
     json_t *response = history_get(a, arena_printf(&a->arena, "/v1/history/decisions?from=-%lld", span_s(a))),
            *all = json_object_get(response, "decisions");
+    events_keep_own(a, all);
     for (size_t i = 0; i < json_array_size(all); i++) /* an alarm's details may list its hooks */
         if (!json_object_get(json_object_get(json_array_get(all, i), "more"), "to"))
             json_object_del(json_array_get(all, i), "more");
@@ -172,6 +257,10 @@ static void events_read(struct ask *a)
 static void lag_read(struct ask *a)
 {
     const char *topic = ask_text(a, "topic", NULL);
+    struct scope s = scope_get(a);
+    if (!scope_has(&s, ask_required(a, "monitored")))
+        ask_fail(a, 403, "this history belongs to another cluster");
+    json_decref(s.clusters);
     data_take(
         a, history_get(
                a, arena_printf(&a->arena, "/v1/history/groups/%s/%s?%sfrom=-%lld&step=%lld",
@@ -257,9 +346,7 @@ static void alarm_put(struct ask *a)
         "ComparisonOperator", "Threshold",        "Period",     "EvaluationPeriods", "TreatMissingData",
         "DatapointsToAlarm",  "ActionsEnabled",   "Unit"};
     const char *name = ask_required(a, "AlarmName");
-    json_t *alarm = json_pack("{s:s}", "Namespace", "AWS/Kafka"),
-           *found = api_call(a, &CLOUDWATCH, "DescribeAlarms", json_pack("{s:[s]}", "AlarmNames", name));
-    const json_t *old = json_array_get(json_object_get(found, "MetricAlarms"), 0);
+    json_t *alarm = json_pack("{s:s}", "Namespace", "AWS/Kafka"), *old = alarm_to_change(a, name, a->body);
     struct strbuf command = {0};
     if (old && ask_flag(a, "new")) ask_fail(a, 409, "an alarm with this name exists");
     for (size_t i = 0; i < NELEMS(members); i++)
@@ -272,7 +359,7 @@ static void alarm_put(struct ask *a)
         audit_changed(a, name);
     }
     strbuf_fini(&command);
-    json_decref(found);
+    json_decref(old);
     json_decref(alarm);
 }
 
@@ -280,6 +367,7 @@ static void alarm_delete(struct ask *a)
 {
     const char *name = ask_required(a, "AlarmName");
     json_t *input = json_pack("{s:[s]}", "AlarmNames", name);
+    json_decref(alarm_to_change(a, name, NULL));
     if (audit_change(a, amazon_command(a, a->cluster->setup->services, "cloudwatch delete-alarms", input))) {
         json_decref(api_call(a, &CLOUDWATCH, "DeleteAlarms", json_incref(input)));
         audit_changed(a, name);

@@ -107,7 +107,9 @@ static json_t *state_json(const struct connector *c, const json_t *from)
     if (person_is_masked(&a->person, a->console->setup, a->cluster->setup))
         strbuf_add_cstr(&trace, "The error may quote what a mask hides, so it needs unmasked = true.");
     else {
-        strbuf_add_cstr(&trace, text_in(from, "trace"));
+        strbuf_add(&trace, text_in(from, "trace"), json_string_length(json_object_get(from, "trace")));
+        for (size_t i = 0; i < trace.n; i++) /* it may quote a record */
+            if (!trace.s[i]) trace.s[i] = '?';
         secrets_scrub(c, c->config, &trace);
     }
     json_object_set_new(state, "trace", json_of_text(slice_of(trace.s, min_size(trace.n, TRACE_BYTES_MAX))));

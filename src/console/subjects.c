@@ -11,7 +11,7 @@ static json_t *registry_get(struct ask *a, const char *before, const char *subje
     percent_add(&path, slice_cstr(subject));
     strbuf_add_cstr(&path, after);
     if (!a->status && ask_ok(a, remote_get(link_registry(a), strbuf_cstr(&path), &body, &a->why)))
-        answer = json_loadb(strbuf_cstr(&body), body.n, 0, NULL);
+        answer = json_loadb(strbuf_cstr(&body), body.n, JSON_ALLOW_NUL, NULL);
     if (!answer) ask_fail(a, 502, "the registry's response is not JSON");
     strbuf_fini(&path);
     strbuf_fini(&body);
@@ -36,7 +36,7 @@ bool subjects_show_id(struct ask *a, int32_t id)
     const char *path = arena_printf(&a->arena, "/schemas/ids/%d/subjects?deleted=true", id);
     json_t *subjects = remote_get(link_registry(a), path, &body, &body)
                            ? NULL
-                           : json_loadb(strbuf_cstr(&body), body.n, 0, NULL);
+                           : json_loadb(strbuf_cstr(&body), body.n, JSON_ALLOW_NUL, NULL);
     bool shown = false;
     for (size_t i = 0; i < json_array_size(subjects); i++) {
         const char *name = json_string_value(json_array_get(subjects, i));
@@ -95,7 +95,7 @@ static void schema_check(struct ask *a, const json_t *request)
                          subject_path(a, "/compatibility/subjects/", "/versions?verbose=true"),
                          upstream_json(a, request), &body, &a->why);
     if (rc != ERR_NOENT && ask_ok(a, rc))
-        ask_put(a, "{s:o?}", "check", json_loadb(strbuf_cstr(&body), body.n, 0, NULL));
+        ask_put(a, "{s:o?}", "check", json_loadb(strbuf_cstr(&body), body.n, JSON_ALLOW_NUL, NULL));
     strbuf_fini(&body);
 }
 

@@ -86,7 +86,8 @@ json_t *upstream_call(struct ask *a, const char *who, const char *base, const ch
         ask_fail(a, 502, "%s at %s %s: %s", who, upstream_base(a, base),
                  q->sent ? "did not respond in full" : "cannot be reached", q->cause);
     if (!a->status) {
-        response = q->response.n ? json_loadb(q->response.s, q->response.n, 0, NULL) : json_null();
+        response =
+            q->response.n ? json_loadb(q->response.s, q->response.n, JSON_ALLOW_NUL, NULL) : json_null();
         const char *complaint = complaint_in(response);
         /* The service's 401 and 403 are about the console's login, not about the person's. */
         if (q->status / 100 != 2)

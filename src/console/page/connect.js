@@ -1,6 +1,6 @@
 // Kafka Connect: connectors, their tasks and their settings. The console never sends a secret to this page.
 import { commandDialog } from "./dialog.js";
-import { badge, button, card, facts, field, fill, h, heading, input, notice, quiet } from "./dom.js";
+import { badge, button, card, facts, field, fill, h, heading, input, notice, quiet, textarea } from "./dom.js";
 import { localTable } from "./table.js";
 
 const stateBadge = ({ state }, before = "") =>
@@ -48,7 +48,7 @@ function connectorPage(page, connector) {
         !s && field("Setting", input("name", { required: true })),
         field(
           s ? "Value, or nothing to remove it" : "Value",
-          input("value", { value: s?.value, required: !s, type: s?.hidden ? "password" : "text" }),
+          s?.hidden ? input("value", { type: "password" }) : textarea("value", s?.value, { required: !s }),
         ),
         s?.hidden && notice("The present value is hidden. Saving without a new one removes the setting.", "warn"),
         h("p", "Saving restarts the connector and its tasks."),

@@ -6,7 +6,7 @@ const known = (format) => (x) => (x === null || x === undefined ? UNKNOWN : form
 const pad = (n, width = 2) => String(n).padStart(width, "0");
 const round = (x) => String(Number(x.toFixed(x < 10 ? 1 : 0)));
 
-export const count = known((n) => String(n).replace(/\B(?=(\d{3})+$)/g, ","));
+export const count = known((n) => String(n).replace(/^-?\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ",")));
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;
 export const rate = known((x) => count(round(x)));
 export const sentence = (text) => text.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1)).replace(/[^.?!]$/, "$&.");

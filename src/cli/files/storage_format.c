@@ -385,6 +385,18 @@ static struct slice *in_state(const struct format *f, enum storage_dir_state sta
     return v;
 }
 
+/* A service formats at each start. A voter of a static quorum that has lost its metadata would vote again at
+ * once, and could elect a leader without committed changes. A file on another disk shows that it is not new.
+ */
+static void static_voter_check(const struct format *f, const char *mark, const char *empty_dir)
+{
+    if (!is_metadata_dir(f, empty_dir) || os_stat(NULL, mark, &(struct os_stat){0}) == ERR_NOENT) return;
+    cli_die("Controller %d has lost its metadata, and would vote without it. Once all other controllers are "
+            "running and one "
+            "of them leads, remove %s and start again.",
+            f->dirs.node_id, mark);
+}
+
 static void format_all(struct format *f)
 {
     size_t done_n, failed_n, empty_n;
@@ -399,12 +411,17 @@ static void format_all(struct format *f)
         printf("I/O error trying to read log directory %s. Ignoring...\n", (const char *)failed[i].p);
     fflush(stdout);
     if (failed_n && !empty_n && !done_n) cli_die("No available log directories to format.");
+    const char *mark =
+        f->dirs.conf.is_controller && f->dirs.conf.voters_n ? getenv("MOLDAU_FORMAT_MARK") : NULL;
+    for (size_t i = 0; mark && i < empty_n; i++) static_voter_check(f, mark, (const char *)empty[i].p);
     if (empty_n)
         printf("Bootstrap metadata: BootstrapMetadata(records=[%s], metadataVersionLevel=%d, source=format "
                "command)\n",
                strbuf_cstr(&f->records_text), f->release->level);
     else printf("All of the log directories are already formatted.\n");
     for (size_t i = 0; i < empty_n; i++) format_dir(f, (const char *)empty[i].p);
+    if (mark && os_stat(NULL, mark, &(struct os_stat){0}) && os_write_file_atomic(NULL, mark, "", 0))
+        cli_die("cannot write %s: %s", mark, os_why());
     free(done);
     free(failed);
     free(empty);
@@ -415,6 +432,7 @@ int storage_format_dirs(const struct arg_command *c)
     struct format *f = xcalloc(1, sizeof *f);
     f->cluster = args_value(c, "cluster-id");
     f->ignore_formatted = args_given(c, "ignore-formatted");
+    if (!*f->cluster) cli_die("The cluster id is empty.");
     if (strlen(f->cluster) >= sizeof f->dirs.v->meta.cluster_id)
         cli_die("%s is too long for a cluster id", f->cluster);
     ctl_records_init(&f->records);

@@ -24,6 +24,9 @@ WRITE = psycopg.sql.SQL("INSERT INTO {} (time, key, value) VALUES (to_timestamp(
     psycopg.sql.Identifier(*TABLE.split(".")))
 # JSON's escapes of a backslash, of a surrogate pair, and of any other character
 ESCAPE = re.compile(r"\\\\|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|\\u(?![dD][89a-fA-F])[0-9a-fA-F]{4}")
+# The errors that blame a record: its value, a constraint, a trigger or a view's condition.
+REFUSALS = (psycopg.DataError, psycopg.IntegrityError, psycopg.errors.ProgramLimitExceeded, psycopg.errors.RaiseException,
+            psycopg.errors.WithCheckOptionViolation)
 connection = None
 
 
@@ -46,7 +49,9 @@ def store(batch: list[Record]) -> None:
         with connection.transaction(), connection.cursor() as cursor:
             new = cursor.execute(NOTE, [TABLE, *map(list, zip(*records)), [r.timestamp_ms for r in records.values()], TABLE]).fetchall()
             cursor.executemany(WRITE, [(r.timestamp_ms, key_of(r), value_of(r)) for r in (records[place] for place in new)])
-    except (psycopg.DataError, psycopg.IntegrityError, psycopg.errors.ProgramLimitExceeded) as e:
+    except REFUSALS as e:
+        if isinstance(e, psycopg.errors.CheckViolation) and not e.diag.constraint_name:
+            raise  # the table has no partition for the row yet
         raise Rejected(e) from e
     except psycopg.errors.ReadOnlySqlTransaction:
         connection.close()  # after a failover, the next one may reach the primary

@@ -24,13 +24,35 @@ static const char *ordinal(int32_t n)
     static const char *const ends[] = {"th", "st", "nd", "rd"};
     return n % 10 > 3 || n / 10 % 10 == 1 ? "th" : ends[n % 10];
 }
+/* The partitions whose lag is unknown, because they have no leader or no commit. */
+static int32_t unknown_count(const struct group_pace *p)
+{
+    int32_t n = 0;
+    for (const struct pace_partition *x = p->v; x < p->v + p->n; x++)
+        n += x->end < 0 || (x->committed < 0 && x->end != x->start);
+    return n;
+}
+
+/* The members that have a partition of this topic. */
+static int32_t readers_count(const struct group_pace *p)
+{
+    int32_t n = 0;
+    for (const struct group_member *m = p->group.members; m < p->group.members + p->group.members_n; m++) {
+        int32_t i = 0;
+        while (i < m->parts_n && !slice_eq(m->parts[i].topic, p->v->tp.topic)) i++;
+        n += i < m->parts_n;
+    }
+    return n;
+}
+
 static void advise(const struct group_pace *p)
 {
     double arrives = (double)p->arrived / p->seconds, done = (double)p->done / p->seconds;
-    int32_t parts = p->n, members = p->group.members_n, busy = p->busy;
-    tool_line(
-        "%sgroup %.*s: %d consumers, %d of them with partitions; %.1f records per second processed, lag %lld",
-        p->share ? "share " : "", TEXT(p->group.id), members, busy, done, (long long)p->lag);
+    int32_t parts = p->n, members = p->group.members_n, busy = p->busy, unknown = unknown_count(p);
+    tool_line("%sgroup %.*s: %d consumers, %d of them with partitions; %.1f records per second processed, "
+              "lag %s%lld",
+              p->share ? "share " : "", TEXT(p->group.id), members, busy, done, unknown ? "at least " : "",
+              (long long)p->lag);
     if (members > busy && !p->share)
         printf("  %d consumers have nothing to do: there are %d partitions, and each is read by only one "
                "consumer in a group.\n",
@@ -43,7 +65,14 @@ static void advise(const struct group_pace *p)
         printf("  The group has no consumers. Start one and run this again to measure its throughput.\n");
         return;
     }
-    if (p->lag <= p->done) {
+    if (unknown) {
+        printf(
+            "  The lag of %d of its %d partitions is unknown: they have no leader, or no committed offset.\n",
+            unknown, parts);
+        return;
+    }
+    /* Commits come at intervals, so a group that keeps up may seem a little slower than its input. */
+    if (!unknown && p->lag <= p->done && min_i64(p->arrived - p->done, p->lag) <= p->done / 5) {
         printf("  The group keeps up. More consumers would not help.\n");
         return;
     }
@@ -51,6 +80,10 @@ static void advise(const struct group_pace *p)
         tool_line("  Nothing was %s during the measurement. Measure longer (--seconds), or run moldau "
                   "lag explain %.*s.",
                   p->share ? "finished" : "committed", TEXT(p->group.id));
+        return;
+    }
+    if ((busy = readers_count(p)) == 0) {
+        printf("  The group is rebalancing. Run this again when its consumers have their partitions.\n");
         return;
     }
     double each = done / busy;
@@ -102,7 +135,8 @@ static int measure(struct admin *a, const struct slice *groups, int n, struct sl
         if (!told++) printf("%.1f records arrive per second\n", (double)v[i].arrived / v[i].seconds);
         advise(&v[i]);
     }
-    if (rc == 0 && !told)
+    if (rc == 0 && !told && !others) tool_line("Group %.*s has not read this topic.", TEXT(groups[0]));
+    else if (rc == 0 && !told)
         printf(
             "No group has read this topic, so there is nothing to compare with: start a consumer first.\n");
     free(v);

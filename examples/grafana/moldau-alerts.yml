@@ -58,7 +58,11 @@ groups:
           description: Consumers stop at them. Its log names the file and the offset.
           runbook_url: docs/INCIDENTS.md#a-disk-has-failed
       - alert: MoldauUncleanElection
-        expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
+        # An election just after a start comes before the first sample, so the counter never seems to rise.
+        expr: >-
+          sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
+          or sum by (job) (kafka_controller_controllerstats_uncleanleaderelections_total
+          and on (job, instance) time() - process_start_time_seconds < 600) > 0
         labels: {severity: critical}
         annotations:
           summary: "Cluster {{ $labels.job }} has elected a leader that may lack records"

@@ -284,7 +284,7 @@ static int abort_one(struct admin *a, const struct arg_command *c)
             cli_die("Failed to describe producers for partition %s-%d: %s", topic, partition,
                     strbuf_cstr(&a->why));
         for (int32_t i = 0; i < n; i++)
-            if (v[i].current_txn_start_offset == start) found = &v[i];
+            if (start >= 0 && v[i].current_txn_start_offset == start) found = &v[i];
         if (!found)
             cli_die("Could not find any open transactions starting at offset %lld on partition %s-%d",
                     (long long)start, topic, partition);
@@ -326,10 +326,12 @@ static int force_terminate(struct admin *a, const struct arg_command *c)
     int32_t node;
     kp_init_producer_id_request_init(&q);
     q.transactional_id = id;
-    q.transaction_timeout_ms = 1; /* nothing is to be begun */
+    q.transaction_timeout_ms = a->timeout_ms; /* Apache Kafka gives the write to its log only this long */
     strbuf_reset(&a->why);
     int rc = caller_txn_coordinator(&a->c, id, &node, &a->why);
     if (rc == 0) rc = group_call(a, node, KP_API_INIT_PRODUCER_ID, -1, &q, &r);
+    while (rc == 0 && r.error_code == KERR_INVALID_TRANSACTION_TIMEOUT && (q.transaction_timeout_ms /= 2) > 0)
+        rc = group_call(a, node, KP_API_INIT_PRODUCER_ID, -1, &q, &r);
     if (rc == 0 && r.error_code) rc = admin_fail_code(a, r.error_code, (struct slice){0});
     if (rc) cli_die("Failed to end the transaction of `%.*s`: %s", TEXT(id), strbuf_cstr(&a->why));
     return 0;
@@ -374,6 +376,8 @@ static void collect(struct admin *a, const struct arg_command *c, int64_t older_
     for (int32_t i = 0; i < meta.topics_n; i++) {
         if (topic && meta.topics[i].error_code)
             cli_die("Failed to describe topic %s: %s", topic, kafka_error_text(meta.topics[i].error_code));
+        if (topic && only >= meta.topics[i].partitions_n)
+            cli_die("Topic %s has no partition %d", topic, only);
         for (int32_t p = 0; p < meta.topics[i].partitions_n; p++) {
             const struct kp_metadata_response_partition *x = &meta.topics[i].partitions[p];
             bool there = broker < 0;

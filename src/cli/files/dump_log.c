@@ -276,7 +276,7 @@ int dump_log_main(int argc, char **argv)
         USAGE_FLAG("skip-record-metadata", "print only keys and values of records"),
         USAGE_VALUE("key-decoder-class", "String-, Integer- or LongDecoder of org.apache.kafka.tools.api",
                     .if_bare = "org.apache.kafka.tools.api.StringDecoder"),
-        USAGE_VALUE("value-decoder-class", "like --key-deserializer, for values",
+        USAGE_VALUE("value-decoder-class", "like --key-decoder-class, for values",
                     .if_bare = "org.apache.kafka.tools.api.StringDecoder"),
         USAGE_FLAG("offsets-decoder", "records of __consumer_offsets"),
         USAGE_FLAG("transaction-log-decoder", "records of __transaction_state",

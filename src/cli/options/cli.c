@@ -96,7 +96,7 @@ bool cli_take_value(struct cli_option *o, int argc, char **argv, int *i, bool po
     if (!o->takes_value) cli_add(o, NULL);
     else if (equals) cli_add(o, equals + 1);
     else if (o->if_bare && (last || argv[*i + 1][0] == '-')) cli_add(o, o->if_bare);
-    else if (last) return false;
+    else if (last || strcmp(argv[*i + 1], "--dry-run") == 0) return false; /* after an unset variable */
     else cli_add(o, argv[++*i]);
 
     /* Kafka's tools ignore any word after a flag. Only this one means what then happens. */

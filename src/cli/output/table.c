@@ -28,14 +28,12 @@ void table_cell(struct table *t, const char *fmt, ...)
 
 void table_print(struct table *t)
 {
-    for (int i = 0; i < t->n; i++) {
-        int column = i % t->columns, width = 0;
-        for (int k = column; k < t->n; k += t->columns) {
-            int w = (int)strlen(t->cells[k]);
-            if (w > width) width = w;
-        }
-        printf("%-*s\t%s", width, t->cells[i], column == t->columns - 1 ? "\n" : "");
-    }
+    size_t *widths = xcalloc((size_t)t->columns, sizeof *widths);
+    for (int i = 0; i < t->n; i++)
+        widths[i % t->columns] = max_size(widths[i % t->columns], strlen(t->cells[i]));
+    for (int i = 0; i < t->n; i++)
+        printf("%-*s\t%s", (int)widths[i % t->columns], t->cells[i], (i + 1) % t->columns ? "" : "\n");
+    free(widths);
     for (int i = 0; i < t->n; i++) free(t->cells[i]);
     free(t->cells);
 }

@@ -120,6 +120,8 @@ static void configure(struct lag_config *c)
     strbuf_init(&why);
     if (!path == !cli_given(options, "bootstrap-server"))
         tool_usage_error("Specify either --bootstrap-server or --config.");
+    if (cli_given(options, "credentials") && !*cli_value(options, "credentials"))
+        tool_usage_error("--credentials needs the name of a file.");
     if (path && cli_given(options, "command-config"))
         tool_usage_error("With %s, set command-config in each cluster's client-profile instead.", path);
     if (!path) options_text(&text);

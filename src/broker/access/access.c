@@ -45,7 +45,7 @@ static void list_init_from(struct acls *list, const struct conf *c, uint64_t see
 void access_init(struct access *a, const struct conf *c, uint64_t seed)
 {
     a->on = *conf_str(c, CONF_AUTHORIZER_CLASS_NAME) != 0;
-    a->stored_offset = -1;
+    a->has_stored = false;
     list_init_from(&a->acls, c, seed);
     list_init_from(&a->stored, c, seed);
 }
@@ -87,7 +87,7 @@ void access_changed(struct access *a, const struct image *im, struct slice id)
     list_update(&a->acls, id, f ? image_fact_record(f) : (struct slice){0});
 }
 
-void access_note_stored(struct access *a, const struct image *im, struct slice record, int64_t offset)
+void access_note_stored(struct access *a, const struct image *im, struct slice record)
 {
     struct kp_reader in = kp_reader_of(record);
     (void)kp_read_uvarint(&in);
@@ -98,16 +98,24 @@ void access_note_stored(struct access *a, const struct image *im, struct slice r
         return;
 
     int n = 0;
-    struct image_fact **facts = a->stored_offset < 0 ? image_facts(im, IMAGE_ACL, &n) : NULL;
+    struct image_fact **facts = a->has_stored ? NULL : image_facts(im, IMAGE_ACL, &n);
     for (int i = 0; i < n; i++)
         list_update(&a->stored, slice_of(facts[i]->bytes, facts[i]->key_n), image_fact_record(facts[i]));
     free(facts);
 
     list_update(&a->stored, slice_of(in.p, ID_BYTES), adds ? record : (struct slice){0});
-    a->stored_offset = offset;
+    a->has_stored = true;
 }
 
-const struct acls *access_list(const struct access *a, const struct image *im)
+void access_forget_stored(struct access *a)
 {
-    return im->offset < a->stored_offset ? &a->stored : &a->acls;
+    if (!a->has_stored) return;
+    a->has_stored = false;
+    acls_fini(&a->stored);
+    acls_init(&a->stored, 0);
+}
+
+const struct acls *access_list(const struct access *a)
+{
+    return a->has_stored ? &a->stored : &a->acls;
 }

@@ -9,8 +9,8 @@
 struct access {
     bool on; /* authorizer.class.name is set; without it everybody may do everything */
     struct acls acls;
-    struct acls stored;    /* as the metadata log had them when the node started */
-    int64_t stored_offset; /* of the last record that changed those, or -1 */
+    struct acls stored; /* as the metadata log had them when the node started */
+    bool has_stored;    /* these decide, since the image may lack every ACL until the node has a quorum */
 };
 /* ERR_INVALID_CONFIG and a sentence for settings that would not mean what they say. */
 int access_check(const struct conf *c, struct strbuf *why) MUST_USE;
@@ -19,9 +19,11 @@ void access_fini(struct access *a);
 /* The image's entry with this id came, changed or went. */
 void access_changed(struct access *a, const struct image *im, struct slice id);
 /* Notes a record of the metadata log that the image gets only once a quorum has confirmed it. */
-void access_note_stored(struct access *a, const struct image *im, struct slice record, int64_t offset);
-/* The list that decides. A controller answers before it has a quorum, when its image may lack every ACL. */
-const struct acls *access_list(const struct access *a, const struct image *im);
+void access_note_stored(struct access *a, const struct image *im, struct slice record);
+/* The image has caught up with a leader, so the stored records are either in it or were never committed. */
+void access_forget_stored(struct access *a);
+/* The list that decides. */
+const struct acls *access_list(const struct access *a);
 
 /* An AccessControlEntry record, whose strings are a's memory. */
 int access_read(struct arena *a, struct slice record, struct acl *out) MUST_USE;

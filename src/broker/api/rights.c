@@ -81,7 +81,7 @@ static void ask_policies(const struct broker *b, struct req_context context, con
 
 static void judge(struct req *r, struct acl_ask *q, bool any, struct judgement *out)
 {
-    const struct acls *acls = access_list(&req_broker(r)->access, &req_broker(r)->image);
+    const struct acls *acls = access_list(&req_broker(r)->access);
     char host[CONN_HOST_BYTES];
     *out = (struct judgement){0};
     q->host = req_host(r, host);

@@ -30,6 +30,7 @@ struct apply {
     int64_t
         snapshot_end; /* they are a snapshot, which stands for all records below; -1: batches of the log */
     int16_t kraft_version;
+    bool caught_up; /* as in struct controller */
     bool removing; /* as in struct broker */
 };
 
@@ -158,6 +159,7 @@ static void apply_here(struct os_msg *m, void *owner)
     if (apply_all(a, &x)) controller_die("cannot apply metadata", x.why);
     image_batch_end(x.im);
     x.im->kraft_version = a->kraft_version;
+    if (a->caught_up) access_forget_stored(&s->broker->access);
     a->removing = s->broker->removing;
     a->msg.run = applied;
     s->broker->follow_image(s->broker, &a->msg);
@@ -170,6 +172,7 @@ void controller_apply(struct controller *c, struct slice bytes, int64_t snapshot
     apply_send(c, (struct apply){.msg.run = apply_here,
                                  .bytes = bytes,
                                  .snapshot_end = snapshot_end,
+                                 .caught_up = c->caught_up || snapshot_end >= 0,
                                  .kraft_version = c->quorum.kraft_version});
 }
 

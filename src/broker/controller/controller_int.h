@@ -48,6 +48,7 @@ struct controller {
     void (*applied)(struct controller *c);
     bool log_damaged;         /* controller_join has to set the log aside */
     struct raft_point had;    /* where that log ended */
+    bool caught_up;           /* what is applied has reached a leader's high watermark since the start */
     bool joins;               /* there are other nodes: controller_join, not controller_start */
     struct kraft *kraft;      /* NULL: this node decides alone */
     bool active;              /* with others: it is the one that decides */

@@ -54,8 +54,8 @@ static int load_record(void *arg, struct slice value, int64_t offset, int contro
     if (!x->snapshot && offset < x->from) return 0;
     if (!x->snapshot && x->c->joins) { /* whether it is committed, others know */
         for (int i = 0; control < 0 && x->c->zero->conf.is_controller && i < x->n; i++)
-            access_note_stored(&CONTAINER_OF(x->images[i], struct broker, image)->access, x->images[i], value,
-                               offset);
+            access_note_stored(&CONTAINER_OF(x->images[i], struct broker, image)->access, x->images[i],
+                               value);
         return 0;
     }
     if (control >= 0) return quorum_apply(&x->c->quorum, control, value, offset, x->why);

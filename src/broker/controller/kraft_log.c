@@ -637,6 +637,7 @@ void kraft_apply(struct kraft *k)
         k->applying_to = (int64_t)load_be64(batches.p + sound);
         batches.n = sound;
     }
+    k->c->caught_up |= k->applying_to >= st.high_watermark;
     k->applying = true;
     note_applied(k, batches);
     controller_apply(k->c, batches, -1, applied);

@@ -410,13 +410,19 @@ int log_note_progress(struct log *l)
     return l->faulted ? ERR_IO : log_index_flush(log_active(l));
 }
 
+int log_note_newest(struct log *l)
+{
+    int rc = log_flush(l);
+    if (rc == 0 && (rc = log_index_seal(log_active(l))) != 0) rc = fault(l, rc);
+    return rc;
+}
+
 int log_close(struct log *l, bool sync)
 {
     if (l->faulted) return ERR_IO;
     int rc = log_flush(l);
     if (rc == 0) rc = txn_index_flush(log_active(l));
-    /* After a clean stop, Apache Kafka takes the last time entry for the segment's newest record. */
-    if (rc == 0) rc = log_index_seal(log_active(l));
+    if (rc == 0) rc = log_index_flush(log_active(l));
     if (rc == 0) rc = log_write_epochs(l, sync ? os_write_file_atomic : os_write_file_over);
     for (int i = 0; rc == 0 && sync && i < l->segs_n; i++) {
         struct log_seg *s = l->segs[i];

@@ -127,6 +127,8 @@ void log_epochs_take(struct log *l, struct strbuf *out);
 /* Asserts what must be true between calls. For checked builds. */
 void log_check(const struct log *l);
 #define LOG_EPOCHS_FILE "leader-epoch-checkpoint"
+/* Ends the time index with the newest record. After a clean stop, Apache Kafka relies on that entry. */
+int log_note_newest(struct log *l) MUST_USE;
 /* Writes what is pending, indexes and the epoch checkpoint; syncs if asked. Blocking. */
 int log_close(struct log *l, bool sync) MUST_USE;
 /* Syncs the index files of a segment that is sealed, so that a start may trust them. Any thread. */

@@ -617,7 +617,8 @@ int part_close(struct part *p)
 {
     part_abandon_sync(p);
     if (log_faulted(p->log)) return ERR_IO;
-    int rc = log_close(p->log, false);
+    int rc = log_note_newest(p->log);
+    if (rc == 0) rc = log_close(p->log, false);
     if (rc == 0) rc = part_snapshot(p, log_end_offset(p->log));
     if (rc) {
         logline(LOG_ERROR, log_directory(p->log), "closing failed: %s", os_why());

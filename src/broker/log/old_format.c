@@ -1,8 +1,8 @@
 #include "log/old_format.h"
+#include "kp/legacy.h"
 #include "kp/batch_head.h"
 
 #include <stdio.h>
-#include <zlib.h>
 
 #define MESSAGE_BYTES_MIN 14 /* after the length: checksum, magic, attributes, and two lengths */
 
@@ -18,7 +18,7 @@ bool old_format_is_at(struct os *os, int fd, int64_t pos)
     for (pos += BATCH_AT_MAGIC; pos < end;) {
         ssize_t n = os_pread(os, fd, b, (size_t)min_i64(sizeof b, end - pos), pos);
         if (n <= 0) return false;
-        crc = (uint32_t)crc32(crc, b, (unsigned)n);
+        crc = legacy_crc(crc, slice_of(b, (size_t)n));
         pos += n;
     }
     return crc == stored;

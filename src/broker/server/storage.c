@@ -30,6 +30,7 @@ int meta_parse(char *text, struct meta *m)
         } else if (strncmp(line, "directory.id=", 13) == 0 && uuid_parse(slice_cstr(line + 13), &m->dir_id))
             rc = ERR_FORMAT;
     }
+    m->of_zookeeper = version == 0 && broker_id >= 0;
     if (version == 0) m->node_id = broker_id; /* a broker that was migrated from ZooKeeper keeps that file */
     return version < 0 || version > 1 || m->node_id < 0 || !m->cluster_id[0] ? ERR_FORMAT : rc;
 }
@@ -217,6 +218,18 @@ static const char *log_dir_with(struct os *os, const struct node *n, const char 
     return NULL;
 }
 
+/* A broker that has been migrated to KRaft keeps ZooKeeper's meta.properties, but also has a metadata log. */
+static int zookeeper_check(struct os *os, const struct storage *st, const struct node *n, struct strbuf *why)
+{
+    for (int i = 0; i < st->n; i++) {
+        if (!st->places[i].meta.of_zookeeper || path_has(os, n->meta_dir, METADATA_LOG)) continue;
+        strbuf_printf(why, "%s belongs to a broker that uses ZooKeeper; migrate its cluster to KRaft first",
+                      st->places[i].path);
+        return ERR_INVALID_CONFIG;
+    }
+    return 0;
+}
+
 /* A new order of log.dirs, or a volume that is not mounted, must not make a controller begin an empty
  * metadata log. */
 static int metadata_log_check(struct os *os, const struct conf *c, const struct node *n, bool may_join,
@@ -275,6 +288,7 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
         rc = ERR_IO;
     }
     if (rc == 0) rc = twins_check(st, why);
+    if (rc == 0) rc = zookeeper_check(os, st, n, why);
     return rc ? rc : metadata_log_check(os, c, n, c->bootstrap_n > 0, why);
 }
 
@@ -335,7 +349,8 @@ bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const 
     }
     if (!online && out->problems->n == problems_n)
         strbuf_add_cstr(out->problems, "none of the log directories can be used\n");
-    if (twins_check(st, out->problems)) strbuf_add_cstr(out->problems, "\n");
+    if (twins_check(st, out->problems) || zookeeper_check(os, st, n, out->problems))
+        strbuf_add_cstr(out->problems, "\n");
     if ((meta_readable || os_stat(os, n->meta_dir, &(struct os_stat){0}) == ERR_NOENT) &&
         metadata_log_check(os, c, n, false, out->problems))
         strbuf_add_cstr(out->problems, "\n");

@@ -6,11 +6,12 @@
 
 struct meta {
     bool found;
+    bool of_zookeeper; /* the file has version 0 */
     int32_t node_id;
     char cluster_id[64];
     struct uuid dir_id;
 };
-/* The text of a meta.properties, which is cut up. ERR_FORMAT: not one of version 1. */
+/* The text of a meta.properties, which is cut up. ERR_FORMAT: not one of version 0 or 1. */
 int meta_parse(char *text, struct meta *m) MUST_USE;
 /* Reads dir/meta.properties. found is false if there is none. */
 int storage_meta_read(struct os *os, const char *dir, struct meta *m, struct strbuf *why) MUST_USE;

@@ -34,6 +34,11 @@ static int entry_take(struct slice *rest, struct slice *entry)
     return 0;
 }
 
+uint32_t legacy_crc(uint32_t crc, struct slice bytes)
+{
+    return (uint32_t)crc32(crc, bytes.p, (unsigned)bytes.n);
+}
+
 bool legacy_is_in(struct slice records)
 {
     for (struct slice entry; entry_take(&records, &entry) == 0;)

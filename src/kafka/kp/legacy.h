@@ -16,6 +16,9 @@
 
 #include "kp/kp.h"
 
+/* Continues a message's checksum, which begins with 0, over at most 4 GiB. */
+uint32_t legacy_crc(uint32_t crc, struct slice bytes);
+
 /* Whether a partition's fetched bytes include a whole message of magic 0 or 1. */
 bool legacy_is_in(struct slice records);
 

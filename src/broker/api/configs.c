@@ -451,6 +451,15 @@ static bool names_controller(const struct broker *zero, struct slice name)
     return image_fact(&zero->image, IMAGE_CONTROLLER, slice_of(key, sizeof key)) != NULL;
 }
 
+/* Whether the setting is the connection limit of the whole node, or of its only listener for clients. */
+static bool limits_all_clients(const struct conf *c, struct slice name)
+{
+    const struct conf_def *d = conf_def_of_resource(RESOURCE_BROKER, name);
+    int listeners_n = 0;
+    for (size_t i = 0; i < c->listeners_n; i++) listeners_n += !c->listeners[i].controller;
+    return d && d->id == CONF_MAX_CONNECTIONS && (slice_eq_cstr(name, d->name) || listeners_n == 1);
+}
+
 /* Refuses a change that would have no effect, or would admit no connection through which to undo it. */
 static int network_check(const struct broker *zero, const struct conf_override *set,
                          const struct settings_change *c, struct strbuf *why)
@@ -460,7 +469,7 @@ static int network_check(const struct broker *zero, const struct conf_override *
         return refuse(why, ERR_INVALID_REQUEST,
                       "%s cannot be changed at run time. Change the file, and restart the node.", set->name);
     int64_t n;
-    if (zero->conf.solo && slice_eq_cstr(set->name, "max.connections") &&
+    if (zero->conf.solo && limits_all_clients(&zero->conf, set->name) &&
         text_i64(java_trim(set->value), &n) && n == 0)
         return refuse(why, ERR_INVALID_REQUEST, "%s=0 would admit no connection through which to undo it.",
                       set->name);

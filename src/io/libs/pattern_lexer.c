@@ -259,14 +259,22 @@ static void range_take(struct pattern_lexer *x, struct strbuf *out)
 
 /* ---- classes ---- */
 static void class_take(struct pattern_lexer *x, int depth, struct strbuf *out);
+static void operands_take(struct pattern_lexer *x, int depth, bool negated, struct strbuf *out);
 
 /* Takes members up to the class's end or Java's &&. Each nested class is added to `nested`, with a | after
  * it. */
 static void operand_take(struct pattern_lexer *x, int depth, bool first, struct strbuf *members,
                          struct strbuf *nested)
 {
+    bool follows_and = !first;
     for (lexer_skip(x); !x->problem; lexer_skip(x), first = false) {
         if ((!first && lexer_at(x, 0, "]")) || (x->java && !x->quoting && lexer_sees(x, "&&"))) break;
+        /* Java reads [a&&[b]c&&d] as [a&&[b][c&&d]]. */
+        if (follows_and && nested->n && !members->n && !lexer_at(x, 0, "[")) {
+            operands_take(x, depth + 1, false, nested);
+            strbuf_add_char(nested, '|');
+            break;
+        }
         bool tab_range = lexer_sees(x, "\\v-"); /* here Java's \v is the vertical tab alone */
         if (posix_class_take(x, members) || (!tab_range && set_take(x, members))) continue;
         if (x->java && lexer_take(x, "[")) {
@@ -284,12 +292,12 @@ static bool negation_is_misread(const char *members)
                                           strstr(members, "\\S") || strstr(members, "\\W"));
 }
 
-/* Takes a class after its opening bracket. PCRE2 has no operations on classes, so each operand becomes a
+/* Takes a class up to its closing bracket. PCRE2 has no operations on classes, so each operand becomes a
  * look-ahead: [a[b]&&c] is (?=[b]|[a])(?=[c]) and then any character. */
-static void class_take(struct pattern_lexer *x, int depth, struct strbuf *out)
+static void operands_take(struct pattern_lexer *x, int depth, bool negated, struct strbuf *out)
 {
     struct strbuf members = {0}, conditions = {0};
-    bool negated = lexer_take(x, "^"), plain = true;
+    bool plain = true;
     if (depth > CLASS_DEPTH_MAX) lexer_fail(x, "classes are nested too deeply");
     for (bool first = true; first || lexer_take(x, "&&"); first = false) {
         struct strbuf nested = {0};
@@ -299,7 +307,6 @@ static void class_take(struct pattern_lexer *x, int depth, struct strbuf *out)
         plain = first && !nested.n;
         strbuf_fini(&nested);
     }
-    lexer_take(x, "]");
 
     if (negated && negation_is_misread(strbuf_cstr(&members))) plain = false;
     if (plain) strbuf_printf(out, "[%s%s]", negated ? "^" : "", strbuf_cstr(&members));
@@ -307,6 +314,13 @@ static void class_take(struct pattern_lexer *x, int depth, struct strbuf *out)
     x->backtracks |= !plain;
     strbuf_fini(&members);
     strbuf_fini(&conditions);
+}
+
+/* Takes a class after its opening bracket. */
+static void class_take(struct pattern_lexer *x, int depth, struct strbuf *out)
+{
+    operands_take(x, depth, lexer_take(x, "^"), out);
+    lexer_take(x, "]");
 }
 
 static void character_take(struct pattern_lexer *x, struct strbuf *out)

@@ -1,4 +1,6 @@
 #include "ctl/feature.h"
+#include "ctl/brokers.h"
+#include "ctl/imports.h"
 
 #include <stdio.h>
 
@@ -76,4 +78,17 @@ int feature_check(struct slice name, int16_t level, char why[160])
         snprintf(why, 160, "the feature %.*s (level %d) is not known to moldau", len, (const char *)name.p,
                  level);
     return ERR_UNSUPPORTED_VERSION;
+}
+
+int32_t features_offered(bool broker, struct feature out[FEATURES_OFFERED_MAX])
+{
+    size_t known_n;
+    const struct feature *known = features_known(&known_n);
+    int32_t n = 0;
+    ASSERT(known_n + 3 <= FEATURES_OFFERED_MAX);
+    out[n++] = (struct feature){.name = "metadata.version", .min = MV_FIRST, .max = MV_LATEST};
+    for (size_t i = 0; i < known_n; i++) out[n++] = known[i];
+    if (broker) out[n++] = (struct feature){.name = CTL_LOG_ENDS_FEATURE, .max = 1};
+    out[n++] = (struct feature){.name = CTL_IMPORT_FEATURE, .max = CTL_IMPORT_LEVEL};
+    return n;
 }

@@ -82,8 +82,6 @@ void ctl_register_broker(const struct image *im, const struct ctl_now *now, stru
 {
     const struct conf *conf = now->conf;
     struct kp_register_broker_record r;
-    size_t n;
-    const struct feature *f = features_known(&n);
     kp_register_broker_record_init(&r);
     r.broker_id = now->node_id;
     r.incarnation_id = incarnation;
@@ -95,14 +93,12 @@ void ctl_register_broker(const struct image *im, const struct ctl_now *now, stru
         r.end_points[r.end_points_n++] = (struct kp_register_broker_record_broker_endpoint){
             slice_cstr(l->name), slice_cstr(l->host), (uint16_t)l->port, (int16_t)l->security};
     }
-    r.features = xcalloc(n + 2, sizeof *r.features);
-    r.features[r.features_n++] = (struct kp_register_broker_record_broker_feature){
-        slice_cstr("metadata.version"), MV_FIRST, MV_LATEST};
-    for (size_t i = 0; i < n; i++)
-        r.features[r.features_n++] =
+    struct feature f[FEATURES_OFFERED_MAX];
+    r.features_n = features_offered(true, f);
+    r.features = xcalloc((size_t)r.features_n, sizeof *r.features);
+    for (int32_t i = 0; i < r.features_n; i++)
+        r.features[i] =
             (struct kp_register_broker_record_broker_feature){slice_cstr(f[i].name), f[i].min, f[i].max};
-    r.features[r.features_n++] = (struct kp_register_broker_record_broker_feature){
-        slice_cstr(CTL_IMPORT_FEATURE), 0, CTL_IMPORT_LEVEL};
     r.rack = slice_cstr(conf_has(conf, CONF_BROKER_RACK) ? conf_str(conf, CONF_BROKER_RACK) : NULL);
     r.fenced = false;
     r.log_dirs = xcalloc((size_t)now->dirs_n, sizeof *r.log_dirs);
@@ -118,8 +114,6 @@ void ctl_register_controller(const struct image *im, const struct ctl_now *now, 
 {
     const struct conf *conf = now->conf;
     struct kp_register_controller_record r;
-    size_t n;
-    const struct feature *f = features_known(&n);
     if (image_metadata_version(im) < MV_CONTROLLERS) return;
     kp_register_controller_record_init(&r);
     r.controller_id = now->node_id;
@@ -134,14 +128,12 @@ void ctl_register_controller(const struct image *im, const struct ctl_now *now, 
             slice_cstr(l->name), slice_cstr(conf_controller_host(conf, l)), (uint16_t)l->port,
             (int16_t)l->security};
     }
-    r.features = xcalloc(n + 2, sizeof *r.features);
-    r.features[r.features_n++] = (struct kp_register_controller_record_controller_feature){
-        slice_cstr("metadata.version"), MV_FIRST, MV_LATEST};
-    for (size_t i = 0; i < n; i++)
-        r.features[r.features_n++] = (struct kp_register_controller_record_controller_feature){
-            slice_cstr(f[i].name), f[i].min, f[i].max};
-    r.features[r.features_n++] = (struct kp_register_controller_record_controller_feature){
-        slice_cstr(CTL_IMPORT_FEATURE), 0, CTL_IMPORT_LEVEL};
+    struct feature f[FEATURES_OFFERED_MAX];
+    r.features_n = features_offered(false, f);
+    r.features = xcalloc((size_t)r.features_n, sizeof *r.features);
+    for (int32_t i = 0; i < r.features_n; i++)
+        r.features[i] = (struct kp_register_controller_record_controller_feature){slice_cstr(f[i].name),
+                                                                                  f[i].min, f[i].max};
     if (r.end_points_n) ctl_put(rs, &kp_register_controller_record_message, 0, &r);
     free(r.end_points);
     free(r.features);

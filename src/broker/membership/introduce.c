@@ -44,8 +44,6 @@ static void fill(struct introduction *x)
 {
     const struct conf *conf = &x->b->conf;
     struct kp_controller_registration_request *q = &x->req;
-    size_t n;
-    const struct feature *f = features_known(&n);
     arena_fini(&x->arena);
     arena_init(&x->arena);
     kp_controller_registration_request_init(q);
@@ -61,14 +59,12 @@ static void fill(struct introduction *x)
             slice_cstr(l->name), slice_cstr(conf_controller_host(conf, l)), (uint16_t)l->port,
             (int16_t)l->security};
     }
-    q->features = arena_zalloc(&x->arena, n + 2, sizeof *q->features);
-    q->features[q->features_n++] = (struct kp_controller_registration_request_feature){
-        slice_cstr("metadata.version"), MV_FIRST, MV_LATEST};
-    for (size_t i = 0; i < n; i++)
-        q->features[q->features_n++] =
+    struct feature f[FEATURES_OFFERED_MAX];
+    q->features_n = features_offered(false, f);
+    q->features = arena_zalloc(&x->arena, (size_t)q->features_n, sizeof *q->features);
+    for (int32_t i = 0; i < q->features_n; i++)
+        q->features[i] =
             (struct kp_controller_registration_request_feature){slice_cstr(f[i].name), f[i].min, f[i].max};
-    q->features[q->features_n++] = (struct kp_controller_registration_request_feature){
-        slice_cstr(CTL_IMPORT_FEATURE), 0, CTL_IMPORT_LEVEL};
 }
 
 static int16_t code(const struct client_call *c)

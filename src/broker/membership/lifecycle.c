@@ -144,8 +144,6 @@ static void ask_registration(struct lifecycle *l)
     struct broker *b = l->b;
     const struct conf *conf = &b->conf;
     struct kp_broker_registration_request *q = &l->registration;
-    size_t n;
-    const struct feature *f = features_known(&n);
     arena_fini(&l->arena);
     arena_init(&l->arena);
     kp_broker_registration_request_init(q);
@@ -159,16 +157,12 @@ static void ask_registration(struct lifecycle *l)
         q->listeners[q->listeners_n++] = (struct kp_broker_registration_request_listener){
             slice_cstr(a->name), slice_cstr(a->host), (uint16_t)a->port, (int16_t)a->security};
     }
-    q->features = arena_zalloc(&l->arena, n + 3, sizeof *q->features);
-    q->features[q->features_n++] =
-        (struct kp_broker_registration_request_feature){slice_cstr("metadata.version"), MV_FIRST, MV_LATEST};
-    for (size_t i = 0; i < n; i++)
-        q->features[q->features_n++] =
+    struct feature f[FEATURES_OFFERED_MAX];
+    q->features_n = features_offered(true, f);
+    q->features = arena_zalloc(&l->arena, (size_t)q->features_n, sizeof *q->features);
+    for (int32_t i = 0; i < q->features_n; i++)
+        q->features[i] =
             (struct kp_broker_registration_request_feature){slice_cstr(f[i].name), f[i].min, f[i].max};
-    q->features[q->features_n++] =
-        (struct kp_broker_registration_request_feature){slice_cstr(CTL_LOG_ENDS_FEATURE), 0, 1};
-    q->features[q->features_n++] =
-        (struct kp_broker_registration_request_feature){slice_cstr(CTL_IMPORT_FEATURE), 0, CTL_IMPORT_LEVEL};
     q->rack = slice_cstr(conf_has(conf, CONF_BROKER_RACK) ? conf_str(conf, CONF_BROKER_RACK) : NULL);
     q->log_dirs = arena_zalloc(&l->arena, (size_t)b->node->dirs_n, sizeof *q->log_dirs);
     for (int i = 0; i < b->node->dirs_n; i++)

@@ -138,6 +138,12 @@ static void quorum_done(struct ctl_op *op, struct shard *home)
 {
     struct describing_quorum *d = CONTAINER_OF(op, struct describing_quorum, op);
     (void)home;
+    if (api_passed_back(d->r, op)) return;
+    if (op->err) { /* no controller has answered, which Apache Kafka reports as a timeout */
+        d->out.error_code = op->err == ERR_NOT_CONTROLLER ? KERR_REQUEST_TIMED_OUT : err_kafka(op->err);
+        d->out.error_message = slice_cstr("No controller is active.");
+        d->out.topics_n = d->out.nodes_n = 0;
+    }
     API_REPLY(d->r, describe_quorum, &d->out);
 }
 

@@ -116,6 +116,10 @@ static void election_done(struct ctl_op *op, struct shard *home)
     struct election *x = CONTAINER_OF(op, struct election, op);
     (void)home;
     if (api_passed_back(x->r, op)) return;
+    if (op->err && x->r->version == 0) { /* it has no field for this error */
+        req_kill(x->r, "the controller could not carry out ElectLeaders");
+        return;
+    }
     if (op->err) {
         x->out.error_code = err_kafka(op->err);
         x->out.replica_election_results_n = 0;

@@ -514,7 +514,7 @@ void member_free(struct member *m)
     pthread_mutex_destroy(&m->lock);
     properties_free(&m->properties);
     free(m->why);
-    i64s_fini(&m->too_large);
+    free(m->refused);
     free(m->fatal);
     free(m);
 }

@@ -1,6 +1,5 @@
 /* A member and its listener: calls, acknowledgements, and what becomes of a record that is given up. */
 #include "listen/member_int.h"
-#include "base/hash.h"
 #include "base/backoff.h"
 #include "listen/call.h"
 #include "listen/own_letters.h"
@@ -53,27 +52,29 @@ static const char *const of_retries[] = {"kafka_original-topic", "kafka_original
                                          "kafka_original-offset", "kafka_original-timestamp",
                                          "kafka_original-timestamp-type"};
 
-/* A refusal ends a transaction, so the next one must know that the record does not fit. */
-static int send_unless_refused(struct member *m, const struct moldau_record *out, int64_t id,
-                               rd_kafka_resp_err_t *err, struct strbuf *why)
+/* A broker's refusal ends a transaction, so the next one must know that the record does not fit. */
+static int send_unless_refused(struct member *m, const struct moldau_record *out,
+                               struct refused_letter letter, rd_kafka_resp_err_t *err, struct strbuf *why)
 {
-    for (int i = 0; out->value && i < m->too_large.n; i++) {
-        if (m->too_large.v[i] != id) continue;
+    for (const struct refused_letter *x = m->refused; out->value && x && x < m->refused + m->refused_n; x++) {
+        if (x->place != letter.place || x->offset != letter.offset || x->retry != letter.retry) continue;
         *err = RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
         strbuf_printf(why, "it is too large for %s", out->topic);
         return ERR_IO;
     }
     int rc = template_send_sync(m->dead_letters, out, NULL, NULL, err, why);
-    if (m->o->transactional_id && out->value && *err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) {
-        i64s_add(&m->too_large, id);
+    if (m->o->transactional_id && out->value && *err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE &&
+        template_is_refused(m->dead_letters, NULL)) {
+        m->refused = grown(m->refused, m->refused_n, &m->refused_cap, sizeof letter);
+        m->refused[m->refused_n++] = letter;
         *err = 0;
     }
     return rc;
 }
 
 /* Returns ERR_MESSAGE_TOO_LARGE if the record does not fit. Only a dead letter may go without its value. */
-static int send_on(struct member *m, const struct moldau_record *r, bool retry, const char *why_failed,
-                   struct strbuf *why)
+static int send_on(struct member *m, const struct moldau_record *r, int32_t place, bool retry,
+                   const char *why_failed, struct strbuf *why)
 {
     int next = m->c.retry_level + 1;
     struct moldau_template *t = dead_letters(m, why);
@@ -135,12 +136,11 @@ static int send_on(struct member *m, const struct moldau_record *r, bool retry, 
     out.headers = v;
     out.headers_n = e.n;
     out.timestamp_ms = 0; /* with the original's, retention could delete it at once */
-    int64_t id = (int64_t)hash_bytes(hash_u64((uint64_t)r->offset) + (uint64_t)r->partition, to.s, to.n);
     int rc = m->o->transactional_id && !template_in_transaction(t) ? template_begin(t, why) : 0;
     for (bool again = rc == 0; again;) {
         rd_kafka_resp_err_t err = 0;
         strbuf_reset(why);
-        rc = send_unless_refused(m, &out, id, &err, why);
+        rc = send_unless_refused(m, &out, (struct refused_letter){r->offset, place, retry}, &err, why);
         if (rc && err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) rc = ERR_MESSAGE_TOO_LARGE;
         again = rc && ((err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && out.partition >= 0) ||
                        (err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && out.value && !retry));
@@ -320,14 +320,15 @@ void member_give_up(struct member *m, const struct container_effect *x)
     struct strbuf why = {0};
     records_of(m, x->from, 1, x->attempt);
     const struct moldau_record *r = m->records;
+    int32_t place = container_record_at(&m->core, x->from)->place;
     bool retry = m->c.retry_level + 1 < m->o->retry_topics, letters = m->o->given_up == MOLDAU_DEAD_LETTER;
-    int rc = retry ? send_on(m, r, true, why_of(m), &why) : 0;
+    int rc = retry ? send_on(m, r, place, true, why_of(m), &why) : 0;
     if (rc == ERR_MESSAGE_TOO_LARGE && letters) {
         member_log(m, "WARN", "%s-%d at offset %lld is too large for its retry topic", r->topic, r->partition,
                    (long long)r->offset);
         retry = false;
     }
-    if (!retry && letters) rc = send_on(m, r, false, why_of(m), &why);
+    if (!retry && letters) rc = send_on(m, r, place, false, why_of(m), &why);
     if (rc) {
         member_log(m, "ERROR",
                    "%s-%d at offset %lld cannot be sent to its retry or dead-letter topic: %s; retrying",
@@ -343,6 +344,7 @@ void member_give_up(struct member *m, const struct container_effect *x)
                    r->partition, (long long)r->offset, r->attempt, r->attempt == 1 ? "" : "s", why_of(m));
         member_tell(m, MOLDAU_GIVEN_UP, NULL, r, why_of(m));
     }
+    if (rc == 0 && r->offset + 1 >= m->places[place].owed_below) m->places[place].owed_below = 0;
     strbuf_fini(&why);
     member_step(m, &ev);
 }

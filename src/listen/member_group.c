@@ -76,11 +76,17 @@ static void commit_in_transaction(struct member *m, rd_kafka_topic_partition_lis
         member_tell(m, MOLDAU_COMMIT_FAILED, l, NULL, strbuf_cstr(&why));
         if (template_fatal(m->dead_letters)) member_fatal(m, strbuf_cstr(&why));
         m->rewind = true;
-    } else {
-        m->too_large.n = 0;
-        member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
-    }
+    } else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
     strbuf_fini(&why);
+}
+
+static void refusals_forget(struct member *m, const struct container_commit *c)
+{
+    int kept = 0;
+    for (int i = 0; i < m->refused_n; i++)
+        if (m->refused[i].place != c->place || m->refused[i].offset >= c->offset)
+            m->refused[kept++] = m->refused[i];
+    m->refused_n = kept;
 }
 
 void member_commit(struct member *m, const struct container_commit *c, int n, bool wait)
@@ -95,6 +101,7 @@ void member_commit(struct member *m, const struct container_commit *c, int n, bo
         if (err) not_committed(m, l, rd_kafka_err2str(err));
         else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
     }
+    for (int i = 0; !m->rewind && i < n; i++) refusals_forget(m, &c[i]);
     rd_kafka_topic_partition_list_destroy(l);
 }
 

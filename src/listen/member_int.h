@@ -35,6 +35,12 @@ struct order {
     enum moldau_start_at start;
     int64_t value; /* of ACK: its offset */
 };
+/* A record that a broker has found too large for its retry or dead-letter topic. */
+struct refused_letter {
+    int64_t offset;
+    int32_t place;
+    bool retry;
+};
 struct member {
     struct member_config c;
     const struct moldau_container_options *o;
@@ -68,7 +74,8 @@ struct member {
     int64_t told_idle_ms;
     int64_t away_ms;                                   /* no other word of brokers that are away before */
     bool idle, core_paused, waiting_paused, is_paused; /* is_paused: librdkafka was told so */
-    struct i64s too_large; /* hashes of the letters that were refused since the last commit */
+    struct refused_letter *refused;                    /* until their records are committed */
+    int refused_n, refused_cap;
     bool reset_latest, rewind, logged_own_letters;
     uint64_t random;
     char *why; /* of the last failure */

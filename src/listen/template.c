@@ -338,7 +338,7 @@ bool template_is_refused(struct moldau_template *t, struct strbuf *why)
     rd_kafka_flush(t->rk, CALL_MS);
     pthread_mutex_lock(&t->lock);
     bool refused = t->refusal[0];
-    strbuf_add_cstr(why, t->refusal);
+    if (why) strbuf_add_cstr(why, t->refusal);
     pthread_mutex_unlock(&t->lock);
     return refused;
 }

@@ -18,7 +18,7 @@ int template_send_sync(struct moldau_template *t, const struct moldau_record *r,
 int template_ready(struct moldau_template *t, struct strbuf *why) MUST_USE;
 int template_begin(struct moldau_template *t, struct strbuf *why) MUST_USE;
 /* Waits for the transaction's records. Returns true if one is unacceptable, so that a retry would fail too.
- */
+ * why may be NULL. */
 bool template_is_refused(struct moldau_template *t, struct strbuf *why);
 /* offsets: of consumer's partitions; NULL: none. After an error the transaction is aborted. */
 int template_commit(struct moldau_template *t, const rd_kafka_topic_partition_list_t *offsets,

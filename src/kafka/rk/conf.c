@@ -390,9 +390,7 @@ int rk_error_code(int err, const char *reason)
     bool broken = strstr(reason, rd_kafka_err2str(RD_KAFKA_RESP_ERR__TRANSPORT)) ||
                   strstr(reason, rd_kafka_err2str(RD_KAFKA_RESP_ERR__TIMED_OUT));
     bool handshake = err == RD_KAFKA_RESP_ERR__AUTHENTICATION && strstr(reason, "handshake failed");
-    /* The login was checked when the client was made, and librdkafka asks for a token again. */
-    bool renewal = err == RD_KAFKA_RESP_ERR__AUTHENTICATION &&
-                   strstr(reason, "Failed to acquire SASL OAUTHBEARER token");
+    bool renewal = err == RD_KAFKA_RESP_ERR__AUTHENTICATION && strstr(reason, RK_TOKEN_DELAYED);
     return (handshake && broken) || renewal ? RD_KAFKA_RESP_ERR__TRANSPORT : err;
 }
 

@@ -1,4 +1,5 @@
 #include "rk/iam.h"
+#include "rk/login.h"
 #include "auth/aws_login.h"
 #include "auth/jaas.h"
 #include "os/blocking.h"
@@ -60,7 +61,7 @@ static void refresh(rd_kafka_t *rk, const char *config, void *opaque)
     bool expires;
     (void)opaque;
     token_set(rk, config, &expires, &why);
-    if (why.n) rd_kafka_oauthbearer_set_token_failure(rk, strbuf_cstr(&why));
+    if (why.n) rk_token_delay(rk, strbuf_cstr(&why));
     strbuf_fini(&why);
 }
 

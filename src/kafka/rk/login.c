@@ -69,13 +69,21 @@ static void token_give(rd_kafka_t *rk, const struct jaas *j, const struct oauth_
     free((void *)extensions);
 }
 
+void rk_token_delay(rd_kafka_t *rk, const char *why)
+{
+    struct strbuf text = {0};
+    strbuf_printf(&text, RK_TOKEN_DELAYED "%s", why);
+    rd_kafka_oauthbearer_set_token_failure(rk, text.s);
+    strbuf_fini(&text);
+}
+
 void rk_login_token(rd_kafka_t *rk, const struct properties *p)
 {
     struct jaas j;
     struct oauth_token t = {0};
     struct strbuf why = {0};
     if (jaas_of(p, &j, &why) == 0 && token_get(p, &j, &t, &why) == 0) token_give(rk, &j, &t, &why);
-    if (why.n) rd_kafka_oauthbearer_set_token_failure(rk, why.s);
+    if (why.n) rk_token_delay(rk, why.s);
     oauth_token_fini(&t);
     jaas_fini(&j);
     strbuf_fini(&why);

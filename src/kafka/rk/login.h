@@ -24,4 +24,9 @@ void rk_login_tickets(const struct properties *p);
 /* Discards the calling thread's tickets. */
 void rk_login_thread_end(void);
 
+/* Reports that a login, whose settings were checked at the start, has no token. librdkafka asks again, and
+ * rk_error_code recognizes the text as an outage. */
+#define RK_TOKEN_DELAYED "none is available now: "
+void rk_token_delay(rd_kafka_t *rk, const char *why);
+
 #endif

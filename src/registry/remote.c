@@ -444,12 +444,12 @@ int remote_resolve(struct remote *r, const char *subject, int32_t *id, struct st
     return ERR_FORMAT;
 }
 
-bool remote_is_avro(struct remote *r, int32_t id)
+const struct schema *remote_schema(struct remote *r, int32_t id)
 {
     struct strbuf ignored = {0};
     const struct cached *e = writer_get(r, NULL, &id, &ignored);
     strbuf_fini(&ignored);
-    return e->rc == 0 && schema_type_of(e->schema) == SCHEMA_AVRO;
+    return e->rc ? NULL : e->schema;
 }
 
 int remote_check_context(struct remote *r, const char *subject, int32_t id, struct strbuf *why)

@@ -41,8 +41,8 @@ int remote_check_context(struct remote *r, const char *subject, int32_t id, stru
 /* Loads the schema that remote_encode would use, and sets *id to its ID. Fails unless that ID alone names the
  * same schema. */
 int remote_resolve(struct remote *r, const char *subject, int32_t *id, struct strbuf *why) MUST_USE;
-/* Returns false if the schema cannot be loaded. */
-bool remote_is_avro(struct remote *r, int32_t id);
+/* The schema with this ID, valid until the next call; NULL if it cannot be loaded. */
+const struct schema *remote_schema(struct remote *r, int32_t id);
 /* As schema_field_takes, for the schema with this ID; 0 if that cannot be loaded. */
 unsigned remote_field_takes(struct remote *r, int32_t id, const char *name);
 /* Registers a schema, or only looks it up unless create is set. request is the JSON that the API takes. */

@@ -1,4 +1,5 @@
 #include "connections/serde.h"
+#include "base/percent.h"
 #include "base/props.h"
 #include "base/text.h"
 #include "options/values.h"
@@ -73,6 +74,7 @@ struct choice {
     const char *side;
     enum schema_type type;
     struct strbuf text, subject, *why;
+    const struct serde_writer *writer;
     json_t *stored; /* the registry's description, if an ID names the schema */
 };
 
@@ -135,7 +137,9 @@ static int choice_record_name(struct choice *c)
 {
     const char *name = choice_get(c, "schema.full.name");
     struct schema *s = NULL;
-    if (!name && schema_new_stored(c->type, strbuf_slice(&c->text), NULL, 0, &s, NULL) == 0)
+    const struct schema *named = c->stored ? remote_schema(c->writer->registry, c->writer->id) : NULL;
+    if (!name && named) name = schema_name(named);
+    else if (!name && schema_new_stored(c->type, strbuf_slice(&c->text), NULL, 0, &s, NULL) == 0)
         name = schema_name(s);
     strbuf_add_slice(&c->subject, slice_cstr(name));
     int rc =
@@ -185,8 +189,11 @@ static int choice_extras(const struct choice *c, struct strbuf *request)
         {"refs", "references"}, {"metadata", "metadata"}, {"rule.set", "ruleSet"}};
     for (size_t i = 0; i < NELEMS(extras); i++) {
         const char *given = choice_get(c, extras[i][0]);
-        if (given && (c->stored || !c->text.n))
-            return choice_refuse(c, extras[i][0], "needs a schema's text or file");
+        if (c->stored || !c->text.n) { /* the registered schema has its own; a rule might have encrypted */
+            if (given && strcmp(extras[i][0], "rule.set") == 0)
+                return choice_refuse(c, extras[i][0], "needs a schema's text or file");
+            given = NULL;
+        }
         json_t *value =
             given ? json_loads(given, 0, NULL) : json_incref(json_object_get(c->stored, extras[i][1]));
         char *text = value && !given ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
@@ -203,11 +210,24 @@ static bool may_register(const struct properties *p)
     return properties_flag(p, "auto.register.schemas", properties_flag(p, "auto.register", true));
 }
 
+/* This needs no right to register. A deleted version counts, or it would return as the latest. */
+static bool subject_has(const struct choice *c, const char *request)
+{
+    struct strbuf path = {0}, ignored = {0};
+    strbuf_add_cstr(&path, "/subjects/");
+    percent_add(&path, strbuf_slice(&c->subject));
+    strbuf_add_cstr(&path, "?deleted=true");
+    int rc = remote_send(c->writer->registry, "POST", path.s, request, &ignored, &ignored);
+    strbuf_fini(&path);
+    strbuf_fini(&ignored);
+    return rc == 0;
+}
+
 static int choice_register(const struct choice *c, struct serde_writer *w)
 {
     const struct properties *p = c->properties;
     bool create = may_register(p), normalize = properties_flag(p, "normalize.schemas", false) && !c->stored;
-    struct strbuf request = {0}, ignored = {0};
+    struct strbuf request = {0};
     strbuf_printf(&request, "{\"schemaType\":\"%s\",\"schema\":", schema_type_name(c->type));
     strbuf_add_json(&request, strbuf_slice(&c->text));
     int rc = choice_extras(c, &request);
@@ -215,14 +235,11 @@ static int choice_register(const struct choice *c, struct serde_writer *w)
 
     bool skips = !c->text.n || (!create && properties_flag(p, "use.latest.version", false));
     int32_t id = w->id;
-    if (rc == 0 && !skips && c->stored &&
-        create) /* a login that may not register can still use its subject's schemas */
-        skips = remote_register(w->registry, c->subject.s, request.s, false, false, &id, &ignored) == 0;
+    if (rc == 0 && !skips && c->stored) skips = subject_has(c, request.s);
     if (rc == 0 && !skips)
         rc = remote_register(w->registry, c->subject.s, request.s, create, normalize, &id, c->why);
     if (!c->stored) w->id = id;
     strbuf_fini(&request);
-    strbuf_fini(&ignored);
     return rc;
 }
 
@@ -270,7 +287,7 @@ static int choice_plain(const struct choice *c, const char *serializer, struct s
 int serde_writer_init(struct serde_writer *w, struct remote *registry, const struct properties *p,
                       const char *topic, const char *side, struct strbuf *why)
 {
-    struct choice c = {.properties = p, .side = side, .why = why};
+    struct choice c = {.properties = p, .side = side, .why = why, .writer = w};
     const char *serializer = choice_get(&c, "serializer"), *id_text = choice_get(&c, "schema.id");
     int64_t id = -1;
     if (!id_text && strcmp(side, "value") == 0 && !may_register(p))
@@ -321,8 +338,10 @@ int serde_encode(struct serde_writer *w, struct slice *data, struct strbuf *why)
                                          &w->out, why)
                          : integer_encode(w, *data, why);
     /* Confluent's serializer writes Avro's null as a tombstone. */
-    bool is_null = rc == 0 && w->registry && slice_eq_cstr(java_trim(*data), "null") &&
-                   remote_is_avro(w->registry, w->id);
+    const struct schema *s = rc == 0 && w->registry && slice_eq_cstr(java_trim(*data), "null")
+                                 ? remote_schema(w->registry, w->id)
+                                 : NULL;
+    bool is_null = s && schema_type_of(s) == SCHEMA_AVRO;
     if (rc == 0) *data = is_null ? (struct slice){0} : strbuf_slice(&w->out);
     return rc;
 }

@@ -152,19 +152,26 @@ static void node_restart(const struct up_cluster *c, int id)
     if (!request(c, text, NULL)) cli_die("The cluster was stopped in the meantime.");
 }
 
-/* Their partitions cannot be in sync until they run. */
+/* Their partitions cannot be in sync until they run. They start together, since they may need each other for
+ * a quorum. */
 static void nodes_revive(const struct up_cluster *c, bool *asked)
 {
     json_t *rows = json_array();
+    bool down[UP_NODES_MAX], any = false, all_asked = true;
     if (!request(c, "status", rows)) cli_die("The cluster was stopped in the meantime.");
     for (int i = 0; i < c->nodes_n; i++) {
-        if (!asked[i] || !json_is_null(json_object_get(json_array_get(rows, (size_t)i), "pid"))) continue;
-        node_restart(c, c->nodes[i].id);
-        printf("node-%d was down, and is back\n", c->nodes[i].id);
-        fflush(stdout);
-        asked[i] = false;
+        down[i] = json_is_null(json_object_get(json_array_get(rows, (size_t)i), "pid"));
+        any |= down[i];
+        all_asked &= !down[i] || asked[i];
     }
     json_decref(rows);
+    if (!any || !all_asked) return;
+
+    if (!request(c, "start", NULL)) cli_die("The cluster was stopped in the meantime.");
+    for (int i = 0; i < c->nodes_n; i++) {
+        if (down[i]) printf("node-%d was down, and is back\n", c->nodes[i].id);
+        asked[i] &= !down[i];
+    }
 }
 
 static int restart(const struct up_cluster *c, const char *only)

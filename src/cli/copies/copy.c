@@ -349,7 +349,8 @@ static int lifetime_order(const void *a, const void *b)
     return x->ms != y->ms ? (x->ms > y->ms) - (x->ms < y->ms) : (x->bytes > y->bytes) - (x->bytes < y->bytes);
 }
 
-/* Topics share packs only if their records expire alike. The shortest retention comes first. */
+/* Topics share packs only if their records expire alike. The shortest retention comes first. A topic that
+ * keeps its records for ever shares none, or it would keep those of a deleted topic, too. */
 static int partitions_copy(struct run *r)
 {
     size_t n = (size_t)r->point.topics_n, first = 0;
@@ -370,7 +371,8 @@ static int partitions_copy(struct run *r)
         const struct run_part *x = r->pull.parts[v[i].first].arg;
         for (int32_t k = 0; k < x->topic->partitions_n; k++)
             pull_enqueue(&r->pull, &r->pull.parts[v[i].first + (size_t)k]);
-        if (i + 1 == n || lifetime_order(&v[i], &v[i + 1])) rc = queue_drain(r);
+        if (i + 1 == n || (v[i].ms == INT64_MAX && v[i].bytes < 0) || lifetime_order(&v[i], &v[i + 1]))
+            rc = queue_drain(r);
     }
     free(v);
     return rc;

@@ -93,6 +93,9 @@ static int renames_check(struct restore_tool *t)
             strbuf_printf(&t->admin.why, "--rename names %.*s, which is not among the restored topics",
                           SLICE_ARGS(from));
         if (!x || !x->wanted || topic_name_check(to, &t->admin.why)) return ERR_INVALID_TOPIC_EXCEPTION;
+        if (slice_eq_cstr(to, restore_pair_value(rename, from))) continue;
+        strbuf_printf(&t->admin.why, "--rename gives %.*s two names", SLICE_ARGS(from));
+        return ERR_INVALID_TOPIC_EXCEPTION;
     }
     return 0;
 }

@@ -31,7 +31,9 @@ struct produced {
 struct topic_producer {
     struct producer producer;
     struct restore_topic *topic;
+    int64_t batch_bytes_max;
     bool queued, disturbed;
+    bool needs_codec; /* a queued record may fit max.message.bytes only in the present codec */
 };
 struct producing {
     struct restore *restore;
@@ -63,7 +65,7 @@ static int topic_flush(struct admin *a, struct topic_producer *t)
     int rc;
     do rc = producer_flush_wait(&t->producer);
     while (cluster_retries(a, rc, &since_ms));
-    t->queued = false;
+    t->queued = t->needs_codec = false;
     strbuf_reset(&a->why);
     if (rc)
         strbuf_printf(&a->why, "%.*s-%d cannot be written: %s", SLICE_ARGS(t->topic->name),
@@ -150,6 +152,18 @@ static void record_take(struct producing *x, struct backup_part *part, const str
     part->next = part->end; /* a check needs no more of this partition */
 }
 
+static int codec_follow(struct producing *x, const struct backup_part *part, const struct batch_head *h,
+                        size_t unpacked_bytes)
+{
+    if (!x->producers || !batch_codec(h)) return 0;
+    struct topic_producer *t = producer_of(x, part);
+    int rc =
+        t->needs_codec && batch_codec(h) != t->producer.conf.codec ? topic_flush(x->restore->admin, t) : 0;
+    t->producer.conf.codec = batch_codec(h);
+    t->needs_codec |= (int64_t)unpacked_bytes + BATCH_HEAD_BYTES > t->batch_bytes_max;
+    return rc;
+}
+
 static int batches_take(void *arg, struct backup_part *part, struct slice batches, struct strbuf *why)
 {
     struct producing *x = arg;
@@ -162,8 +176,7 @@ static int batches_take(void *arg, struct backup_part *part, struct slice batche
         if (!h.count || !backup_batch_is_committed(part, &h)) continue;
         kp_writer_reset(&x->scratch);
         int rc = batch_body(batches.p, &h, UNPACKED_BYTES_MAX, &x->scratch, &body);
-        /* A record may fit max.message.bytes only when it is compressed. */
-        if (x->producers && batch_codec(&h)) producer_of(x, part)->producer.conf.codec = batch_codec(&h);
+        if (rc == 0 && (rc = codec_follow(x, part, &h, body.n)) != 0) return rc;
         if (rc == 0) {
             record_iter_init(&records, &h, batch_codec(&h) ? arena_slice_dup(&x->bodies, body) : body);
             for (struct record r; record_next(&records, &r);)
@@ -355,6 +368,7 @@ static void positions_collect(struct restore *r)
 static void producer_open(struct restore *r, struct restore_topic *t, struct topic_producer *out)
 {
     out->topic = t;
+    out->batch_bytes_max = limits_of(t).bytes;
     producer_init(&out->producer, r->admin->c.client,
                   &(struct producer_conf){
                       .topic = t->name,

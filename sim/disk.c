@@ -449,10 +449,11 @@ void os_reserve(struct os *os, int fd, int64_t off, int64_t bytes)
     (void)os;
     ASSERT(!file_of(fd)->is_dir && off >= 0 && bytes > 0);
 }
-void os_allocate(struct os *os, int fd, int64_t off, int64_t bytes)
+bool os_allocate(struct os *os, int fd, int64_t off, int64_t bytes)
 {
     os_reserve(os, fd, off, bytes);
     file_of(fd)->has_reserve = true;
+    return true;
 }
 void os_unreserve(struct os *os, int fd)
 {

@@ -180,7 +180,7 @@ static void sync_run(struct os_job *j)
 {
     struct controller *c = CONTAINER_OF(j, struct controller, sync);
     struct os *os = c->zero->shard->os;
-    reserve_records(os, c->sync_fd);
+    reserve_records(os, c->sync_fd, c->reserve.bytes);
     c->sync_rc = os_fdatasync(os, c->sync_fd);
     if (c->sync_rc == 0 && c->sync_names) c->sync_rc = os_fsync_dir(os, c->dir);
     if (c->sync_rc) snprintf(c->sync_why, sizeof c->sync_why, "%s", os_why());
@@ -267,6 +267,7 @@ static void sync_batch(struct controller *c)
     log_seg_get(seg);
     c->sync_seg = seg;
     c->sync_fd = seg->fd;
+    reserve_size(&c->reserve, &c->zero->image, c->log);
     c->names_syncing = log_names_made(c->log); /* a roll made files */
     c->sync_names = c->names_synced < c->names_syncing;
     c->sync.run = sync_run;

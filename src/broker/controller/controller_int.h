@@ -5,6 +5,7 @@
 #define MOLDAU_CONTROLLER_INT_H
 
 #include "broker/broker.h"
+#include "controller/reserve.h"
 #include "controller/controller.h"
 #include "ctl/brokers.h"
 #include "ctl/elect.h"
@@ -48,6 +49,7 @@ struct controller {
     void (*applied)(struct controller *c);
     bool log_damaged;         /* controller_join has to set the log aside */
     struct raft_point had;    /* where that log ended */
+    struct reserve reserve;
     bool caught_up;           /* what is applied has reached a leader's high watermark since the start */
     bool joins;               /* there are other nodes: controller_join, not controller_start */
     struct kraft *kraft;      /* NULL: this node decides alone */

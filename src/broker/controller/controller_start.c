@@ -437,7 +437,10 @@ int controller_reopen_log(struct controller *c, int64_t start)
     log_free(c->log);
     c->log = NULL;
     c->names_synced = -1;
-    return log_open(b->shard->os, &b->parts.files, c->dir, &cfg, &o, &c->log);
+    int rc = log_open(b->shard->os, &b->parts.files, c->dir, &cfg, &o, &c->log);
+    if (rc == 0 && log_seg_open(log_active_segment(c->log)) == 0) /* before a partition takes the room */
+        reserve_records(b->shard->os, log_active_segment(c->log)->fd, c->reserve.bytes);
+    return rc;
 }
 
 static int settle_log(struct controller *c)
@@ -445,7 +448,7 @@ static int settle_log(struct controller *c)
     struct os *os = c->zero->shard->os;
     struct log_seg *s = log_active_segment(c->log);
     reserve_election(os, c->dir);
-    if (log_seg_open(s) == 0) reserve_records(os, s->fd);
+    if (log_seg_open(s) == 0) reserve_records(os, s->fd, 0);
     return reserve_close_log(os, c->log, true);
 }
 

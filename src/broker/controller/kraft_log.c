@@ -206,7 +206,7 @@ static void sync_run(struct os_job *j)
     struct kraft *k = CONTAINER_OF(x, struct kraft, sync);
     struct os *os = k->c->zero->shard->os;
     x->rc = 0;
-    reserve_records(os, x->segs[0]->fd);
+    reserve_records(os, x->segs[0]->fd, k->c->reserve.bytes);
     for (int i = 0; i < x->segs_n && x->rc == 0; i++) x->rc = os_fdatasync(os, x->segs[i]->fd);
     if (x->rc == 0 && x->sync_names) x->rc = os_fsync_dir(os, k->c->dir);
     if (x->rc) snprintf(x->why, sizeof x->why, "%s", os_why());
@@ -256,6 +256,7 @@ static void sync_start(struct kraft *k)
         x->segs[x->segs_n++] = log_segment(l, i);
         if (log_segment(l, i)->base_offset <= k->synced) break;
     }
+    reserve_size(&k->c->reserve, &k->c->zero->image, l);
     x->target = log_flushed_offset(l);
     x->names = log_names_made(l);
     x->sync_names = k->c->names_synced < x->names;

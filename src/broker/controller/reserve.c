@@ -4,13 +4,32 @@
 #include <stdio.h>
 
 #define RECORDS_BYTES (256 << 10) /* thousands of changes */
+#define PARTITION_BYTES 1024      /* its replicas leave one by one as their disks fill */
+#define RECORDS_BYTES_MAX (64 << 20)
+#define STEP_BYTES_MIN 4096
 #define ELECTION_BYTES 1024
 #define SPARE_NAME "quorum-state.spare"
 
-void reserve_records(struct os *os, int fd)
+void reserve_size(struct reserve *r, const struct image *im, const struct log *l)
+{
+    int64_t partitions = 0, grown = r->log_bytes ? log_bytes(l) - r->log_bytes : 0;
+    MAP_FOREACH(it, const struct image_topic, t, &im->by_id) partitions += t->parts_n;
+    r->log_bytes = log_bytes(l);
+    /* The image lacks the newest records, which may create partitions of some 100 bytes each. */
+    int64_t bytes = partitions * PARTITION_BYTES + max_i64(grown, 0) * (PARTITION_BYTES / 128);
+    r->bytes = min_i64(RECORDS_BYTES + bytes, RECORDS_BYTES_MAX);
+}
+
+void reserve_records(struct os *os, int fd, int64_t bytes)
 {
     struct os_stat st;
-    if (os_fstat(os, fd, &st) == 0) os_allocate(os, fd, st.size, RECORDS_BYTES);
+    if (os_fstat(os, fd, &st)) return;
+    if (bytes < 2 * RECORDS_BYTES) bytes = RECORDS_BYTES;
+    if (os_allocate(os, fd, st.size, bytes)) return;
+
+    /* Some file systems give all or nothing. A truncation frees what was left, and only that is to be had. */
+    for (int64_t have = 0, step = bytes / 2; step >= STEP_BYTES_MIN; step /= 2)
+        if (os_allocate(os, fd, st.size + have, step)) have += step;
 }
 
 static int spare_open(struct os *os, const char *path)

@@ -3,10 +3,17 @@
 #ifndef MOLDAU_CONTROLLER_RESERVE_H
 #define MOLDAU_CONTROLLER_RESERVE_H
 
+#include "ctl/image.h"
 #include "log/log.h"
 
+struct reserve {
+    int64_t log_bytes; /* at the last call of reserve_size */
+    int64_t bytes;     /* for the sync that is under way */
+};
+/* Sets r->bytes to what the failovers of all partitions need. This call alone does not block. */
+void reserve_size(struct reserve *r, const struct image *im, const struct log *l);
 /* Allocates room for more records behind the end of a segment. */
-void reserve_records(struct os *os, int fd);
+void reserve_records(struct os *os, int fd, int64_t bytes);
 /* Creates the spare file of reserve_write_election, if it is missing and there is room. */
 void reserve_election(struct os *os, const char *dir);
 /* Replaces quorum-state atomically and durably. */

@@ -4,8 +4,9 @@
 
 #include "os/os.h"
 
-/* Like os_reserve, but on every file system that can, however little is left. It may block. */
-void os_allocate(struct os *os, int fd, int64_t off, int64_t bytes);
+/* Like os_reserve, but on every file system that can, however little is left. It may block.
+ * Returns false if it did not get them all. */
+bool os_allocate(struct os *os, int fd, int64_t off, int64_t bytes);
 /* Swaps two files of one directory atomically. If `to` is missing or the file system cannot, it renames. */
 int os_exchange(struct os *os, const char *from, const char *to) MUST_USE;
 /* Whether the process could open another file or socket now. */

@@ -235,10 +235,10 @@ void os_reserve(struct os *os, int fd, int64_t off, int64_t bytes)
     if ((uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize < RESERVE_FREE_BYTES_MIN) return;
     (void)!fallocate(fd, FALLOC_FL_KEEP_SIZE, off, bytes);
 }
-void os_allocate(struct os *os, int fd, int64_t off, int64_t bytes)
+bool os_allocate(struct os *os, int fd, int64_t off, int64_t bytes)
 {
     (void)os;
-    (void)!fallocate(fd, FALLOC_FL_KEEP_SIZE, off, bytes);
+    return fallocate(fd, FALLOC_FL_KEEP_SIZE, off, bytes) == 0;
 }
 int os_exchange(struct os *os, const char *from, const char *to)
 {

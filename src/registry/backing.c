@@ -281,6 +281,8 @@ static void backing_located(struct backing *b)
             backing_start_over(b, 0, "the topic was deleted and created again");
         b->topic_id = t->topic_id;
         b->leader = t->partitions->leader_id;
+        /* Without it, a former leader would go on serving what it has as a follower. */
+        b->reader.partitions->leader_epoch = t->partitions->leader_epoch;
         b->compacted = false;
         b->epoch_start = 0;
         if (t->partitions->leader_epoch > 0) backing_find_epoch(b, t->partitions->leader_epoch);

@@ -148,7 +148,9 @@ static void jobs_try_memory(struct list *jobs)
     list_init(&waiting);
     for (struct job *j; (j = jobs_pop(jobs)) != NULL;) {
         if (!j->response.status && !job_evaluate(j)) continue;
-        if (j->response.changes.n || j->response.error >= REST_NO_SUBJECT) list_push_back(&waiting, &j->link);
+        bool writes = strcmp(j->request->method, "PUT") == 0 || strcmp(j->request->method, "DELETE") == 0;
+        if (j->response.changes.n || j->response.error >= REST_NO_SUBJECT || (writes && !j->response.error))
+            list_push_back(&waiting, &j->link);
         else job_reply(j);
     }
     list_splice(jobs, &waiting);

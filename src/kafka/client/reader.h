@@ -23,7 +23,7 @@ struct reader_conf {
     /* The broker to read from. READER_LEADER means the leader of the first partition: if that partition has
      * a retriable error, the reader looks up its leader again and retries until the timeout. */
     int32_t node;
-    bool any_replica;            /* lets the broker serve a fetch even if it is a follower */
+    bool any_replica; /* asks as a tool that compares replicas; followers also serve other fetches */
     bool read_committed;         /* stops at the last stable offset, and hides aborted records */
     /* Uses a fetch session with a fixed node that knows topic IDs. Results then lack last_stable_offset, and
      * the caller just fetches again after an error for which session_is_lost holds. */

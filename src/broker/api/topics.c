@@ -153,10 +153,17 @@ static void create_done(struct ctl_op *op, struct shard *home)
     API_REPLY(c->r, create_topics, &c->out);
 }
 
+/* Lacking the right on the cluster is no refusal, since each topic's may do. Only a grant is audited. */
+static bool cluster_grants(struct req *r, enum acl_operation operation)
+{
+    const struct slice name = slice_cstr(ACL_CLUSTER_NAME);
+    return api_may(r, operation, ACL_CLUSTER, name) && api_authorize(r, operation, ACL_CLUSTER, name);
+}
+
 static void create_authorize(struct create *c)
 {
     struct req *r = c->r;
-    bool any = api_may(r, ACL_CREATE, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
+    bool any = cluster_grants(r, ACL_CREATE);
     c->hides = arena_zalloc(&r->arena, (size_t)c->out.topics_n, sizeof *c->hides);
     for (int32_t i = 0; i < c->out.topics_n; i++) {
         struct kp_create_topics_response_creatable_topic_result *o = &c->out.topics[i];
@@ -310,7 +317,7 @@ static void delete_done(struct ctl_op *op, struct shard *home)
 static void delete_authorize(struct delete *d)
 {
     struct req *r = d->r;
-    if (api_may(r, ACL_DELETE, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME))) return;
+    if (cluster_grants(r, ACL_DELETE)) return;
     for (int32_t i = 0; i < d->out.responses_n; i++) {
         struct kp_delete_topics_response_deletable_topic_result *o = &d->out.responses[i];
         if (o->error_code) continue;

@@ -332,7 +332,7 @@ void server_open_shard(struct server *sv, int i)
 {
     if (i == 0)
         sv->reload = reload_new(&sv->shards[0], &sv->secure_conf, sv->damage.file != NULL, &sv->node,
-                                sv->listeners, sv->listeners_n);
+                                sv->listeners, sv->tls_stamps, sv->listeners_n);
     if (conf_alone(&sv->conf)) open_shard(&sv->boots[i]);
     else if (i == 0) join(sv);
 }

@@ -65,6 +65,7 @@ struct server {
     struct cordons_recorder cordons;
     struct ctl_op raise_epochs;
     struct lifecycle *lifecycle;       /* of a broker among others; NULL: it is alone, or only a controller */
+    uint64_t tls_stamps[NET_LISTENERS_MAX];
     struct token_keys *token_keys[NET_LISTENERS_MAX];
     struct limits limits;
     struct tiers_setup tiers;

@@ -89,6 +89,7 @@ int listeners_make(struct server *sv, struct os *os, struct strbuf *why)
             strbuf_printf(why, "listeners: at most %d are allowed", NET_LISTENERS_MAX);
             return ERR_INVALID_CONFIG;
         }
+        sv->tls_stamps[n->index] = reload_stamp(os, &sv->secure_conf, n->name);
         rc = secure_open(os, &sv->secure_conf, damaged, l->security, n, &sv->logins[n->index], why);
         if (rc) return rc;
 

@@ -87,7 +87,7 @@ static uint64_t stamp_settings(uint64_t h, const struct conf *c, const char *lis
     }
     return h;
 }
-static uint64_t stamp_certificates(struct os *os, const struct conf *c, const char *listener)
+uint64_t reload_stamp(struct os *os, const struct conf *c, const char *listener)
 {
     uint64_t h = stamp_settings(1, c, listener, NULL, "ssl.");
     h = stamp_file(os, h, conf_listener_str(c, listener, NULL, CONF_SSL_KEYSTORE_LOCATION));
@@ -119,7 +119,7 @@ static void listener_reload(struct reload *r, struct reload_listener *l, struct 
     const char *name = l->listener->name;
     if (l->listener->tls) {
         struct report *faults = &l->certificate_faults;
-        uint64_t stamp = stamp_certificates(os, &r->conf, name);
+        uint64_t stamp = reload_stamp(os, &r->conf, name);
         bool due = stamp != l->certificates || r->forced || faults->before.n;
         if (secure_is_unresolved(errors, name, "ssl.")) strbuf_add_cstr(&faults->now, unresolved);
         else if (due && secure_tls(os, &r->conf, name, NULL, &l->fresh, &faults->now) == 0)
@@ -276,7 +276,7 @@ void reload_now(struct reload *r, const struct conf *c, bool forced)
 }
 
 struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, const struct node *node,
-                          struct net_listener *l, int n)
+                          struct net_listener *l, const uint64_t *stamps, int n)
 {
     struct reload *r = xcalloc(1, sizeof *r + (size_t)n * sizeof r->v[0]);
     for (int i = 0; i < n; i++) {
@@ -286,7 +286,7 @@ struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, c
         to->listener = &l[i];
         to->rules = sasl_rules_hold(rules);
         if (damaged) continue; /* the first check then loads everything, and reports what fails */
-        to->certificates = stamp_certificates(s->os, c, l[i].name);
+        to->certificates = stamps[l[i].index];
         if (rules) to->logins = stamp_logins(c, l[i].name);
     }
     if (!r->n && !node->controllers_security && !s->net->iam) {

@@ -98,6 +98,8 @@ static void add_named(struct reach *r, struct slice text)
     if (!add_file(r, copy)) {
         add_words(r, words, " \t\r\n,;=\"");
         add_words(r, copy, "\"");
+        memcpy(copy, text.p, strnlen((const char *)text.p, text.n));
+        add_words(r, copy, "'");
     }
     explicit_bzero(copy, text.n);
     explicit_bzero(words, text.n);

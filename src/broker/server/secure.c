@@ -19,11 +19,13 @@ bool secure_is_unresolved(struct slice errors, const char *listener, const char 
     static const char prefix[] = "listener.name.";
     while (errors.n) {
         struct slice line = text_take_until(&errors, '\n'), name = text_take_until(&line, ':');
-        const char *text = (const char *)name.p;
-        if (!memmem(name.p, name.n, family, strlen(family))) continue;
-        if (strncmp(text, prefix, strlen(prefix)) != 0) return true;
-        text += strlen(prefix);
-        if (strncasecmp(text, listener, strlen(listener)) == 0 && text[strlen(listener)] == '.') return true;
+        if (name.n > strlen(prefix) && memcmp(name.p, prefix, strlen(prefix)) == 0) {
+            const char *own = (const char *)name.p + strlen(prefix);
+            size_t n = strlen(listener), left = name.n - strlen(prefix);
+            if (left <= n || strncasecmp(own, listener, n) != 0 || own[n] != '.') continue;
+            name = slice_of(own + n, left - n); /* the listener may be called SASL_SSL */
+        }
+        if (memmem(name.p, name.n, family, strlen(family))) return true;
     }
     return false;
 }

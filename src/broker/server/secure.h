@@ -50,10 +50,12 @@ int64_t secure_reload_ms(const struct conf *c);
  * settings. */
 struct reload;
 struct node;
+/* Changes with a listener's TLS settings and files. Take it before reading them. */
+uint64_t reload_stamp(struct os *os, const struct conf *c, const char *listener);
 /* On shard 0; returns NULL if the node uses neither TLS nor SASL. c: what the listeners were opened with,
  * and `damaged` says that they lack parts of it. */
 struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, const struct node *node,
-                          struct net_listener *l, int n);
+                          struct net_listener *l, const uint64_t *stamps, int n);
 /* Goes on with these settings. forced: the certificates are read even if their files look the same. */
 void reload_now(struct reload *r, const struct conf *c, bool forced);
 /* After the loop and the pool have ended. */

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 #include <strings.h>
 
+#define RELOAD_RETRY_MS 1000
 #define FILE_AGAIN_MS 500
 #define REFUSED_AGAIN_MS 1000
 #define PEM_BYTES_MAX (1 << 20)
@@ -108,6 +109,8 @@ struct client_security {
     bool tls, sasl;
     struct values wanted;
     uint64_t stamp; /* of wanted and its files, when they were last loaded */
+    uint64_t failed_stamp; /* the same, when that last failed */
+    int64_t retry_ms;      /* not before then is it tried again */
     struct credentials in_use;
     char *file;
     client_file_cb *file_read;
@@ -483,10 +486,15 @@ static bool enter(struct client_security *s, struct os *os, int64_t now_ms)
     }
     file_check(s, now_ms);
     uint64_t stamp = values_stamp(os, &s->wanted);
-    if (stamp != s->stamp && credentials_load(s, os, &why))
-        logline(LOG_ERROR, "client", "outgoing connections keep their previous credentials: %s",
-                strbuf_cstr(&why));
-    s->stamp = stamp;
+    /* A file can become readable without a change of its stamp. */
+    if (stamp != s->stamp && (stamp != s->failed_stamp || now_ms >= s->retry_ms)) {
+        if (credentials_load(s, os, &why) == 0) s->stamp = stamp;
+        else if (stamp != s->failed_stamp)
+            logline(LOG_ERROR, "client", "outgoing connections keep their previous credentials: %s",
+                    strbuf_cstr(&why));
+        s->failed_stamp = s->stamp == stamp ? 0 : stamp;
+        s->retry_ms = now_ms + RELOAD_RETRY_MS;
+    }
     strbuf_fini(&why);
     return true;
 }

@@ -63,7 +63,9 @@ const struct mask *person_mask(const struct person *p, const struct setup *s, co
         all->key |= m->key;
         all->all |= m->fault != NULL;
         for (size_t k = 0; k < m->fields.n; k++) {
-            const char *dot = strrchr(m->fields.v[k], '.'); /* it may be meant as a path */
+            const char *dot = strrchr(m->fields.v[k], '.'),
+                       *slash = strrchr(m->fields.v[k], '/'); /* it may be a path */
+            if (slash && (!dot || slash > dot)) dot = slash;
             all->fields[all->fields_n++] = m->fields.v[k];
             if (dot) all->fields[all->fields_n++] = dot + 1;
         }

@@ -105,7 +105,7 @@ bool mask_hides_name(const struct mask *m, struct slice name)
 
 bool mask_hides_header(const struct mask *m, struct slice name)
 {
-    /* The error texts of dead letters, which can quote a field's value without its name. */
+    /* The error texts of dead letters, and their raw copies, can have a field's value without its name. */
     static const char *const endings[] = {"exception-message",
                                           "exception.message",
                                           "exception_message",
@@ -115,7 +115,12 @@ bool mask_hides_header(const struct mask *m, struct slice name)
                                           "dead-letter-cause",
                                           "moldau_dlt-stderr",
                                           "deserialization-failure-reason",
-                                          "deserialization-failure-cause"};
+                                          "deserialization-failure-cause",
+                                          "delayed-retry-reason",
+                                          "delayed-retry-cause",
+                                          "deserialization-failure-data",
+                                          "deserialization-failure-key-data",
+                                          "deserialization-failure-value-data"};
     for (size_t i = 0; i < NELEMS(endings); i++) {
         size_t n = strlen(endings[i]);
         if (name.n >= n && strncasecmp((const char *)name.p + name.n - n, endings[i], n) == 0) return true;

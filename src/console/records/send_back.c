@@ -22,9 +22,11 @@ static const struct convention {
 
 /* They describe the failure. A consumer that saw them again would take its retries as used up. */
 static const char *const failure_prefixes[] = {
-    "kafka_original-",      "kafka_exception-",  "kafka_dlt-",           "retry_topic-", "x-original-topic",
-    "x-original-partition", "x-original-offset", "x-original-timestamp", "x-exception-", "__dlq.errors.",
-    "__connect.errors.",    "__streams.errors.", "dead-letter-",         "moldau_dlt-",  SOURCE_HEADER};
+    "kafka_original-",  "kafka_exception-",     "kafka_dlt-",        "retry_topic-",
+    "x-original-topic", "x-original-partition", "x-original-offset", "x-original-timestamp",
+    "x-exception-",     "__dlq.errors.",        "__connect.errors.", "__streams.errors.",
+    "dead-letter-",     "moldau_dlt-",          "delayed-retry-",    "deserialization-failure-",
+    SOURCE_HEADER};
 
 const char *send_back_origin_header(size_t index)
 {
@@ -149,6 +151,7 @@ static void letter_visit(void *arg, struct scan_lane *lane, const struct record 
     const struct send_back_choice here = {lane->partition, r->offset};
     int64_t partition = -1;
     if (b->rc || (b->chosen && !bsearch(&here, b->chosen, b->chosen_n, sizeof here, choice_cmp))) return;
+    b->found_n++;
     record_view_set(b->view, lane->topic->name, lane->partition, r, lane->topic->mask);
     if (!filter_passes(b->filter, b->view)) return;
     struct slice topic = b->to ? slice_cstr(b->to) : origin_of(r, &partition);
@@ -157,6 +160,9 @@ static void letter_visit(void *arg, struct scan_lane *lane, const struct record 
         problem = "they have neither key nor value, so they hold no copy of the original";
     else if (!r->value.p && record_view_header_bytes(r, "moldau_dlt-value-too-large").p)
         problem = "their value was too large to be kept, so the copies would be tombstones";
+    else if (!r->value.p && (record_view_header_bytes(r, "deserialization-failure-data").p ||
+                             record_view_header_bytes(r, "deserialization-failure-value-data").p))
+        problem = "their value could not be deserialized and was dropped, so the copies would be tombstones";
     struct send_back_target *t = target_of(b, topic, problem);
     t->count++;
     if (b->execute && !t->problem) letter_post(&t->outbox, lane, r, partition);
@@ -188,6 +194,14 @@ int send_back_round(struct send_back *b, struct strbuf *why)
 {
     b->why = why;
     bool more = scan_round(b->scan, letter_visit, b);
+    size_t wanted_n = 0;
+    for (size_t i = 0; !more && i < b->chosen_n; i++)
+        wanted_n += !i || choice_cmp(&b->chosen[i - 1], &b->chosen[i]);
+    if (b->rc == 0 && wanted_n > b->found_n) {
+        target_of(b, (struct slice){0}, "they do not exist, or cannot be read")->count +=
+            (int64_t)(wanted_n - b->found_n);
+        b->found_n = wanted_n;
+    }
     b->written = 0;
     for (struct send_back_target *t = b->targets; t; t = t->next) {
         if (b->rc == 0 && !t->problem) b->rc = outbox_flush(&t->outbox, why);

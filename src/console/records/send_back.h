@@ -31,6 +31,7 @@ struct send_back {
     struct send_back_target *targets;
     int targets_n;
     int64_t written;
+    size_t found_n; /* of the chosen records */
     struct strbuf *why;
     int rc;
 };

@@ -114,10 +114,21 @@ static bool may_be_target(const struct series *s, const char *name)
            strncmp(end - suffix_n, s->link + strlen(s->link) - suffix_n, suffix_n) == 0;
 }
 
+/* Whether a name departs from the current one where and as the rotated one does, whatever follows. */
+static bool begins_as_rotated(const struct series *s, const char *name)
+{
+    size_t n = common_prefix_n(s->current, s->rotated);
+    if (strncmp(name, s->rotated, n) != 0 || !name[n] || !strstr(name + n, s->current + n)) return false;
+    return name[n] == s->rotated[n] ||
+           (isdigit((unsigned char)name[n]) && isdigit((unsigned char)s->rotated[n]));
+}
+
 bool series_resembles(const struct series *s, const char *name)
 {
-    if (s->link && may_be_target(s, name)) return true;
+    if (s->link ? may_be_target(s, name) : s->rotated && begins_as_rotated(s, name)) return true;
+    if (strcmp(s->current, "current") == 0 && name[0] == '@') return true; /* svlogd, multilog and s6-log */
     const char *dot = strrchr(s->current, '.');
-    return has_number_after(name, s->current, strlen(s->current)) ||
+    size_t n = strlen(s->current);
+    return (strncmp(name, s->current, n) == 0 && name[n] && strchr(".-_~", name[n])) ||
            (dot && has_number_after(name, s->current, (size_t)(dot - s->current)));
 }

@@ -8,7 +8,15 @@ import pymongo  # type: ignore[import-not-found, unused-ignore]
 from batches import Record, Rejected, Rounded, run, settings
 
 DUPLICATE_KEY = 11000
-BAD_DOCUMENT = {2, 121, DUPLICATE_KEY}  # BadValue, DocumentValidationFailure, and a unique index other than _id
+BAD_DOCUMENT = {
+    2,  # BadValue
+    121,  # DocumentValidationFailure
+    DUPLICATE_KEY,  # in a unique index other than _id
+    171,  # two arrays under a compound index
+    16755,  # no position under a 2dsphere index
+    16766,  # an array under a hashed index
+    17261, 17262,  # no known language under a text index
+}
 
 URL, NAME = settings()
 client = pymongo.MongoClient(URL, w="majority", journal=True, serverSelectionTimeoutMS=5000, readPreference="primary", datetime_conversion="DATETIME_MS")

@@ -257,7 +257,8 @@ static void seat_clear(void *arg, int seat)
     if (!x->over) os_child_signal(&x->child, SIGKILL);
     os_sock_interest(r->loop.shard.os, &x->says, 0);
     x->says.fd = -1; /* the child's to close */
-    os_child_ended(&x->child);
+    int code = os_child_ended(&x->child);
+    r->failed |= code == 126 || code == 127; /* the shell could not run the command */
 }
 static bool seat_over(void *arg, int seat)
 {

@@ -12,7 +12,7 @@ static enum moldau_result on_record(void *arg, const struct moldau_record *r, st
                                 .partition = MOLDAU_PARTITION_ANY,
                                 .key = r->key,
                                 .key_n = r->key_n,
-                                .value = text,
+                                .value = r->value ? text : NULL, /* a tombstone stays one */
                                 .value_n = r->value_n};
     int rc = moldau_template_send(moldau_call_template(call), &out, NULL, NULL, why, sizeof why);
     if (rc) moldau_call_why(call, why);

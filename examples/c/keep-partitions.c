@@ -17,7 +17,8 @@ static int32_t keep(void *arg, const struct moldau_record *r, int32_t partitions
 int main(int argc, char **argv)
 {
     struct moldau_template_options o;
-    char why[300], line[1000];
+    char why[300], *line = NULL;
+    size_t capacity = 0;
     if (argc < 4) return 2;
     int32_t old = atoi(argv[3]), partition;
     moldau_template_options_init(&o);
@@ -27,7 +28,7 @@ int main(int argc, char **argv)
     o.arg = &old;
     struct moldau_template *t = moldau_template_new(&o, why, sizeof why);
     int rc = t ? 0 : -1;
-    while (!rc && fgets(line, sizeof line, stdin)) {
+    while (!rc && getline(&line, &capacity, stdin) > 0) {
         char *save, *key = strtok_r(line, " \n", &save), *value = strtok_r(NULL, "\n", &save);
         if (!key || !value) continue;
         struct moldau_record r = {.partition = MOLDAU_PARTITION_ANY,
@@ -40,5 +41,6 @@ int main(int argc, char **argv)
     }
     if (rc) fprintf(stderr, "%s\n", why);
     if (t) moldau_template_free(t);
+    free(line);
     return rc ? 1 : 0;
 }

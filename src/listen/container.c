@@ -387,6 +387,11 @@ static void on_nacked(struct container *c, const struct container_event *ev, str
 /* A dead letter that cannot be sent must not make a busy loop. */
 #define RECOVER_PAUSE_MS_MIN 1000
 
+bool container_commits_recovered(const struct container *c)
+{
+    return c->config.ack != CONTAINER_MANUAL_IMMEDIATE || c->config.commit_recovered || c->config.batch;
+}
+
 static void on_recovered(struct container *c, const struct container_event *ev, struct container_effects *e)
 {
     const struct container_record *r = &c->records[c->at];
@@ -396,8 +401,7 @@ static void on_recovered(struct container *c, const struct container_event *ev, 
         redeliver(c, ev, max_i64(backoff_ms(c, ev, 1), RECOVER_PAUSE_MS_MIN), e);
         return;
     }
-    bool commits =
-        c->config.ack != CONTAINER_MANUAL_IMMEDIATE || c->config.commit_recovered || c->config.batch;
+    bool commits = container_commits_recovered(c);
     if (commits || is_async(c)) done_with(c, r);
     else part(c, r->place)->fail_offset = -1;
     c->count++;

@@ -141,6 +141,8 @@ static inline bool container_stopped(const struct container *c)
 {
     return c->stopping && c->state == CONTAINER_POLLING;
 }
+/* Whether a record that is given up is committed without an acknowledgement. */
+bool container_commits_recovered(const struct container *c);
 static inline const struct container_record *container_record_at(const struct container *c, int i)
 {
     return &c->records[i];

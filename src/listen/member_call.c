@@ -249,7 +249,9 @@ static enum moldau_result call_listener(struct member *m, struct moldau_call *ca
         const struct container_record *r = container_record_at(&m->core, call->from + i);
         if (!is_filtered(m, &m->records[i])) {
             m->records[kept++] = m->records[i];
-            m->places[r->place].owed_below = r->offset + 1;
+            struct place *p = &m->places[r->place];
+            if (p->owed_below != r->offset + 1) p->owed_before = p->owed_below;
+            p->owed_below = r->offset + 1;
         } else if (o->async_acks) /* the commit would wait for it */
             acknowledge_filtered(&(struct moldau_call){.m = m, .from = call->from + i, .n = 1});
     }
@@ -314,6 +316,14 @@ void member_deliver(struct member *m, const struct container_effect *x)
     member_step(m, &ev);
 }
 
+/* A record that is given up needs no acknowledgement. Earlier ones still do, unless it is committed. */
+static void debt_cancel(const struct member *m, struct place *p, int64_t offset)
+{
+    bool commits = container_commits_recovered(&m->core);
+    if (commits ? p->owed_below <= offset + 1 : p->owed_below == offset + 1)
+        p->owed_below = commits ? 0 : p->owed_before;
+}
+
 void member_give_up(struct member *m, const struct container_effect *x)
 {
     struct container_event ev = {.type = CONTAINER_RECOVERED, .ok = true};
@@ -344,7 +354,7 @@ void member_give_up(struct member *m, const struct container_effect *x)
                    r->partition, (long long)r->offset, r->attempt, r->attempt == 1 ? "" : "s", why_of(m));
         member_tell(m, MOLDAU_GIVEN_UP, NULL, r, why_of(m));
     }
-    if (rc == 0 && r->offset + 1 >= m->places[place].owed_below) m->places[place].owed_below = 0;
+    if (rc == 0) debt_cancel(m, &m->places[place], r->offset);
     strbuf_fini(&why);
     member_step(m, &ev);
 }
@@ -379,6 +389,7 @@ struct moldau_template *moldau_call_template(struct moldau_call *call)
 static void acknowledged(struct member *m, int32_t place, int64_t offset)
 {
     if (offset + 1 >= m->places[place].owed_below) m->places[place].owed_below = 0;
+    if (offset + 1 >= m->places[place].owed_before) m->places[place].owed_before = 0;
     struct container_event ev = {.type = CONTAINER_ACKED, .place = place, .offset = offset};
     member_step(m, &ev);
 }

@@ -23,6 +23,7 @@ struct place {
     bool stopped;      /* librdkafka has it paused */
     int epoch;         /* of the assignment; acknowledgements of others are void */
     int64_t owed_below;   /* the listener has had the record before it, without acknowledging it; 0: none */
+    int64_t owed_before;  /* what owed_below was until the listener first had that record */
     int64_t first_offset; /* polled since the assignment or the last seek; -1: none */
 };
 struct order {

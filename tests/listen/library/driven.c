@@ -32,7 +32,7 @@ static enum moldau_result on_record(void *arg, const struct moldau_record *r, st
     printf("%s %d %lld%s\n", r->topic, r->partition, (long long)r->offset, r->value ? "" : " null");
     if (has(d, "slow")) usleep(100);
     if (has(d, "deep")) stack_use();
-    if (has(d, "dead")) return MOLDAU_DEAD;
+    if (has(d, "dead") || (has(d, "second") && r->offset == 1)) return MOLDAU_DEAD;
     if (has(d, "fail")) return MOLDAU_RETRY;
     copy.topic = d->out;
     copy.partition = MOLDAU_PARTITION_ANY;
@@ -108,6 +108,7 @@ int main(int argc, char **argv)
     if (has(&d, "static")) properties[2] = (struct moldau_property){"group.instance.id", "host"};
     if (has(&d, "static")) o.concurrency = 2;
     if (has(&d, "manual")) o.ack_mode = MOLDAU_ACK_MANUAL;
+    if (has(&d, "immediate")) o.ack_mode = MOLDAU_ACK_MANUAL_IMMEDIATE;
     if (has(&d, "filter")) o.filter = is_third;
     if (has(&d, "batch")) o.on_batch = on_batch;
     else o.on_record = on_record;

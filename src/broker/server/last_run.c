@@ -205,6 +205,16 @@ int last_run_read_checkpoints(struct server *sv, struct strbuf *why)
     return rc;
 }
 
+void last_run_note_stop(struct server *sv, struct os *os)
+{
+    for (int i = 0; i < sv->node.dirs_n; i++) {
+        char path[4200];
+        if (!sv->node.dirs[i].clean) continue;
+        snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", sv->node.dirs[i].path);
+        sv->node.stopped_epoch = max_i64(sv->node.stopped_epoch, marker_number(os, path, "\"brokerEpoch\":"));
+    }
+}
+
 /* Among other nodes a stop may come before the controller has let this one open anything. */
 static bool all_open(const struct server *sv)
 {

@@ -377,6 +377,7 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     }
     iam_put(sv->iam);
     sv->iam = NULL;
+    last_run_note_stop(sv, loops[0]);
     int rc = controller_open(&sv->brokers[0], images, sv->shards_n, sv->node.meta_dir, why);
     if (rc) {
         storage_undo(sv->shards[0].os, st);

@@ -24,6 +24,7 @@ bool listeners_open(struct server *sv, bool controllers);
 
 /* ---- last_run.c ---- */
 void last_run_note_leftovers(struct server *sv);
+void last_run_note_stop(struct server *sv, struct os *os);
 /* It also removes the mark of a clean stop. */
 int last_run_read_checkpoints(struct server *sv, struct strbuf *why) MUST_USE;
 int last_run_read_journals(struct server *sv, struct strbuf *why) MUST_USE;

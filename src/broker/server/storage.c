@@ -223,8 +223,12 @@ static int zookeeper_check(struct os *os, const struct storage *st, const struct
 {
     for (int i = 0; i < st->n; i++) {
         if (!st->places[i].meta.of_zookeeper || path_has(os, n->meta_dir, METADATA_LOG)) continue;
-        strbuf_printf(why, "%s belongs to a broker that uses ZooKeeper; migrate its cluster to KRaft first",
-                      st->places[i].path);
+        strbuf_printf(
+            why,
+            "%s belongs to a broker that uses ZooKeeper; migrate its cluster to KRaft first. If that is "
+            "done, and "
+            "this broker has lost its copy of the metadata log, create the empty directory %s/" METADATA_LOG,
+            st->places[i].path, n->meta_dir);
         return ERR_INVALID_CONFIG;
     }
     return 0;

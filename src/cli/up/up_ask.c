@@ -165,12 +165,14 @@ static void nodes_revive(const struct up_cluster *c, bool *asked)
         all_asked &= !down[i] || asked[i];
     }
     json_decref(rows);
-    if (!any || !all_asked) return;
 
-    if (!request(c, "start", NULL)) cli_die("The cluster was stopped in the meantime.");
+    if (any && all_asked && !request(c, "start", NULL)) cli_die("The cluster was stopped in the meantime.");
     for (int i = 0; i < c->nodes_n; i++) {
-        if (down[i]) printf("node-%d was down, and is back\n", c->nodes[i].id);
-        asked[i] &= !down[i];
+        if (!down[i] || !asked[i]) continue;
+        if (!all_asked) node_restart(c, c->nodes[i].id);
+        printf("node-%d was down, and is back\n", c->nodes[i].id);
+        fflush(stdout);
+        asked[i] = false;
     }
 }
 

@@ -371,7 +371,7 @@ static int partitions_copy(struct run *r)
         const struct run_part *x = r->pull.parts[v[i].first].arg;
         for (int32_t k = 0; k < x->topic->partitions_n; k++)
             pull_enqueue(&r->pull, &r->pull.parts[v[i].first + (size_t)k]);
-        if (i + 1 == n || (v[i].ms == INT64_MAX && v[i].bytes < 0) || lifetime_order(&v[i], &v[i + 1]))
+        if (i + 1 == n || (v[i].ms >= INT64_MAX - 1 && v[i].bytes < 0) || lifetime_order(&v[i], &v[i + 1]))
             rc = queue_drain(r);
     }
     free(v);

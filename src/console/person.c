@@ -54,7 +54,7 @@ const struct mask *person_mask(const struct person *p, const struct setup *s, co
     size_t n = 0;
     bool any = false;
     if (is_unmasked(p, s, c, topic)) return NULL;
-    for (size_t i = 0; i < s->masks_n; i++) n += 2 * s->masks[i].fields.n;
+    for (size_t i = 0; i < s->masks_n; i++) n += 3 * s->masks[i].fields.n;
     all->fields = arena_zalloc(a, n, sizeof *all->fields);
     for (size_t i = 0; i < s->masks_n; i++) {
         const struct setup_mask *m = &s->masks[i];
@@ -65,9 +65,9 @@ const struct mask *person_mask(const struct person *p, const struct setup *s, co
         for (size_t k = 0; k < m->fields.n; k++) {
             const char *dot = strrchr(m->fields.v[k], '.'),
                        *slash = strrchr(m->fields.v[k], '/'); /* it may be a path */
-            if (slash && (!dot || slash > dot)) dot = slash;
             all->fields[all->fields_n++] = m->fields.v[k];
             if (dot) all->fields[all->fields_n++] = dot + 1;
+            if (slash) all->fields[all->fields_n++] = slash + 1;
         }
     }
     if (any) mask_init(all);

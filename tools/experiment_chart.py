@@ -23,7 +23,7 @@ def main():
                 out.append('<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="%s"><title>%d %s</title></rect>' % (x, y, w, BAR, color, p[kind], kind))
             x += w
         minutes = (p["end_ms"] - p["begin_ms"]) / 60000
-        out.append('<text x="%d" y="%d">%s</text>' % (LEFT + 410, y + 14, "done in %.0f min" % minutes if not p["never"] else "never done"))
+        out.append('<text x="%d" y="%d">%s</text>' % (LEFT + 410, y + 14, "done in %.0f min" % minutes if p["once"] == p["sent"] else "never done"))
         y += BAR + (GAP if r["consumers"] == "moldau" else 3)
     keys = "".join('<rect x="%d" y="30" width="12" height="12" fill="%s"/><text x="%d" y="41">%s</text>' % (LEFT + 110 * i, c, LEFT + 16 + 110 * i, k)
                    for i, (k, c) in enumerate(KINDS))

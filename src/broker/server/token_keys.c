@@ -77,7 +77,7 @@ static int unsecured(const struct conf *c, const char *listener, struct jwt_rule
 }
 
 /* Apache Kafka does not start if a claim is neither expected nor waived. Earlier releases of moldau did, so
- * this fails only if the settings are strict or forbid the waiver. */
+ * this fails only if the settings themselves forbid the waiver. */
 static int claim_check(const struct conf *c, const char *listener, enum conf_id expected, enum conf_id waiver,
                        struct strbuf *why)
 {
@@ -86,9 +86,8 @@ static int claim_check(const struct conf *c, const char *listener, enum conf_id 
     struct strbuf advice = {0};
     strbuf_printf(&advice, "tokens that were issued for others may be accepted; set %s, or %s=true",
                   conf_def(expected)->name, conf_def(waiver)->name);
-    bool forbidden = conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS) ||
-                     c->settings[waiver].text[CONF_LAYER_STATIC].p ||
-                     waived != c->settings[waiver].value.text;
+    bool forbidden =
+        c->settings[waiver].text[CONF_LAYER_STATIC].p || waived != c->settings[waiver].value.text;
     if (forbidden) strbuf_printf(why, "listener %s: %s", listener, advice.s);
     else logline(LOG_WARN, listener, "%s", advice.s);
     strbuf_fini(&advice);

@@ -4,9 +4,11 @@
 #include "client/importer.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* Larger requests get freshly mapped buffers on both sides, which doubles the CPU time. */
 #define BYTES_PER_BROKER_MAX ((size_t)2 << 20)
+#define KEPT_BYTES_MAX ((size_t)256 << 10)
 
 struct importing {
     struct restore *restore;
@@ -16,6 +18,8 @@ struct importing {
     struct backup_part **parts; /* of each append; a part's arg is set while it has one */
     int appends_n, appends_cap, parts_cap;
     size_t bytes; /* of the appends */
+    struct arena kept; /* copies of the batches of the first kept_n appends */
+    int kept_n;
 };
 
 static struct importing importing_of(struct restore *r)
@@ -105,9 +109,22 @@ static int appends_send(void *arg, struct strbuf *why)
         range_of(x->parts[i])->end = x->appends[i].end_offset;
         x->parts[i]->arg = NULL;
     }
-    x->appends_n = 0;
+    x->appends_n = x->kept_n = 0;
     x->bytes = 0;
+    arena_fini(&x->kept);
     return rc;
+}
+
+/* Small packs share a request. */
+static int appends_release(void *arg, struct strbuf *why)
+{
+    struct importing *x = arg;
+    if (x->bytes > KEPT_BYTES_MAX) return appends_send(x, why);
+    for (; x->kept_n < x->appends_n; x->kept_n++) {
+        struct slice *batches = &x->appends[x->kept_n].batches;
+        if (batches->n) batches->p = memcpy(arena_alloc(&x->kept, batches->n), batches->p, batches->n);
+    }
+    return 0;
 }
 
 static int append_add(void *arg, struct backup_part *part, struct slice batches, struct strbuf *why)
@@ -158,15 +175,17 @@ static int import_run(struct restore *r)
     int rc = importer_begin(&x.importer, x.topics, r->topics_n, why);
     x.importer.unsynced = true;
     if (rc == 0) rc = ends_learn(&x);
-    const struct backup_visitor visitor = {append_add, appends_send, &x};
+    const struct backup_visitor visitor = {append_add, appends_release, &x};
     if (rc == 0)
         rc = r->tiers ? restore_tiers_replay(r->tiers, &visitor, why)
                       : backup_plan_replay(&r->plan, &visitor, why);
+    if (rc == 0 && x.appends_n) rc = appends_send(&x, why);
     x.importer.unsynced = false;
     /* This syncs the logs. Compaction may also have left a partition without a batch. */
     if (rc == 0) rc = ends_learn(&x);
     if (rc == 0) rc = restore_groups(r);
     if (rc == 0) rc = importer_finish(&x.importer, x.topics, r->topics_n, why);
+    arena_fini(&x.kept);
     free(x.appends);
     free(x.parts);
     return rc;

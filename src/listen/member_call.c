@@ -275,6 +275,19 @@ static int index_in_poll(struct member *m, const struct moldau_call *call, int i
     return index;
 }
 
+static void commit_failure_tell(struct member *m, const struct moldau_call *call)
+{
+    rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(1);
+    for (int i = call->n - 1; i >= 0; i--) {
+        const rd_kafka_message_t *x = message_at(m, call->from + i);
+        const char *topic = rd_kafka_topic_name(x->rkt);
+        if (!rd_kafka_topic_partition_list_find(l, topic, x->partition))
+            rd_kafka_topic_partition_list_add(l, topic, x->partition)->offset = x->offset + 1;
+    }
+    member_tell(m, MOLDAU_COMMIT_FAILED, l, NULL, why_of(m));
+    rd_kafka_topic_partition_list_destroy(l);
+}
+
 void member_deliver(struct member *m, const struct container_effect *x)
 {
     struct moldau_call call = {
@@ -295,6 +308,7 @@ void member_deliver(struct member *m, const struct container_effect *x)
     /* At the commit, this failure would count as no attempt. */
     if (m->o->transactional_id && result == MOLDAU_OK && template_is_refused(m->dead_letters, &why)) {
         set_why(m, strbuf_cstr(&why));
+        commit_failure_tell(m, &call);
         result = MOLDAU_RETRY;
     }
     strbuf_fini(&why);

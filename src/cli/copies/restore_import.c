@@ -127,6 +127,16 @@ static int appends_release(void *arg, struct strbuf *why)
     return 0;
 }
 
+/* Ends a replay. What precedes a damaged pack is written too, so that the next run does not need it again. */
+static int kept_send(struct importing *x, int replayed, struct strbuf *why)
+{
+    struct strbuf later = {0};
+    if (replayed) x->appends_n = x->kept_n; /* the batches of any others are gone */
+    int rc = x->appends_n ? appends_send(x, replayed ? &later : why) : 0;
+    strbuf_fini(&later);
+    return replayed ? replayed : rc;
+}
+
 static int append_add(void *arg, struct backup_part *part, struct slice batches, struct strbuf *why)
 {
     struct importing *x = arg;
@@ -179,7 +189,7 @@ static int import_run(struct restore *r)
     if (rc == 0)
         rc = r->tiers ? restore_tiers_replay(r->tiers, &visitor, why)
                       : backup_plan_replay(&r->plan, &visitor, why);
-    if (rc == 0 && x.appends_n) rc = appends_send(&x, why);
+    rc = kept_send(&x, rc, why);
     x.importer.unsynced = false;
     /* This syncs the logs. Compaction may also have left a partition without a batch. */
     if (rc == 0) rc = ends_learn(&x);

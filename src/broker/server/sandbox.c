@@ -245,7 +245,7 @@ static void aws_file_cb(void *r, const char *path)
 {
     if (path && strcmp(path, "/dev/null") != 0) add_file(r, path);
 }
-/* What the AWS credential chain and TLS read. Any profile may be the source of another, and
+/* Allows the files that the AWS credential chain and TLS read. Any profile may be the source of another, and
  * name a token's file. */
 static void add_aws(struct reach *r)
 {

@@ -127,7 +127,7 @@ static int appends_release(void *arg, struct strbuf *why)
     return 0;
 }
 
-/* Ends a replay. What precedes a damaged pack is written too, so that the next run does not need it again. */
+/* Ends a replay. The packs before a damaged one are written too, so that the next run does not need them. */
 static int kept_send(struct importing *x, int replayed, struct strbuf *why)
 {
     struct strbuf later = {0};

@@ -257,6 +257,12 @@ static void speak(struct kraft *k)
     if (fx->deadline_ms == INT64_MAX) timer_cancel(s, &k->tick);
     else timer_set(s, &k->tick, min_i64(fx->deadline_ms, INT64_MAX / 1000000) * 1000000);
     if (fx->disbelief) kraft_blame(k, kraft_leader(k), fx->disbelief, NULL);
+    if (fx->awaited_id >= 0 && tells(k, "an empty log"))
+        logline(LOG_WARN, "controller",
+                "this controller started without metadata, so it does not vote until it has heard from node "
+                "%d, which may have the only copy of a change. If that node is lost for good, see `moldau "
+                "storage recover-quorum`",
+                fx->awaited_id);
     if (fx->changed) {
         tell_leader(k);
         kraft_apply(k);

@@ -113,7 +113,9 @@ bool raft_follow_turn(struct raft *r)
 /* ---- answers ---- */
 void raft_follow_committed(struct raft *r)
 {
-    if (r->role == RAFT_FOLLOWER) r->committed = max_i64(r->committed, min_i64(r->told_committed, r->synced));
+    if (r->role != RAFT_FOLLOWER) return;
+    r->committed = max_i64(r->committed, min_i64(r->told_committed, r->synced));
+    if (r->told_committed > 0 && r->synced >= r->told_committed) r->blank.active = false;
 }
 void raft_refused(struct raft *r)
 {

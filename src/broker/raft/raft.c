@@ -14,6 +14,7 @@ void raft_effects_init(struct raft_effects *e)
 {
     *e = (struct raft_effects){.truncate_to = -1, .snapshot = {.offset = -1}, .deadline_ms = INT64_MAX};
     e->control.kraft_version = -1;
+    e->awaited_id = -1;
     arena_init(&e->arena);
 }
 void raft_effects_fini(struct raft_effects *e)
@@ -47,6 +48,7 @@ void raft_free(struct raft *r)
     arena_fini(&r->leader_arena);
     arena_fini(&r->known.arena);
     arena_fini(&r->conf_arena);
+    i64s_fini(&r->blank.heard);
     free(r->replicas);
     free(r->calls);
     free(r);

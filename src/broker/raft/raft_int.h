@@ -11,6 +11,7 @@
 #define MOLDAU_RAFT_INT_H
 
 #include "base/err.h"
+#include "base/i64s.h"
 #include "base/prng.h"
 #include "raft/raft.h"
 
@@ -77,6 +78,13 @@ struct raft {
     struct call *calls;
     size_t calls_n, calls_cap;
     uint64_t call_id;
+
+    /* From a start with an empty log until it has caught up with a leader: see may_support. */
+    struct {
+        bool active;
+        struct i64s heard;         /* the voters that have asked for its vote */
+        struct raft_point longest; /* of their logs */
+    } blank;
 
     /* Of a follower. */
     bool leader_resigned;         /* it has said so in this epoch, and served no fetch since */

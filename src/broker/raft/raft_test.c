@@ -1,6 +1,6 @@
-/* Whole quorums under a seed: nodes that crash and lose what was not synced, a network that loses, delays,
- * repeats, reorders and parts, voters that come and go, snapshots. After a while of that everything heals,
- * and a leader has to bring all nodes to one log.
+/* Whole quorums under a seed: nodes that crash and lose what was not synced or their whole disk, a network
+ * that loses, delays, repeats, reorders and parts, voters that come and go, snapshots. After a while of that
+ * everything heals, and a leader has to bring all nodes to one log.
  *
  * Checked at each step: an epoch has one leader; what is committed stays, and is the same everywhere; no
  * node's high watermark goes back while it lives; voters change one at a time. */
@@ -50,6 +50,7 @@ struct node {
     int fetched_n;
     struct ask *asks;
     int16_t version_max;
+    int64_t owes; /* after it has lost its disk: the offset at which it has everything again */
 };
 struct world {
     struct prng dice;
@@ -73,7 +74,7 @@ struct world {
     bool quiet;      /* clients are, too */
     uint32_t values; /* that clients have appended */
     const char *wrong;
-    int changes, elections, installs, cuts;
+    int changes, elections, installs, cuts, lost_disks;
 };
 
 static void wrong(struct world *w, const char *what)
@@ -141,6 +142,15 @@ static void check_change(struct world *w, const struct node *x, const struct set
 /* ---- a node ---- */
 static void step(struct world *w, struct node *x, struct raft_event *ev);
 
+/* That takes longer than any message or timeout. */
+static void disk_replaced(const struct world *w, struct node *x)
+{
+    x->log.start = x->log.end = x->durable = 0;
+    x->election = (struct raft_election){0, -1, {.id = -1}};
+    x->hw = -1;
+    x->owes = w->committed_n;
+    x->deadline = w->now + 5000;
+}
 static void node_crash(struct world *w, struct node *x)
 {
     if (!x->up) return;
@@ -154,6 +164,8 @@ static void node_crash(struct world *w, struct node *x)
     x->log.end = x->durable + (int64_t)roll(w, (uint64_t)(x->log.end - x->durable + 1));
     x->deadline = w->now + 1 + (int64_t)roll(w, roll(w, 2) ? 4000 : 100);
     x->sync_at = NEVER;
+    if (x->hw >= x->owes || !x->owes) x->owes = 0;
+    else disk_replaced(w, x); /* with part of the log, its next start could not tell what it lacks */
 }
 static void tell_record(struct world *w, struct node *x, const struct record *rec, int64_t offset)
 {
@@ -435,6 +447,21 @@ static struct node *victim(struct world *w)
     }
     return &w->nodes[at];
 }
+/* One voter at a time, once all have more than a new quorum's first records. */
+static void disk_lost(struct world *w, struct node *x)
+{
+    if (w->dynamic || w->first_n < 2 || !x->member) return;
+    for (int i = 0; i < w->first_n; i++)
+        if (w->nodes[i].hw <= max_i64(w->nodes[i].owes, 3)) return;
+    node_crash(w, x);
+    disk_replaced(w, x);
+    w->lost_disks++;
+    struct node *best = x; /* may now have the only copy of a committed record, and is away for even longer */
+    for (int i = 0; i < w->first_n; i++)
+        if (w->nodes[i].hw > best->hw) best = &w->nodes[i];
+    node_crash(w, best);
+    best->deadline = w->now + 8000;
+}
 static void mischief(struct world *w)
 {
     struct node *x = victim(w);
@@ -444,7 +471,8 @@ static void mischief(struct world *w)
     if (!x->up) return;
     if (what == 1) node_crash(w, x);
     else if (what == 2) x->stops |= resign.resign.stopping, step(w, x, &resign);
-    else if (what < 6) snapshot_taken(w, x);
+    else if (what == 3) disk_lost(w, &w->nodes[roll(w, (uint64_t)w->n)]);
+    else if (what < 7) snapshot_taken(w, x);
     else if (what < 16) admin_asks(w, x);
     else client_appends(w, x);
 }
@@ -517,7 +545,7 @@ static void check_calm(struct world *w)
     memset(w->parted, 0, sizeof w->parted);
     for (int i = 0; i < w->n; i++)
         if (w->nodes[i].stops) node_crash(w, &w->nodes[i]);
-    play(w, w->now + 12000);
+    play(w, w->now + 16000);
     if (w->committed_n <= committed) wrong(w, "nothing is committed any more");
     w->quiet = true;
     play(w, w->now + 4000);
@@ -554,12 +582,12 @@ TEST(quorums_agree_whatever_happens)
         if (w->wrong)
             printf("  RAFT_SEED=%llu: %s, at %lld ms\n", (unsigned long long)seed, w->wrong, (long long)w->now);
         sum.elections += w->elections, sum.changes += w->changes, sum.installs += w->installs,
-            sum.cuts += w->cuts;
+            sum.cuts += w->cuts, sum.lost_disks += w->lost_disks;
     }
     bool sound = !w->wrong;
     free(w);
-    printf("  %d elections, %d changes of voters, %d snapshots, %d cuts\n", sum.elections, sum.changes,
-           sum.installs, sum.cuts);
+    printf("  %d elections, %d changes of voters, %d snapshots, %d cuts, %d lost disks\n", sum.elections,
+           sum.changes, sum.installs, sum.cuts, sum.lost_disks);
     CHECK(sound);
 }
 /* Its election timeouts must not have taken the others to a higher epoch (KIP-996). */

@@ -10,8 +10,11 @@
  *
  * 1. An epoch never goes back, and in each this node votes once, whatever happens to it in between.
  * 2. Who stands has its whole log on the disk: after a crash it may be voted for again without a second look.
- * 3. Where a leader is known, so are endpoints to reach it. */
+ * 3. Where a leader is known, so are endpoints to reach it.
+ * 4. A static voter that has lost its disk helps to elect nobody who lacks what it had acknowledged. */
 #include "raft/raft_int.h"
+
+#define FOUNDING_RECORDS 3 /* so short a log has only the first records of leaders, and no metadata */
 
 static const struct raft_key nobody = {.id = -1};
 
@@ -116,6 +119,7 @@ static void lead(struct raft *r)
     r->epoch_start = raft_log_end(r).offset;
     enter(r, RAFT_LEADER);
     r->stands_n = 0;
+    r->blank.active = false;
     r->timer_ms = raft_check_timeout(r);
 }
 
@@ -128,6 +132,31 @@ static bool can_stand(const struct raft *r)
     return raft_may_stand(r) && !has_lost_records(r) && !r->stopping && r->installing.offset < 0 &&
            r->synced == raft_log_end(r).offset && r->election.epoch < INT32_MAX;
 }
+/* A voter that starts with an empty log may have lost its disk, and with it records that were committed on
+ * the strength of its copy. Some other voter has those, and without a leader each of them asks for votes. So
+ * unless the quorum is new, it waits until all have asked, and then supports only the longest log. A restart
+ * while it has only part of the log ends this caution. */
+static void note_candidate(struct raft *r, const struct raft_request *q)
+{
+    struct raft_voters v = raft_voters_now(r);
+    if (!r->blank.active || !raft_voter_of(&v, q->from.id)) return;
+    if (!i64s_has(&r->blank.heard, q->from.id)) i64s_add(&r->blank.heard, q->from.id);
+    if (raft_point_reaches(q->vote.last, r->blank.longest)) r->blank.longest = q->vote.last;
+}
+static bool may_support(const struct raft *r, struct raft_point last)
+{
+    struct raft_voters v = raft_voters_now(r);
+    if (!r->blank.active || !raft_is_voter(r)) return true;
+    if (!raft_point_reaches(last, r->blank.longest)) return false;
+    for (int32_t i = 0; i < v.n && last.offset > FOUNDING_RECORDS; i++) {
+        int32_t id = v.v[i].key.id;
+        if (id == r->conf.self.key.id || i64s_has(&r->blank.heard, id)) continue;
+        r->e->awaited_id = id;
+        return false;
+    }
+    return true;
+}
+
 static void tally(const struct raft *r, bool *won, bool *lost)
 {
     int32_t n = 0, granted = 0, rejected = 0;
@@ -166,6 +195,7 @@ static bool nominee_turn(struct raft *r)
 {
     bool won, lost, late = r->now >= r->timer_ms;
     tally(r, &won, &lost);
+    won = won && may_support(r, raft_log_end(r));
     if (won && r->role == RAFT_PROSPECTIVE) run(r);
     else if (won) lead(r);
     else if (r->role == RAFT_CANDIDATE && late) stand(r); /* a loser waits until then */
@@ -313,7 +343,8 @@ static bool for_me(const struct raft *r, const struct raft_request *q)
 
 static bool up_to_date(const struct raft *r, struct raft_point last)
 {
-    return raft_point_reaches(last, raft_log_end(r)) && raft_point_reaches(last, r->conf.commit_mark);
+    return raft_point_reaches(last, raft_log_end(r)) && raft_point_reaches(last, r->conf.commit_mark) &&
+           may_support(r, last);
 }
 static bool can_grant(const struct raft *r, const struct raft_request *q)
 {
@@ -340,6 +371,7 @@ void raft_vote_asked(struct raft *r, struct raft_asked *a)
         raft_answer(r, a, KERR_INVALID_VOTER_KEY);
         return;
     }
+    note_candidate(r, q);
     a->answer.vote_granted = can_grant(r, q);
     if (a->answer.vote_granted && !q->vote.pre_vote && r->election.voted.id < 0) {
         r->election.voted = q->from;
@@ -402,6 +434,8 @@ void raft_start(struct raft *r, const struct raft_election *stored)
     struct raft_voters v = raft_voters_now(r);
     int32_t leader_id = stored->leader_id;
     r->election = r->stored = *stored;
+    /* A dynamic quorum knows a new disk by its directory ID, and a commit mark says what a log has lost. */
+    r->blank.active = end.offset == 0 && raft_version_now(r) < 1 && r->conf.commit_mark.offset <= 0;
     r->timer_ms = election_timeout(r);
     enter(r, RAFT_UNATTACHED);
     if (stored->epoch < end.epoch) { /* the file was lost */

@@ -146,6 +146,32 @@ TEST(an_epoch_has_one_vote_also_after_a_restart)
     CHECK(!other);
     CHECK_INT(elsewhere, KERR_INVALID_VOTER_KEY);
 }
+static bool lone_grants(struct lone *l, int id, struct raft_point last)
+{
+    return lone_ask(l, vote_of(id, 3, last, true))->vote_granted;
+}
+TEST(a_voter_with_an_empty_log_supports_only_the_longest_of_all)
+{
+    const struct raft_point shorter = {5, 3}, longer = {6, 3};
+    struct lone *l = lone_new(3, "", 0, no_leader, 0);
+    bool founder = lone_grants(l, 1, (struct raft_point){1, 1}), early = lone_grants(l, 1, shorter);
+    int32_t awaited = l->e.awaited_id;
+    bool longest = lone_grants(l, 2, longer), late = lone_grants(l, 1, shorter);
+    lone_free(l);
+    CHECK(founder && !early && longest && !late);
+    CHECK_INT(awaited, 2);
+}
+/* Another voter with an empty log would elect it, and the two would discard the third one's metadata. */
+TEST(a_voter_with_an_empty_log_does_not_run_against_one_with_records)
+{
+    struct lone *l = lone_new(3, "", 0, no_leader, 0);
+    lone_grants(l, 1, (struct raft_point){5, 3});
+    lone_tick(l, 2000);
+    lone_told(l, 2, (struct raft_answer){.epoch = 3, .leader_id = -1, .vote_granted = true});
+    enum raft_role role = l->s.role;
+    lone_free(l);
+    CHECK_INT(role, RAFT_PROSPECTIVE);
+}
 /* Else it would write its epoch twice, or vote for a second leader of it. */
 TEST(a_leader_that_comes_back_has_resigned)
 {

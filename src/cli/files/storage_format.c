@@ -385,15 +385,13 @@ static struct slice *in_state(const struct format *f, enum storage_dir_state sta
     return v;
 }
 
-/* A service formats at each start. A voter of a static quorum that has lost its metadata would vote again at
- * once, and could elect a leader without committed changes. A file on another disk shows that it is not new.
- */
+/* A service formats at each start. If most voters of a static quorum find empty disks, they found a new
+ * cluster. A file on another disk shows that this one is not new. */
 static void static_voter_check(const struct format *f, const char *mark, const char *empty_dir)
 {
     if (!is_metadata_dir(f, empty_dir) || os_stat(NULL, mark, &(struct os_stat){0}) == ERR_NOENT) return;
-    cli_die("Controller %d has lost its metadata, and would vote without it. Once all other controllers are "
-            "running and one "
-            "of them leads, remove %s and start again.",
+    cli_die("Controller %d has lost its metadata, and could found a new cluster. Once all other controllers "
+            "are running and one of them leads, remove %s and start again.",
             f->dirs.node_id, mark);
 }
 

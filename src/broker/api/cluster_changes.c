@@ -134,9 +134,13 @@ static void features_build(struct ctl_op *op, struct broker *zero, struct ctl_no
     struct strbuf why;
     strbuf_init(&why);
     int rc = ERR_INVALID_UPDATE_VERSION;
+    struct raft_status quorum = {0};
+    if (!conf_alone(&zero->conf)) kraft_status(zero, &quorum);
+    for (int32_t i = 0; i < quorum.voters.n; i++) i64s_add(&now->voters, quorum.voters.v[i].key.id);
     if (upgrades_quorum(x) && conf_alone(&zero->conf))
         strbuf_add_cstr(&why, "This is a standalone node; its quorum type was fixed when it was formatted.");
     else rc = ctl_update_features(&zero->image, now, &x->update, rs, &why);
+    i64s_fini(&now->voters);
     if (rc || x->update.validate_only || x->trial) ctl_records_cut(rs, 0);
     change_result(x, rc, &why);
     /* A new metadata.version can put cordons into effect. Without heartbeats, a node records them by an

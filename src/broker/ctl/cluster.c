@@ -87,10 +87,19 @@ static bool controller_objects(const struct image_fact *f, update *u, char text[
     return u->max_version_level < min || u->max_version_level > max;
 }
 
-/* NULL: neither this code nor a registered node has anything against it. */
-static const char *not_supported(const struct image *im, int self, update *u, char text[160])
+static bool is_unregistered(const struct image *im, int32_t voter, char text[160])
+{
+    uint8_t key[4];
+    store_be32(key, (uint32_t)voter);
+    snprintf(text, 160, "controller %d has not registered, and may not support this feature", voter);
+    return !image_fact(im, IMAGE_CONTROLLER, slice_of(key, sizeof key));
+}
+
+/* Returns NULL if this code, every registered node and every voter are known to support the level. */
+static const char *not_supported(const struct image *im, const struct ctl_now *now, update *u, char text[160])
 {
     size_t n;
+    const int self = (int)conf_i64(now->conf, CONF_NODE_ID);
     int16_t min = MV_FIRST, max = MV_LATEST;
     const struct feature *f = features_known(&n);
     for (size_t i = 0; i < n; i++)
@@ -113,6 +122,8 @@ static const char *not_supported(const struct image *im, int self, update *u, ch
     for (int i = 0; i < facts_n && !objects; i++)
         objects = (int32_t)load_be32(facts[i]->bytes) != self && controller_objects(facts[i], u, text);
     free(facts);
+    for (int i = 0; i < now->voters.n && !objects && image_metadata_version(im) >= MV_CONTROLLERS; i++)
+        objects = now->voters.v[i] != self && is_unregistered(im, (int32_t)now->voters.v[i], text);
     return objects ? text : NULL;
 }
 
@@ -176,14 +187,15 @@ static bool some_isr_is_empty(const struct image *im)
     return false;
 }
 
-static int check_update(const struct image *im, int self, int16_t mv, update *u, struct strbuf *why)
+static int check_update(const struct image *im, const struct ctl_now *at, int16_t mv, update *u,
+                        struct strbuf *why)
 {
     char text[160];
     int16_t now = level_now(im, u->feature), to = u->max_version_level;
     if (u->upgrade_type < UPGRADE || u->upgrade_type > UNSAFE_DOWNGRADE)
         return invalid(why, u, "The controller does not support the given upgrade type.");
     if (to < 0) return invalid(why, u, "A feature version cannot be less than 0.");
-    const char *reason = not_supported(im, self, u, text);
+    const char *reason = not_supported(im, at, u, text);
     if (reason) return invalid(why, u, reason);
     if (to < now && u->upgrade_type == UPGRADE)
         return invalid(
@@ -230,7 +242,7 @@ int ctl_update_features(const struct image *im, const struct ctl_now *now,
     int rc = updates_gather(&x, im, q, why);
     for (int i = SLOTS_MAX;
          i-- > 0 && rc == 0;) /* Kafka names another feature's error before metadata.version's */
-        if (x.of[i]) rc = check_update(im, (int)conf_i64(now->conf, CONF_NODE_ID), x.mv, x.of[i], why);
+        if (x.of[i]) rc = check_update(im, now, x.mv, x.of[i], why);
     for (int i = 0; i < SLOTS_MAX && rc == 0; i++) {
         update *u = x.of[i];
         if (!u) continue;

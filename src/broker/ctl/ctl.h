@@ -4,6 +4,7 @@
 #ifndef MOLDAU_CTL_H
 #define MOLDAU_CTL_H
 
+#include "base/i64s.h"
 #include "base/prng.h"
 #include "conf/conf.h"
 #include "ctl/image.h"
@@ -60,6 +61,7 @@ struct ctl_now {
     int64_t ms;                /* of a clock that only goes forward */
     int64_t offset;            /* that the first record of this decision gets */
     struct sessions *sessions; /* of brokers (brokers.h) */
+    struct i64s voters;        /* the quorum's node ids; only ctl_update_features needs them */
 };
 /* The broker that runs in this process and therefore needs no session, or -1. */
 static inline int32_t ctl_own_broker(const struct ctl_now *now)

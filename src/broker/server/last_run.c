@@ -137,6 +137,18 @@ static bool log_is_complete(void *arg, const char *topic, int32_t index, int64_t
     return false;
 }
 
+/* The topic IDs are written after the offsets. If they are older, Apache Kafka or a release before 0.5.0 has
+ * run here since. Its clean stop left current offsets, which those IDs would discredit after a crash. */
+static void drop_outdated_ids(struct os *os, const char *dir, const char *ids_path)
+{
+    char path[4200];
+    struct os_stat ids, offsets;
+    snprintf(path, sizeof path, "%s/log-start-offset-checkpoint", dir);
+    if (os_stat(os, ids_path, &ids) || os_stat(os, path, &offsets) || ids.mtime_ms >= offsets.mtime_ms)
+        return;
+    if (os_unlink(os, ids_path)) logline(LOG_WARN, "storage", "cannot remove %s: %s", ids_path, os_why());
+}
+
 int last_run_read_checkpoints(struct server *sv, struct strbuf *why)
 {
     int rc = 0;
@@ -184,6 +196,7 @@ int last_run_read_checkpoints(struct server *sv, struct strbuf *why)
         snprintf(path, sizeof path, "%s/topic-id-checkpoint", d->path);
         if (checkpoint_read_txns(os, path, &sv->checkpoints[i].ids))
             logline(LOG_WARN, "storage", "%s is damaged and ignored", path);
+        if (d->clean) drop_outdated_ids(os, d->path, path);
         snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", d->path);
         /* -1: it may lack what it had acknowledged. A disk with another epoch has missed a run. */
         if (sv->conf.others && sv->node.broker_epoch >= 0) {

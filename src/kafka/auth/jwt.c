@@ -7,6 +7,7 @@
 
 #include <openssl/rsa.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #define TRIES_MAX 8 /* keys, for a token that names none */
 #define SCOPES_MAX 256
@@ -21,7 +22,24 @@ void jwt_rules_fini(struct jwt_rules *r)
     free(r->subject_claim);
     free(r->scope_claim);
     free(r->issuer);
+    free(r->tenant);
     *r = (struct jwt_rules){0};
+}
+
+struct slice jwt_tenant_of(const char *url)
+{
+    const char *end = url + strcspn(url, "?#");
+    for (const char *p = strchr(url, '/'); p && p < end; p = strchr(p, '/')) {
+        size_t n = strcspn(++p, "/?#");
+        if (n == 36 && strspn(p, "0123456789abcdefABCDEF-") == n && p[8] == '-') return slice_of(p, n);
+    }
+    return (struct slice){0};
+}
+
+static bool is_other_tenant(const struct jwt_rules *r, const char *issuer)
+{
+    struct slice named = r->tenant && issuer ? jwt_tenant_of(issuer) : (struct slice){0};
+    return named.n && strncasecmp((const char *)named.p, r->tenant, named.n) != 0;
 }
 
 /* ---- signatures ---- */
@@ -263,6 +281,8 @@ static enum jwt_result check_claims(const struct jwt_rules *r, const json_t *cla
     if (!wrong && !r->unsecured) {
         if (r->issuer && (!issuer || strcmp(issuer, r->issuer) != 0))
             wrong = r->wrong_issuer ? r->wrong_issuer : "its iss is not sasl.oauthbearer.expected.issuer";
+        if (is_other_tenant(r, issuer))
+            wrong = "its iss names another tenant than sasl.oauthbearer.jwks.endpoint.url";
         if (!wrong && !r->any_audience) wrong = wrong_audience(r, claims);
         if (!wrong) wrong = wrong_scopes(r, claims);
     }

@@ -55,11 +55,19 @@ void tier_removal_rest(struct tier_part *tp)
     if (tp->removal && !tp->removal->job.busy) tier_removal_free(tp->removal);
 }
 
+/* Each retry begins at another segment, so that one whose objects cannot be deleted does not keep the others.
+ */
+static const struct doomed *removal_at(const struct tier_removal *r, int i)
+{
+    return &r->v[(r->failures % r->n + i) % r->n];
+}
+
 static int removal_run(struct tier_job *j)
 {
     struct tier_removal *r = CONTAINER_OF(j, struct tier_removal, job);
     int rc = 0;
-    while (r->removed_n < r->n && (rc = tiered_delete(j->store, r->v[r->removed_n].key, &j->why)) == 0)
+    while (r->removed_n < r->n &&
+           (rc = tiered_delete(j->store, removal_at(r, r->removed_n)->key, &j->why)) == 0)
         r->removed_n++;
     return rc;
 }
@@ -69,11 +77,11 @@ static void removal_done(struct tier_job *j)
     struct tier_removal *r = CONTAINER_OF(j, struct tier_removal, job);
     struct tier_part *tp = r->tp;
     for (int i = 0; i < r->removed_n; i++) {
-        struct tier_segment *s = tier_catalog_find(&tp->catalog, r->v[i].id);
+        struct tier_segment *s = tier_catalog_find(&tp->catalog, removal_at(r, i)->id);
         if (!s) continue;
         tp->tiers->counts.deletes += !s->swept;
         s->swept = true;
-        s->gone = r->v[i].settled;
+        s->gone = removal_at(r, i)->settled;
     }
     removal_clear(r);
     r->failures = j->rc ? r->failures + 1 : 0;

@@ -31,7 +31,9 @@ static const struct {
                       "repair the cause that its log names, and restart it"},
     [FAULT_DAMAGED] =
         {PROBLEM_REPLICA_DAMAGED, "has damaged or missing records, which stop consumers, in",
-         "if it leads, and running followers stay out of sync at the damage, stop it and run moldau "
+         "if another replica is whole and in sync, stop this broker, move the partition's directory away, "
+         "and start it. If it leads, and running followers stay out of sync at the damage, stop it and run "
+         "moldau "
          "leader-election --election-type unclean, which drops the records from there on. If no replica is "
          "whole, restore a backup, or accept the loss with moldau delete-records up to the offset after the "
          "damage, which deletes all earlier records too, and which compacted, protected and internal topics "

@@ -33,7 +33,7 @@ MUTANTS = [
     ("unopened-for-good", "src/broker/host/partitions.c", "if (u->no_room) timer_set_ms(", "if (!u->no_room) timer_set_ms(", 400),
     ("scrub-fences-nothing", "src/broker/part/scrub.c", "if (x->rc == ERR_CORRUPT_MESSAGE) part_fence", "if (x->rc == ERR_BUSY) part_fence", 400),
     ("gap-passed-over", "src/broker/log/read.c", "if (!log_may_lack(l, offset) || !log_may_end_early(l, l->segs[i + 1]->base_offset) ||", "if (", 400),
-    ("metadata-cut", "src/broker/controller/controller_start.c", "bad->sound_behind > unsynced_max", "bad->sound_behind < 0 * unsynced_max", 400),
+    ("metadata-cut", "src/broker/controller/controller_start.c", "was_synced || bad->sound_behind > UNSYNCED_BATCHES_MAX", "was_synced && false", 400),
     ("old-generation-commits", "src/broker/grp/grp_offset.c", "sender(g, member_id, instance_id, generation)", "member(g, member_id, instance_id)", 40),
     ("sessions-without-end", "src/broker/grp/grp_join.c", "if (!m->is_new && (m->join || m->sync)) return;", "if (!m->is_new) return;", 80),
     ("commits-not-synced", "src/broker/coord/coord.c", "x->append.acks_all = true;", "x->append.acks_all = false;", 80),

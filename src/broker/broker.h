@@ -28,7 +28,7 @@ struct node {
     struct uuid meta_dir_id;
     bool formatted; /* by this start, and not by `storage format` */
     int64_t broker_epoch;
-    int64_t stopped_epoch; /* the broker epoch of the latest run that left its mark of a clean stop, or 0 */
+    int64_t stopped_end_offset; /* of the metadata log at the last clean stop; 0 if that is not known */
     struct uuid incarnation;
     struct client_security *peers_security;       /* towards other brokers; NULL: PLAINTEXT */
     struct client_security *controllers_security; /* towards controllers; the same */

@@ -44,7 +44,6 @@ struct load {
     bool misfit; /* a record that the image does not take, of a type that this code knows */
     int64_t misfit_offset;
     struct raft_point last; /* the end of the batches that were read */
-    int64_t epoch_start;    /* of the last batch's epoch; 0 if that is in the snapshot */
     bool disordered;        /* their offsets or epochs, which no checksum covers, do not follow each other */
     char why[IMAGE_WHY_BYTES];
 };
@@ -85,7 +84,6 @@ static int load_batch(void *arg, const uint8_t *batch, const struct batch_head *
     bool follows = x->last.offset ? h->base_offset == x->last.offset : h->base_offset <= x->from;
     if (x->last.offset && h->leader_epoch != x->last.epoch) /* each epoch begins with a control batch */
         follows &= h->leader_epoch > x->last.epoch && (h->attributes & BATCH_CONTROL);
-    if (h->leader_epoch != x->last.epoch && (h->attributes & BATCH_CONTROL)) x->epoch_start = h->base_offset;
     x->disordered |= !follows;
     x->last = (struct raft_point){h->last_offset + 1, h->leader_epoch};
     if (follows) x->c->had = x->last;
@@ -285,20 +283,12 @@ static bool shares_a_partition(const struct image *im, int32_t self)
     return false;
 }
 
-/* Whether the damage and all that follows it were written by a run that stopped cleanly, and so were synced.
- */
-static bool damage_precedes_clean_stop(const struct load *x, const struct log_peek_bad *bad)
+/* start, end: of the log's sound part. */
+static int log_judge(const struct load *x, int64_t start, int64_t end, const struct log_peek_bad *bad,
+                     bool replaceable, struct strbuf *why)
 {
-    int64_t registered = x->c->zero->node->stopped_epoch;
-    return registered > 0 && x->last.offset && x->epoch_start <= registered &&
-           bad->last_epoch == x->last.epoch;
-}
-
-static int log_judge(const struct load *x, int64_t start, const struct log_peek_bad *bad, bool replaceable,
-                     struct strbuf *why)
-{
-    int unsynced_max = !replaceable && damage_precedes_clean_stop(x, bad) ? 0 : UNSYNCED_BATCHES_MAX;
-    bool broken = bad->why && bad->sound_behind > unsynced_max;
+    bool was_synced = !replaceable && max_i64(end, x->from) < x->c->zero->node->stopped_end_offset;
+    bool broken = bad->why && (was_synced || bad->sound_behind > UNSYNCED_BATCHES_MAX);
     if (replaceable) x->c->log_damaged = start > x->from || broken || x->disordered;
     if (bad->last_offset >= 0) x->c->had = (struct raft_point){bad->last_offset + 1, bad->last_epoch};
     if (replaceable || (start <= x->from && !broken)) return 0;
@@ -308,11 +298,12 @@ static int log_judge(const struct load *x, int64_t start, const struct log_peek_
                       "%s: the log begins at offset %lld, but no valid snapshot reaches beyond offset %lld",
                       x->c->dir, (long long)start, (long long)x->from);
     else
-        strbuf_printf(
-            why,
-            "%s: damage at position %lld of segment %020lld, followed by valid records: %s; truncating would "
-            "lose acknowledged changes, so restore the file, or remove it to continue without it",
-            x->c->dir, (long long)bad->pos, (long long)bad->base_offset, bad->why);
+        strbuf_printf(why,
+                      "%s: damage at position %lld of segment %020lld, %s: %s; truncating would "
+                      "lose acknowledged changes, so restore the file, or remove it to continue without it",
+                      x->c->dir, (long long)bad->pos, (long long)bad->base_offset,
+                      bad->sound_behind ? "followed by valid records" : "in records from before a clean stop",
+                      bad->why);
     return ERR_FORMAT;
 }
 
@@ -351,7 +342,8 @@ int controller_open(struct broker *zero, struct image **images, int n, const cha
         advise(&x, NULL, why);
         return rc;
     }
-    if ((rc = log_judge(&x, start, &bad, replaceable, why)) != 0 || (rc = read_epoch(c, why)) != 0) return rc;
+    if ((rc = log_judge(&x, start, end, &bad, replaceable, why)) != 0 || (rc = read_epoch(c, why)) != 0)
+        return rc;
     if (!images[0]->features_n) rc = load_bootstrap(c, dir, why);
     if (rc == ERR_FORMAT && replaceable &&
         (mark.offset > 0 || !zero->conf.is_controller)) { /* only a new cluster needs it */

@@ -146,6 +146,7 @@ static void drop_outdated_ids(struct os *os, const char *dir, const char *ids_pa
     snprintf(path, sizeof path, "%s/log-start-offset-checkpoint", dir);
     if (os_stat(os, ids_path, &ids) || os_stat(os, path, &offsets) || ids.mtime_ms >= offsets.mtime_ms)
         return;
+    logline(LOG_INFO, "storage", "removing %s, which is older than the offsets beside it", ids_path);
     if (os_unlink(os, ids_path)) logline(LOG_WARN, "storage", "cannot remove %s: %s", ids_path, os_why());
 }
 
@@ -224,7 +225,8 @@ void last_run_note_stop(struct server *sv, struct os *os)
         char path[4200];
         if (!sv->node.dirs[i].clean) continue;
         snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", sv->node.dirs[i].path);
-        sv->node.stopped_epoch = max_i64(sv->node.stopped_epoch, marker_number(os, path, "\"brokerEpoch\":"));
+        sv->node.stopped_end_offset =
+            max_i64(sv->node.stopped_end_offset, marker_number(os, path, "\"metadataEndOffset\":"));
     }
 }
 
@@ -280,6 +282,7 @@ int server_close(struct server *sv)
     failed += brokers_sync(all, sv->shards_n);
     if (whole && brokers_write_checkpoints_now(all, sv->shards_n)) failed++;
     server_disarm_timers(sv);
+    const int64_t metadata_end = sv->brokers[0].image.offset + 1;
     if (controller_close(sv->brokers[0].ctl)) failed++;
     sv->brokers[0].ctl = NULL;
     struct os *os = sv->shards[0].os;
@@ -294,8 +297,8 @@ int server_close(struct server *sv)
         /* Without the marker, the next start raises the epochs that this one has not. */
         if (awaits_recovery(sv, i) || server_reuses_offsets(sv)) continue;
         snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", sv->node.dirs[i].path);
-        int n =
-            snprintf(text, sizeof text, "{\"version\":0,\"brokerEpoch\":%lld}", (long long)epoch_to_keep(sv));
+        int n = snprintf(text, sizeof text, "{\"version\":0,\"brokerEpoch\":%lld,\"metadataEndOffset\":%lld}",
+                         (long long)epoch_to_keep(sv), (long long)metadata_end);
         if (os_write_file_atomic(os, path, text, (size_t)n)) failed++;
     }
     free(all);

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import urllib.parse
 
-from broker import MOLDAU, ROOT, free_port, until
+from broker import MOLDAU, ROOT, free_port, sh, until
 from kafka import port_pair
 
 # A group notices at once who comes and goes.
@@ -95,6 +95,7 @@ def answers(port):
 @contextlib.contextmanager
 def apache_kafka():
     """The bootstrap address of an Apache Kafka that has just started."""
+    sh(ROOT + "/tests/peer/kafka-peer", "install", timeout=900)
     with tempfile.TemporaryDirectory(prefix="moldau-peer-") as folder, open(folder + "/log", "w+") as log:
         port = port_pair()
         peer = subprocess.Popen([ROOT + "/tests/peer/kafka-peer", "single", str(port), folder + "/k"], stdin=subprocess.DEVNULL, stdout=log, stderr=log)

@@ -74,7 +74,7 @@ def positions(cluster, group):
 
 
 def recover_as_the_manual_says(source, login, env=None):
-    """Runs every example of docs/BACKUP.md. source is reached without a login, and the examples use `login`."""
+    """Runs the main examples of docs/BACKUP.md. source is reached without a login, and the examples use `login`."""
     def paste(part):
         text = manual.block("BACKUP.md", part).replace("--bootstrap-server localhost:9092", shlex.join(login)).replace("localhost:9192", new.bootstrap)
         return sh("sh", "-ec", 'cd "$0"; PATH="$1:$PATH"\n' + text, d, os.path.dirname(PROGRAM), env=env)

@@ -217,5 +217,5 @@ static void live(uint64_t seed)
 
 TEST(whatever_happens_to_brokers_no_acknowledged_record_is_lost)
 {
-    for (uint64_t seed = 0; seed < 300 && !test_failures; seed++) live(seed);
+    for (uint64_t seed = 0; seed < 300 && !test_failures; seed++) live(test_seed(seed));
 }

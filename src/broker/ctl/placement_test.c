@@ -36,7 +36,7 @@ TEST(replicas_lie_in_as_many_racks_as_there_are)
     for (size_t i = 0; i < NELEMS(cases); i++)
         for (uint64_t seed = 1; seed <= 20; seed++) {
             struct cluster c;
-            cluster_init(&c, cases[i].racks, seed);
+            cluster_init(&c, cases[i].racks, test_seed(seed));
             for (int k = 0; k < 30; k++) {
                 int32_t v[BROKERS_MAX], n = 0;
                 bool seen[256] = {false}, twice[BROKERS_MAX + 1] = {false};

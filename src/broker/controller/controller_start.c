@@ -405,7 +405,7 @@ static int log_set_aside(struct controller *c, struct strbuf *why)
         logline(
             LOG_ERROR, c->dir,
             "the log is damaged, and is copied again from the active controller; its segments were renamed "
-            "to damaged-*.old, which you can remove once this node is ready");
+            "to damaged-*.old, which you can remove once this node has caught up");
     return rc;
 }
 

@@ -166,7 +166,8 @@ static void take(struct member *m, rd_kafka_message_t *x)
             m->polled_rkt = x->rkt;
         }
         struct place *p = &m->places[m->polled_place];
-        if (p->held) {
+        if (p->held && p->stopped) member_pause_again(m, p, x->offset);
+        else if (p->held) {
             if (p->first_offset < 0) p->first_offset = x->offset;
             m->polled[m->polled_n++] = (struct container_record){m->polled_place, x->offset, x};
             m->polled_bytes += (int64_t)x->len;

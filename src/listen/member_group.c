@@ -155,6 +155,17 @@ static void take_away(struct member *m, const int32_t *places, int n, bool lost)
 }
 
 /* ---- where to begin and to go on ---- */
+/* The caller has dropped records, which going on without the seek would pass over. */
+static void seek_or_fail(struct member *m, const struct place *p, int64_t offset)
+{
+    char why[600];
+    rd_kafka_error_t *e = position_seek(m->rk, p->topic, p->partition, offset, POSITION_WAIT_MS);
+    if (!e) return;
+    snprintf(why, sizeof why, "%s-%d: the seek failed: %s", p->topic, p->partition, rd_kafka_error_string(e));
+    member_fatal(m, why);
+    rd_kafka_error_destroy(e);
+}
+
 static void seek_to(struct member *m, int32_t place, int64_t offset)
 {
     struct place *p = &m->places[place];
@@ -166,14 +177,14 @@ static void seek_to(struct member *m, int32_t place, int64_t offset)
     p->first_offset = -1;
     p->owed_below = 0;
     member_step(m, &ev);
-    rd_kafka_error_t *e = position_seek(m->rk, p->topic, p->partition, offset, POSITION_WAIT_MS);
-    if (e) { /* what waited is dropped: going on would pass it over */
-        char why[600];
-        snprintf(why, sizeof why, "%s-%d: the seek failed: %s", p->topic, p->partition,
-                 rd_kafka_error_string(e));
-        member_fatal(m, why);
-        rd_kafka_error_destroy(e);
-    }
+    seek_or_fail(m, p, offset);
+}
+
+void member_pause_again(struct member *m, struct place *p, int64_t offset)
+{
+    p->stopped = false;
+    apply_pauses(m);
+    seek_or_fail(m, p, offset);
 }
 
 static rd_kafka_resp_err_t committed_offset(struct member *m, const struct order *o, int64_t *out)

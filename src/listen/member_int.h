@@ -113,6 +113,9 @@ void member_rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
                        void *opaque);
 void member_assign_given(struct member *m);
 void member_pauses_changed(struct member *m);
+/* For a partition that has delivered the record at this offset although it was paused. librdkafka silently
+ * drops a pause that one of its own operations overtakes, as they can right after an assignment. */
+void member_pause_again(struct member *m, struct place *p, int64_t offset);
 void member_apply_order(struct member *m, const struct order *o);
 void member_rewind(struct member *m);
 /* Librdkafka is to fetch again. */

@@ -560,6 +560,12 @@ bool tracker_admit(struct tracker *t, const rd_kafka_message_t *m)
     if (m->err && m->err != RD_KAFKA_RESP_ERR__PARTITION_EOF && !corrupt) return true;
     struct tracked *p = tracker_find(t, rd_kafka_topic_name(m->rkt), m->partition);
     if (!p || p->state != TRACKED_READING) return false;
+    if (p->stopped && !m->err) { /* librdkafka drops a pause that one of its own operations overtakes */
+        p->stopped = false;
+        if (p->next < 0) p->next = m->offset;
+        tracked_suspect(t, p);
+        return false;
+    }
     int64_t now_ms = os_now_mono_rough_ms();
     if (!m->err && now_ms >= t->admit_due_ms) {
         int seeks_n = p->seeks_n;

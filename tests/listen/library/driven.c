@@ -2,6 +2,9 @@
  * and prints each delivery and some events. In a transaction, it copies the records to TOPIC-out. */
 #include "moldau/listen.h"
 
+#include <dlfcn.h>
+#include <librdkafka/rdkafka.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +15,17 @@ struct driven {
     char out[300];
     bool failed;
 };
+
+static atomic_bool drops_pause;
+
+/* Stands in front of librdkafka's, to lose a pause as that one does in a race. */
+rd_kafka_resp_err_t rd_kafka_pause_partitions(rd_kafka_t *rk, rd_kafka_topic_partition_list_t *partitions)
+{
+    __typeof__(rd_kafka_pause_partitions) *real = dlsym(RTLD_NEXT, "rd_kafka_pause_partitions");
+    if (!atomic_exchange(&drops_pause, false)) return real(rk, partitions);
+    puts("dropped");
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
 
 static bool has(const struct driven *d, const char *mode)
 {
@@ -75,6 +89,7 @@ static void on_event(void *arg, const struct moldau_event_info *e)
 static void order(struct moldau_container *c, const char *topic, const char *line)
 {
     int32_t partition = (int32_t)strtol(line + strcspn(line, " "), NULL, 10);
+    if (strstr(line, "lost")) drops_pause = true;
     if (strstr(line, "pause")) moldau_container_pause_partition(c, topic, partition);
     if (strstr(line, "resume")) moldau_container_resume_partition(c, topic, partition);
     if (strstr(line, "beginning")) moldau_container_seek(c, topic, partition, MOLDAU_START_BEGINNING, 0);
@@ -107,6 +122,7 @@ int main(int argc, char **argv)
     if (has(&d, "latest")) properties[0].value = "latest";
     if (has(&d, "static")) properties[2] = (struct moldau_property){"group.instance.id", "host"};
     if (has(&d, "static")) o.concurrency = 2;
+    if (has(&d, "workers")) o.workers = 2;
     if (has(&d, "manual")) o.ack_mode = MOLDAU_ACK_MANUAL;
     if (has(&d, "immediate")) o.ack_mode = MOLDAU_ACK_MANUAL_IMMEDIATE;
     if (has(&d, "filter")) o.filter = is_third;

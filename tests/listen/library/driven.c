@@ -19,7 +19,8 @@ struct driven {
 static atomic_bool drops_pause;
 
 /* Stands in front of librdkafka's, to lose a pause as that one does in a race. */
-rd_kafka_resp_err_t rd_kafka_pause_partitions(rd_kafka_t *rk, rd_kafka_topic_partition_list_t *partitions)
+__typeof__(rd_kafka_pause_partitions) driven_pause __asm__("rd_kafka_pause_partitions");
+rd_kafka_resp_err_t driven_pause(rd_kafka_t *rk, rd_kafka_topic_partition_list_t *partitions)
 {
     __typeof__(rd_kafka_pause_partitions) *real = dlsym(RTLD_NEXT, "rd_kafka_pause_partitions");
     if (!atomic_exchange(&drops_pause, false)) return real(rk, partitions);

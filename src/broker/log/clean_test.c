@@ -385,7 +385,7 @@ TEST(damage_is_told_and_nothing_changes)
 {
     struct log *l = fresh(3);
     CHECK(l);
-    for (int i = 0; i < 100; i++) CHECK(append(l));
+    for (int i = 0; i < 100 || l->segs_n <= 2; i++) CHECK(append(l));
     CHECK(l->segs_n > 2 && log_seg_open(l->segs[1]) == 0);
     CHECK_INT(os_pwrite(NULL, l->segs[1]->fd, "x", 1, l->segs[1]->size / 2), 0);
     for (int p = 1; p <= PRODUCERS; p++) m.txn_first[p] = -1;

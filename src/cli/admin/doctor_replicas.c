@@ -33,11 +33,10 @@ static const struct {
         {PROBLEM_REPLICA_DAMAGED, "has damaged or missing records, which stop consumers, in",
          "if another replica is whole and in sync, stop this broker, move the partition's directory away, "
          "and start it. If it leads, and running followers stay out of sync at the damage, stop it and run "
-         "moldau "
-         "leader-election --election-type unclean, which drops the records from there on. If no replica is "
-         "whole, restore a backup, or accept the loss with moldau delete-records up to the offset after the "
-         "damage, which deletes all earlier records too, and which compacted, protected and internal topics "
-         "refuse; " SEE_INCIDENTS},
+         "moldau leader-election --election-type unclean, which drops the records from there on. If no "
+         "replica is whole, restore a backup, or accept the loss with moldau delete-records up to the offset "
+         "after the damage, which deletes all earlier records too, and which compacted, protected and "
+         "internal topics refuse; " SEE_INCIDENTS},
     [FAULT_UNREADABLE] = {PROBLEM_REPLICA_DAMAGED, "could not complete its last read of",
                           "check the disk that its log names"},
     [FAULT_LOST] = {PROBLEM_RECORDS_MISSING, "started without synced records of the only replica of",

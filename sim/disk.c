@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "os/allocate.h"
 #include "os/page_cache.h"
+#include "os/shrink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -422,9 +423,10 @@ int os_flush(struct os *os, int fd)
     file_of(fd); /* a simulated disk is local, so its writes fail at once */
     return 0;
 }
-int os_write_back(struct os *os, int fd, int64_t end)
+int os_write_back(struct os *os, int fd, int64_t from, int64_t end)
 {
-    (void)os, (void)end;
+    (void)os;
+    ASSERT(from >= 0 && from < end);
     return write_out(file_of(fd), world.faults.sync_error * 30); /* it is far rarer than a sync */
 }
 int os_fdatasync(struct os *os, int fd)
@@ -529,6 +531,20 @@ int os_unlink(struct os *os, const char *path)
 {
     (void)os;
     return remove_name(path, false);
+}
+int os_unlink_held(struct os *os, const char *path, int *fd)
+{
+    int held = world_chance(250000) ? os_open(os, path, OS_WRITE) : -1, rc = os_unlink(os, path);
+    if (rc && held >= 0) os_close(os, held);
+    *fd = rc || held < 0 ? -1 : held;
+    return rc;
+}
+/* Nobody can read the file any more, so its contents can stay. */
+bool os_shrink(struct os *os, int fd)
+{
+    (void)os;
+    ASSERT(!file_of(fd)->is_dir);
+    return world_chance(750000);
 }
 int os_rmdir(struct os *os, const char *path)
 {

@@ -22,7 +22,7 @@
  * fewer, so that the others find the disk free. The journal paces its own. */
 #define SYNCS_MAX 16
 #define SYNCS_IDLE_MAX 2
-#define BACKLOG_BYTES ((int64_t)4 << 20)
+#define BACKLOG_BYTES ((int64_t)512 << 10)
 struct part_syncer {
     struct os_job job;
     struct part *part;
@@ -30,7 +30,9 @@ struct part_syncer {
     bool single; /* see part_sync_is_single */
     struct os *os;
     struct log_seg *segs[SYNC_SEGS_MAX];
-    int64_t gently[SYNC_SEGS_MAX]; /* so many bytes of each are written back in steps first */
+    struct backlog {
+        int64_t from, end;
+    } backlogs[SYNC_SEGS_MAX]; /* these bytes of each are written back in steps first */
     int segs_n;
     int64_t target, pos; /* pos: where it is in the last of segs; -1: not there */
     int sealed_n;        /* so many of segs get no more records: their index files are synced too */
@@ -153,7 +155,8 @@ static void sync_run(struct os_job *j)
 {
     struct part_syncer *y = CONTAINER_OF(j, struct part_syncer, job);
     for (int i = 0; i < y->segs_n && y->rc == 0; i++)
-        if (y->gently[i]) y->rc = os_write_back(y->os, y->segs[i]->fd, y->gently[i]);
+        if (y->backlogs[i].end)
+            y->rc = os_write_back(y->os, y->segs[i]->fd, y->backlogs[i].from, y->backlogs[i].end);
     for (int i = 0; i < y->segs_n && y->rc == 0; i++) y->rc = os_fdatasync(y->os, y->segs[i]->fd);
     for (int i = 0; i < y->sealed_n && y->rc == 0; i++)
         y->rc = log_sync_index(y->os, y->dir, y->segs[i]->base_offset);
@@ -334,8 +337,8 @@ bool part_upkeep_due(const struct part *p)
     return log_epochs_dirty(p->log) || part_wants_snapshot(p);
 }
 
-/* Whether a sync of this segment would fill the disk's queue. An append that needs the disk, if only to read
- * a block bitmap, would then hold up its loop until the queue has drained. */
+/* Whether a sync of this segment would fill the disk's queue. The journal's syncs would wait behind it, and
+ * so would a loop whose append needs the disk, if only to read a block bitmap. */
 static bool is_backlog(const struct part *p, const struct log_seg *s)
 {
     return part_unsynced_bytes(p, s) > min_i64(BACKLOG_BYTES, p->cfg.segment_bytes / 2);
@@ -378,8 +381,10 @@ void part_start_sync(struct part *p)
         struct log_seg *s = log_segment(l, i);
         if ((rc = log_seg_open(s)) != 0) break;
         log_seg_get(s);
-        y->gently[y->segs_n] = lane != SYNC_FOR_ACK && is_backlog(p, s) ? s->size : 0;
-        y->single &= !y->gently[y->segs_n];
+        if (lane != SYNC_FOR_ACK && is_backlog(p, s)) {
+            y->backlogs[y->segs_n] = (struct backlog){s->size - part_unsynced_bytes(p, s), s->size};
+            y->single = false;
+        }
         y->segs[y->segs_n++] = s;
         if (i < log_segments_n(l) - 1) y->sealed_n++;
     }

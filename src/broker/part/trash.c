@@ -1,13 +1,20 @@
 /* Files on their way out.
  *
  *   trash_add -> items, by due time --timer--> remove (pool) -> freed
+ *                                    ^-- pause <--+ (steps of a large file)
  *
- * One is removed at a time: reads on the pool, and a stop, must not wait for all that are due. */
+ * One is removed at a time: reads on the pool, and a stop, must not wait for all that are due. Pauses between
+ * the steps leave the disk to the syncs that acknowledgements wait for. They end when an item is overdue, so
+ * that removing keeps up with any load. */
 #include "part/trash.h"
 #include "base/logline.h"
 #include "os/confine.h"
+#include "os/shrink.h"
 
 #include <stdlib.h>
+
+#define OVERDUE_NS 10000000000ll
+#define PAUSE_FACTOR 3 /* times the duration of a step */
 
 struct trash_item {
     struct list link;
@@ -15,20 +22,30 @@ struct trash_item {
     struct os *os;
     struct trash *trash;
     int64_t due_ns;
-    bool tree;
+    bool tree, overdue;
+    int fd;          /* of a file that has no name any more; -1: none */
+    int64_t step_ns; /* when the current step began */
     char *path;
 };
 
 static void remove_run(struct os_job *j)
 {
     struct trash_item *x = CONTAINER_OF(j, struct trash_item, job);
+    if (x->fd >= 0) {
+        if (!x->overdue && os_shrink(x->os, x->fd)) return;
+        os_close(x->os, x->fd);
+        x->fd = -1;
+        return;
+    }
     /* An earlier release may have left a link, whose target can be in use again. */
-    int rc = x->tree && !os_is_link(x->path) ? os_remove_tree(x->os, x->path) : os_unlink(x->os, x->path);
+    int rc = x->tree && !os_is_link(x->path) ? os_remove_tree(x->os, x->path)
+                                             : os_unlink_held(x->os, x->path, &x->fd);
     if (rc && rc != ERR_NOENT) logline(LOG_ERROR, x->path, "cannot remove a deleted file: %s", os_why());
 }
 
 static void item_free(struct trash_item *x)
 {
+    if (x->fd >= 0) os_close(x->os, x->fd);
     list_remove(&x->link);
     free(x->path);
     free(x);
@@ -42,9 +59,16 @@ static void trash_arm(struct trash *t)
 
 static void remove_done(struct os_job *j, void *owner)
 {
-    struct trash *t = CONTAINER_OF(j, struct trash_item, job)->trash;
+    struct trash_item *x = CONTAINER_OF(j, struct trash_item, job);
+    struct trash *t = x->trash;
+    int64_t now_ns = os_mono_ns(x->os);
     (void)owner;
-    item_free(t->removing);
+    if (x->fd >= 0) {
+        timer_set(t->shard, &t->timer,
+                  min_i64(now_ns + PAUSE_FACTOR * (now_ns - x->step_ns), x->due_ns + OVERDUE_NS));
+        return;
+    }
+    item_free(x);
     t->removing = NULL;
     trash_arm(t);
 }
@@ -52,8 +76,11 @@ static void remove_done(struct os_job *j, void *owner)
 static void fire(struct timer *timer, struct shard *s)
 {
     struct trash *t = CONTAINER_OF(timer, struct trash, timer);
-    t->removing = LIST_ENTRY(list_pop_front(&t->items), struct trash_item, link);
-    os_submit(s->os, &t->removing->job);
+    if (!t->removing) t->removing = LIST_ENTRY(list_pop_front(&t->items), struct trash_item, link);
+    struct trash_item *x = t->removing;
+    x->step_ns = os_mono_ns(s->os);
+    x->overdue = x->step_ns >= x->due_ns + OVERDUE_NS;
+    os_submit(s->os, &x->job);
 }
 
 void trash_init(struct trash *t, struct shard *s)
@@ -72,6 +99,7 @@ void trash_add(struct trash *t, char *path_take, bool tree, int64_t delay_ms)
     x->trash = t;
     x->path = path_take;
     x->tree = tree;
+    x->fd = -1;
     x->due_ns = os_mono_ns(s->os) + min_i64(max_i64(delay_ms, 0), INT64_MAX / 4000000) * 1000000;
     x->job.run = remove_run;
     x->job.done = remove_done;

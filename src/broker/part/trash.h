@@ -8,7 +8,7 @@
 struct trash {
     struct shard *shard;
     struct list items; /* by due time */
-    struct trash_item *removing; /* on the pool, or NULL */
+    struct trash_item *removing; /* on the pool or between two steps; NULL: none */
     struct timer timer;
 };
 

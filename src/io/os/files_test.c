@@ -1,11 +1,16 @@
-/* Reading past the page cache and into it, locks, and links. */
+/* Reading past the page cache and into it, deleting in steps, locks, and links. */
 #include "base/prng.h"
 #include "base/test.h"
 #include "os/os.h"
+#include "os/shrink.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/sendfile.h>
+#include <sys/statfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -51,6 +56,62 @@ TEST(a_cached_range_is_read_without_waiting)
     }
     os_close(NULL, fd);
     os_close(NULL, unreadable);
+}
+
+#define LARGE_BYTES ((5 << 20) + 12345)
+
+/* Returns a descriptor of a new file that holds only the letter x. */
+static int large_file(char *path)
+{
+    static uint8_t bytes[LARGE_BYTES];
+    memset(bytes, 'x', sizeof bytes);
+    int fd = mkstemp(path);
+    return os_pwrite(NULL, fd, bytes, sizeof bytes, 0) ? -1 : fd;
+}
+
+static bool is_freed_in_steps(int fd)
+{
+    struct statfs fs;
+    return sysconf(_SC_PAGESIZE) == 4096 && fstatfs(fd, &fs) == 0 && fs.f_type == EXT4_SUPER_MAGIC &&
+           (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize >= 1u << 30;
+}
+
+TEST(shrinking_a_deleted_file_spares_the_bytes_that_are_being_sent)
+{
+    char path[] = "/tmp/moldau-files-test-XXXXXX", sent[8192];
+    int fd = large_file(path), held, ends[2], steps = 0;
+    bool in_steps = is_freed_in_steps(fd);
+    CHECK(pipe(ends) == 0);
+    for (off_t mb = 1; mb <= 5; mb++)
+        CHECK_INT(sendfile(ends[1], fd, &(off_t){(mb << 20) - 4096}, sizeof sent), sizeof sent);
+    close(fd);
+
+    CHECK_INT(os_unlink_held(NULL, path, &held), 0);
+    CHECK(access(path, F_OK) != 0 && (held >= 0) == in_steps);
+    while (held >= 0 && os_shrink(NULL, held)) steps++;
+    CHECK_INT(steps, in_steps ? 2 : 0);
+    if (held >= 0) close(held);
+
+    for (int mb = 1; mb <= 5; mb++)
+        CHECK(read(ends[0], sent, sizeof sent) == sizeof sent && !memchr(sent, 0, sizeof sent));
+    close(ends[0]);
+    close(ends[1]);
+    CHECK(os_unlink_held(NULL, path, &held) == ERR_NOENT && held == -1);
+}
+
+TEST(a_deleted_file_is_not_shrunk_while_it_is_open_or_has_another_name)
+{
+    char path[] = "/tmp/moldau-files-test-XXXXXX", other[sizeof path + 8];
+    int held;
+    close(large_file(path));
+    snprintf(other, sizeof other, "%s.other", path);
+
+    CHECK(symlink(path, other) == 0 && os_unlink_held(NULL, other, &held) == 0 && held == -1);
+    CHECK(link(path, other) == 0 && os_unlink_held(NULL, other, &held) == 0 && held == -1);
+    int reader = open(path, O_RDONLY);
+    CHECK(os_unlink_held(NULL, path, &held) == 0 && held == -1);
+    CHECK_INT(lseek(reader, 0, SEEK_END), LARGE_BYTES);
+    close(reader);
 }
 
 /* As Java locks a file, in another process. */

@@ -4,11 +4,13 @@
 #include "os/allocate.h"
 #include "os/page_cache.h"
 #include "os/mounts.h"
+#include "os/shrink.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
@@ -206,15 +208,19 @@ int os_fdatasync(struct os *os, int fd)
     (void)os;
     return synced(fdatasync(fd));
 }
-#define WRITE_BACK_BYTES ((int64_t)2 << 20)
-int os_write_back(struct os *os, int fd, int64_t end)
+#define WRITE_BACK_STEPS 16
+#define WRITE_BACK_BYTES_MIN ((int64_t)256 << 10)
+#define WRITE_BACK_BYTES_MAX ((int64_t)2 << 20) /* a distant disk is too slow with smaller steps */
+int os_write_back(struct os *os, int fd, int64_t from, int64_t end)
 {
     (void)os;
+    int64_t step = WRITE_BACK_BYTES_MIN;
+    while (step < WRITE_BACK_BYTES_MAX && 2 * step * WRITE_BACK_STEPS <= end - from) step *= 2;
     const unsigned how = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
     /* Without flags the call does nothing, so only a system that refuses it fails here. */
     if (sync_file_range(fd, 0, 0, 0) < 0) return 0;
-    for (int64_t at = 0; at + WRITE_BACK_BYTES <= end; at += WRITE_BACK_BYTES)
-        if (sync_file_range(fd, at, WRITE_BACK_BYTES, how) < 0) return ERR_IO;
+    for (int64_t at = from - from % step; at + step <= end; at += step)
+        if (sync_file_range(fd, at, step, how) < 0) return ERR_IO;
     return 0;
 }
 int os_settle(struct os *os, int fd)
@@ -241,17 +247,20 @@ int os_ftruncate(struct os *os, int fd, int64_t size)
     (void)os;
     return check(ftruncate(fd, size));
 }
+#define ROOM_BYTES_MIN ((uint64_t)1 << 30)
+static bool is_ext4_with_room(const struct statfs *fs)
+{
+    return fs->f_type == EXT4_SUPER_MAGIC && (uint64_t)fs->f_bavail * (uint64_t)fs->f_bsize >= ROOM_BYTES_MIN;
+}
 /* Only on ext4, where an append to unallocated blocks waits for a lock that writeback holds across disk
  * reads. XFS reserves by itself, Btrfs would stop compressing, and tmpfs would use memory. The last of a
  * disk's space is left for records. */
-#define RESERVE_FREE_BYTES_MIN ((uint64_t)1 << 30)
 void os_reserve(struct os *os, int fd, int64_t off, int64_t bytes)
 {
     (void)os;
     struct statfs fs;
-    if (fstatfs(fd, &fs) < 0 || fs.f_type != EXT4_SUPER_MAGIC) return;
-    if ((uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize < RESERVE_FREE_BYTES_MIN) return;
-    (void)!fallocate(fd, FALLOC_FL_KEEP_SIZE, off, bytes);
+    if (fstatfs(fd, &fs) == 0 && is_ext4_with_room(&fs))
+        (void)!fallocate(fd, FALLOC_FL_KEEP_SIZE, off, bytes);
 }
 bool os_allocate(struct os *os, int fd, int64_t off, int64_t bytes)
 {
@@ -305,6 +314,41 @@ int os_unlink(struct os *os, const char *path)
 {
     (void)os;
     return check(unlink(path));
+}
+/* The size of a huge page, which no unit of the page cache exceeds. A cut within a unit would fill its rest
+ * with zeros, even if a socket has yet to send those bytes. */
+static int64_t shrink_step_bytes(void)
+{
+    int64_t page = sysconf(_SC_PAGESIZE);
+    return page * (page / 8);
+}
+/* The kernel grants a write lease only to a file's sole descriptor. Without a name, it can
+ * get another only through /proc, and the signal for that must be a harmless one. */
+static bool is_last_reference(int fd)
+{
+    struct stat st;
+    return fstat(fd, &st) == 0 && st.st_nlink == 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 &&
+           fcntl(fd, F_SETLEASE, F_WRLCK) == 0 && fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+int os_unlink_held(struct os *os, const char *path, int *fd)
+{
+    struct stat st;
+    struct statfs fs;
+    bool is_large = lstat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > shrink_step_bytes();
+    int held =
+        is_large && statfs(path, &fs) == 0 && is_ext4_with_room(&fs) ? os_open(os, path, OS_WRITE) : -1;
+    int rc = os_unlink(os, path), why = errno;
+    *fd = held >= 0 && rc == 0 && is_last_reference(held) ? held : -1;
+    if (held >= 0 && *fd < 0) close(held);
+    errno = why;
+    return rc;
+}
+bool os_shrink(struct os *os, int fd)
+{
+    (void)os;
+    struct stat st;
+    int64_t step = shrink_step_bytes(), size = fstat(fd, &st) == 0 ? (st.st_size - 1) / step * step : 0;
+    return size > 0 && ftruncate(fd, size) == 0;
 }
 int os_rmdir(struct os *os, const char *path)
 {

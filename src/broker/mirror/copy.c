@@ -680,9 +680,12 @@ static void pull_ask(struct pull *f)
     next_ms = min_i64(next_ms, pull_gather(f, false));
     r->conf.wait_ms = (int32_t)min_i64(WAIT_MS, next_ms - now_ms(l));
     /* A source that has records answers at once. But before 3.8, it cancels a remote read after this wait. */
+    int lagging_n = 0;
     for (int i = 0; i < r->partitions_n; i++)
-        if (r->partitions[i].offset < ((const struct copy *)r->partitions[i].arg)->source_end)
-            r->conf.wait_ms = MIRROR_CALL_MS / 2;
+        lagging_n += r->partitions[i].offset < ((const struct copy *)r->partitions[i].arg)->source_end;
+    if (lagging_n) r->conf.wait_ms = MIRROR_CALL_MS / 2;
+    /* At a distance, a few partitions need the whole response to fill the link. */
+    r->conf.partition_bytes_max = (int32_t)max_i64(PARTITION_BYTES, lagging_n ? FETCH_BYTES / lagging_n : 0);
     double bytes = l->throttle ? throttle_share(l) / 4 : FETCH_BYTES;
     r->conf.bytes_max = bytes > FETCH_BYTES ? FETCH_BYTES : (int32_t)max_i64((int64_t)bytes, FETCH_BYTES_MIN);
     f->asked_wall_ms = os_wall_ms(l->b->shard->os);
@@ -710,7 +713,6 @@ static struct pull *pull_of(struct link *l, int32_t node)
                 (struct reader_conf){.node = node,
                                      .incremental = true,
                                      .bytes_min = 1,
-                                     .partition_bytes_max = PARTITION_BYTES,
                                      .timeout_ms = 3 * MIRROR_CALL_MS});
     list_push_back(&l->pulls, &f->in_link);
     return f;

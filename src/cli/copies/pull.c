@@ -355,7 +355,8 @@ int pull_round(struct pull *p, pull_cb *cb, void *arg)
     }
     for (int i = 0; i < rs.n; i++) {
         rs.v[i]->conf.bytes_max = (int32_t)max_i64(ROUND_BYTES / rs.n, LEADER_BYTES_MIN);
-        rs.v[i]->conf.partition_bytes_max = PARTITION_BYTES;
+        rs.v[i]->conf.partition_bytes_max =
+            (int32_t)max_i64(PARTITION_BYTES, rs.v[i]->conf.bytes_max / rs.v[i]->partitions_n);
         rs.v[i]->conf.wait_ms = (int32_t)min_i64(FETCH_WAIT_MS, p->admin->timeout_ms / 2);
         reader_fetch(rs.v[i], NULL);
     }

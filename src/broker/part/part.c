@@ -60,9 +60,10 @@ void parts_init(struct parts *ps, struct shard *s, enum part_sync sync, int64_t 
 {
     *ps = (struct parts){.shard = s, .sync = sync, .producer_expire_ms = producer_expire_ms};
     trash_init(&ps->trash, s);
+    trash_init(&ps->segment_trash, s);
     log_files_init(&ps->files, files_max);
     ps->files.dropped = segment_dropped;
-    ps->files.dropped_arg = &ps->trash;
+    ps->files.dropped_arg = &ps->segment_trash;
     ps->files.cache.bytes = CACHE_BYTES;
     ps->cache_trim.fire = cache_trim_fire;
     map_init(&ps->map);
@@ -695,4 +696,5 @@ void parts_fini(struct parts *ps)
     timer_cancel(ps->shard, &ps->cache_trim);
     log_cache_fini(&ps->files.cache);
     trash_fini(&ps->trash);
+    trash_fini(&ps->segment_trash);
 }

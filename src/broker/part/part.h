@@ -175,7 +175,7 @@ struct parts {
     struct shard *shard;
     struct log_files files;
     struct timer cache_trim; /* armed while files.cache holds memory */
-    struct trash trash;
+    struct trash trash, segment_trash; /* directories do not wait for the pauses of segments */
     struct map map;
     struct list dirty;
     enum part_sync sync;

@@ -23,6 +23,9 @@
 #define SYNCS_MAX 16
 #define SYNCS_IDLE_MAX 2
 #define BACKLOG_BYTES ((int64_t)512 << 10)
+#define BACKLOG_BYTES_LARGE                                                                                  \
+    ((int64_t)4 << 20) /* large writes leave the journal only behind a sync without steps */
+
 struct part_syncer {
     struct os_job job;
     struct part *part;
@@ -341,7 +344,8 @@ bool part_upkeep_due(const struct part *p)
  * so would a loop whose append needs the disk, if only to read a block bitmap. */
 static bool is_backlog(const struct part *p, const struct log_seg *s)
 {
-    return part_unsynced_bytes(p, s) > min_i64(BACKLOG_BYTES, p->cfg.segment_bytes / 2);
+    int64_t bytes_max = p->large_rounds ? BACKLOG_BYTES_LARGE : BACKLOG_BYTES;
+    return part_unsynced_bytes(p, s) > min_i64(bytes_max, p->cfg.segment_bytes / 2);
 }
 
 void part_start_sync(struct part *p)

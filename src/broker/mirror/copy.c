@@ -685,7 +685,7 @@ static void pull_ask(struct pull *f)
         lagging_n += r->partitions[i].offset < ((const struct copy *)r->partitions[i].arg)->source_end;
     if (lagging_n) r->conf.wait_ms = MIRROR_CALL_MS / 2;
     /* At a distance, a few partitions need the whole response to fill the link. */
-    r->conf.partition_bytes_max = (int32_t)max_i64(PARTITION_BYTES, lagging_n ? FETCH_BYTES / lagging_n : 0);
+    r->conf.partition_bytes_max = (int32_t)max_i64(PARTITION_BYTES, FETCH_BYTES / max_i64(lagging_n, 1));
     double bytes = l->throttle ? throttle_share(l) / 4 : FETCH_BYTES;
     r->conf.bytes_max = bytes > FETCH_BYTES ? FETCH_BYTES : (int32_t)max_i64((int64_t)bytes, FETCH_BYTES_MIN);
     f->asked_wall_ms = os_wall_ms(l->b->shard->os);

@@ -41,8 +41,8 @@ static bool batch_read(struct part *p, int64_t offset, enum part_isolation isola
     struct log_range range;
     struct batch_head *h = &out->head;
     struct entry *e = &out->entry;
-    const struct part_read read = {offset, isolation, 1, true,
-                                   isolation == PART_READ_UNCOMMITTED ? NULL : &aborted};
+    const struct part_read read = {
+        offset, isolation, 1, true, isolation == PART_READ_UNCOMMITTED ? NULL : &aborted, false};
     if (part_read(p, &read, &range) || !range.seg) return false;
     ssize_t n = os_pread(range.seg->os, range.seg->fd, bytes, sizeof bytes, range.pos);
     log_seg_put(range.seg);

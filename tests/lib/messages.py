@@ -95,10 +95,13 @@ class Codec:
 class Asker(Wire):
     """One connection that asks anything: names of fields as in proto/api."""
 
+    def body(self, key, version, /, **fields):
+        request = Codec(key, "request", version)
+        return (b"\0" if request.flexible else b"") + request.write(request.filled(fields))
+
     def call(self, key, version, /, **fields):
-        request, response = Codec(key, "request", version), Codec(key, "response", version)
-        body = request.write(request.filled(fields))
-        r = self.ask(key, version, (b"\0" if request.flexible else b"") + body)
+        response = Codec(key, "response", version)
+        r = self.ask(key, version, self.body(key, version, **fields))
         if response.flexible and key != 18:
             r.tags()
         return response.read(r)

@@ -226,6 +226,8 @@ static void let_in(struct req *r, int64_t now_ms, struct strbuf *out)
     l->bare = false;
 }
 
+#define LOGIN_THREADS_MAX 8 /* of a shard */
+
 /* One message of the client. While a mechanism takes its time on the pool, the conversation is not the
  * connection's: what the client says meanwhile does not meet it. */
 struct step {
@@ -248,6 +250,7 @@ static void step_done(struct os_job *j, void *owner)
     struct req *r = x->r;
     struct login *l = r->conn->login;
     (void)owner;
+    r->net->login_threads_n -= j->lengthy;
     if (r->conn->closing || l->sasl) {
         sasl_free(x->sasl);
         r->close_after = true;
@@ -300,8 +303,12 @@ void api_sasl_authenticate(struct req *r)
     strbuf_init(&x->why);
     x->sasl = c->login->sasl;
     c->login->sasl = NULL;
-    if (sasl_blocks(x->sasl)) os_submit(os, &x->job);
-    else {
+    if (sasl_blocks(x->sasl)) {
+        /* Votes and heartbeats must not wait for the pool's reads and copies. */
+        x->job.lengthy = conn_may_be_node(c) && r->net->login_threads_n < LOGIN_THREADS_MAX;
+        r->net->login_threads_n += x->job.lengthy;
+        os_submit(os, &x->job);
+    } else {
         step_run(&x->job);
         step_done(&x->job, r->net->shard);
     }

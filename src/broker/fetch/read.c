@@ -175,7 +175,9 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
                                        .isolation = isolation_of(f),
                                        .max_bytes = max_i64(max, 0),
                                        .at_least_one = fs->first,
-                                       .aborted = f->reader.committed ? &x->aborted : NULL};
+                                       .aborted = f->reader.committed ? &x->aborted : NULL,
+                                       .awaited =
+                                           f->reader.replica >= 0 && isr_has(p->isr, f->reader.replica)};
         part_read_begin(p, !nowait);
         x->err = part_read(p, &read, &x->range);
         part_read_end(p, x->err);

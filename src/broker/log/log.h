@@ -36,10 +36,11 @@ struct log_files {
     struct log_cache cache;
 };
 void log_files_init(struct log_files *f, int open_max);
-/* Half of them may be held by those who can do with less; the rest stays free for appends and syncs. */
-static inline bool log_files_scarce(const struct log_files *f)
+/* Readers may hold half of them, and those that acknowledgements wait for another quarter. The rest stays
+ * free for appends and syncs. */
+static inline bool log_files_scarce(const struct log_files *f, bool awaited)
 {
-    return f->pinned_n >= f->open_max / 2;
+    return f->pinned_n >= f->open_max / 2 + (awaited ? f->open_max / 4 : 0);
 }
 
 struct log; /* private: log_int.h */

@@ -66,6 +66,10 @@ void strangers_init(struct strangers *s, struct net *n)
     *s = (struct strangers){.net = n, .due.fire = strangers_expire};
     list_init(&s->conns);
 }
+bool conn_may_be_node(const struct conn *c)
+{
+    return c->pass && c->pass->may_be_node;
+}
 void conn_join_strangers(struct conn *c)
 {
     struct net *n = c->net;

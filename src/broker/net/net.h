@@ -223,6 +223,7 @@ struct net {
     struct list conns; /* the longest silent first */
     struct strangers strangers[2]; /* by whether they may be nodes, which clients must not crowd out */
     int strangers_max;             /* in each */
+    int login_threads_n;           /* logins that have a thread of their own at present */
     struct log_pace pace;
     struct sasl_rules *sasl[NET_LISTENERS_MAX]; /* of the listeners, by index */
     struct jwks *token_keys[NET_LISTENERS_MAX]; /* likewise; NULL: none */
@@ -295,6 +296,8 @@ void req_drop_frame(struct req *r);
 void conn_known(struct conn *c);
 /* Marks the connection as another node's, and stops counting it against the connection limits. */
 void conn_set_internal(struct conn *c);
+/* Whether its listener and address are those of a node. It has not proved that. */
+bool conn_may_be_node(const struct conn *c);
 /* It is not who it says: that counts against its address. */
 void conn_refused(struct conn *c);
 /* The name by which a connection's rights are known. Nobody gets CONN_NOBODY by a login or a certificate: it

@@ -36,7 +36,7 @@ int part_read(struct part *p, const struct part_read *r, struct log_range *out)
 {
     struct part_read bounded = *r;
     /* Each range holds a file open until it is sent. */
-    if (!r->at_least_one && log_files_scarce(&p->home->files)) bounded.max_bytes = 0;
+    if (!r->at_least_one && log_files_scarce(&p->home->files, r->awaited)) bounded.max_bytes = 0;
     int rc = find_range(p, bounded, out);
     if (rc || !out->seg) return rc;
     if (r->aborted && (rc = part_aborted(p, r->offset, out->next_offset, r->aborted)) != 0) {

@@ -33,6 +33,7 @@ struct part_read {
     bool at_least_one; /* return the first batch even if it exceeds max_bytes */
     /* If not NULL, receives the aborted transactions that overlap the batches returned. */
     struct aborted_txns *aborted;
+    bool awaited; /* the reader is an in-sync follower, so it has a larger share of the file descriptors */
 };
 /* Finds consecutive whole batches within one segment. On success the caller must release out->seg with
  * log_seg_put; it is NULL if there is nothing to read, and after an error. While the shard is short of file

@@ -108,7 +108,7 @@ int queue_read(struct queue *q, struct part *p, struct queue_fetch *f)
     queue_skip_deleted(q, p);
     int64_t next = window_next(&q->window, 0), limit = queue_limit(q, p);
     /* Each range holds a file open until it is sent. */
-    if (next >= limit || (!f->first && log_files_scarce(&p->home->files))) return 0;
+    if (next >= limit || (!f->first && log_files_scarce(&p->home->files, false))) return 0;
     const struct part_read read = {.offset = next, .isolation = queue_isolation(q), .at_least_one = true};
     int rc = part_read(p, &read, &first);
     if (rc) return rc;

@@ -86,6 +86,7 @@ static enum lane lane_of(const struct nodes *nodes, const struct client_call *ca
 {
     int16_t key = call->key;
     if (key == KP_API_WRITE_TXN_MARKERS) return marker_lane(nodes, call);
+    if (key == KP_API_EXCHANGE_TIER_EVENTS) return LANE_TIERS;
     bool reaches_user_topics =
         key == KP_API_PRODUCE || key == KP_API_LIST_OFFSETS || key == KP_API_MIRROR_STATUS;
     return reaches_user_topics ? LANE_OTHERS : LANE_COORDINATORS;

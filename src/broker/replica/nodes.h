@@ -15,6 +15,7 @@ enum lane {
     LANE_CURRENT,      /* other followers that keep up */
     LANE_LAGGING,      /* followers with a backlog */
     LANE_COORDINATORS, /* requests that end in an internal topic */
+    LANE_TIERS,        /* the same for tiered storage, whose appends may wait for seconds */
     LANE_OTHERS,
     LANE_MARKERS, /* WriteTxnMarkers takes this one, or if it is busy, a later one */
     LANES_N = LANE_MARKERS + 4

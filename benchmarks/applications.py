@@ -17,14 +17,13 @@ from messages import Asker
 from messaging import Load, java_clients
 from options import NO_KAFKA, QUICK, SECONDS
 from system import PARTITIONS, Rows, System, peak_mb, systems
-from warm import touch_memory, warm_up
+from warm import KAFKA_WARM_SECONDS, touch_memory, warm_up
 from wire import batch
 from writing import create, in_sync
 
 CASE_NAMES = ["keyed", "rolling", "secured", "curve", "sparse", "steady", "synced"]
 STEADY_SECONDS = 8 if QUICK else 30
 KEYED_RATE = 5000
-KAFKA_WARM_SECONDS = 8 if QUICK else 90  # its CPU time per record pauses after about 50 s, and then falls again
 PROMPT_RETENTION: dict[str, Any] = {"log_retention_check_interval_ms": 2000, "log_initial_task_delay_ms": 0, "log_segment_delete_delay_ms": 1000}
 KEYED = "Java's clients with their defaults: keyed records of 200 bytes, 500 partitions"
 

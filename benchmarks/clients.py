@@ -10,7 +10,7 @@ from typing import Any
 import rounds
 from broker import ROOT
 from messaging import java_clients
-from warm import warm_up
+from warm import KAFKA_WARM_SECONDS, warm_up
 
 CASE_NAMES = ["records", "messaging", "fanout", "connections"]
 RECORDS = ROOT + "/build/bench/records"
@@ -85,7 +85,7 @@ def messaging_figures(s: Any, seconds: int) -> dict[str, float]:
     with java_clients(s.port, 100, "linger.ms=1", "compression.type=lz4", f"buffer.memory={128 << 20}") as load:
         def p99_ms(rate: int) -> float:
             return load(rate, seconds)
-        warm_up(lambda: 1 / p99_ms(FIXED_RATE))  # the clients need it, too
+        warm_up(lambda: 1 / p99_ms(FIXED_RATE), KAFKA_WARM_SECONDS if s.name == "kafka" else 0)  # the clients need it, too
         cpu = s.cpu_seconds()
         return {f"{FIXED_RATE:,} records a second: p99 (ms)": p99_ms(FIXED_RATE),
                 "the same: broker CPU (cores)": (s.cpu_seconds() - cpu) / seconds,

@@ -153,13 +153,14 @@ def dormant() -> None:
 
 @contextlib.contextmanager
 def flooding(nodes: list[Any]) -> Iterator[None]:
-    """Keeps 100 MB of writes waiting at each node."""
+    """Offers each node 80 MB of writes a second. A waiting write leaves the request queue after a second, so only new ones keep it full."""
     def flood(node: Any) -> None:
-        while not over.wait(0.05):
-            with contextlib.suppress(OSError), Asker(node.port) as a:
-                for _ in range(10):
-                    a.send_produce({f"t{node.id}": [0]}, record)
-                a.receive_produce()
+        with contextlib.ExitStack() as unanswered:
+            while not over.wait(0.25):
+                with contextlib.suppress(OSError):
+                    a = unanswered.enter_context(Asker(node.port))
+                    for _ in range(2):
+                        a.send_produce({f"flood{node.id}": [0]}, record)
     over, record = threading.Event(), batch([bytes(500000)], int(time.time() * 1000))
     for node in nodes * 20:
         threading.Thread(target=flood, args=(node,), daemon=True).start()
@@ -169,16 +170,17 @@ def flooding(nodes: list[Any]) -> Iterator[None]:
         over.set()
 
 
-def fencing_s(flooded: bool) -> float:
+def failover_s(kills_controller: bool, flooded: bool) -> float:
+    """Returns how long a write waits for a follower that fails."""
     with Cluster(**DEFAULT_TIMEOUTS) as c:
-        victim = c.node(c.active().id % 3 + 1)
-        others = [n for n in c.nodes if n is not victim]
-        for n in others:
-            create_placed(c, f"t{n.id}", [f"{n.id}:{victim.id}:{6 - n.id - victim.id}"])
-        victim.process.send_signal(signal.SIGSTOP)
+        victim = c.active() if kills_controller else c.node(c.active().id % 3 + 1)
+        first, second = others = [n for n in c.nodes if n is not victim]
+        for topic, leader, follower in ("t", first, second), (f"flood{first.id}", first, second), (f"flood{second.id}", second, first):
+            create_placed(c, topic, [f"{leader.id}:{victim.id}:{follower.id}"])
+        victim.process.send_signal(signal.SIGKILL if kills_controller else signal.SIGSTOP)
         began = time.monotonic()
-        with flooding(others if flooded else []):
-            until("the fencing", lambda: any(f"broker {victim.id} is fenced" in n.log() for n in others), 300)
+        with flooding(others if flooded else []), Asker(first.port) as a:
+            until("a write", lambda: a.produce({"t": [0]}, batch([b"v"], int(time.time() * 1000)))["t", 0][0] == 0, 300)
             seconds = time.monotonic() - began
         for n in c.nodes:
             n.kill()
@@ -186,9 +188,10 @@ def fencing_s(flooded: bool) -> float:
 
 
 def crowded() -> None:
-    quiet, flooded = fencing_s(False), fencing_s(True)
-    rounds.table("until a frozen broker is fenced", [
-        (label, {"moldau": x}) for label, x in (("idle (s)", quiet), ("with full request queues (s)", flooded), ("as a ratio", flooded / quiet))])
+    for failure, kills_controller in ("a broker freezes", False), ("the active controller is killed", True):
+        quiet, flooded = failover_s(kills_controller, False), failover_s(kills_controller, True)
+        rounds.table(f"{failure}: until the next acknowledgement", [
+            (label, {"moldau": x}) for label, x in (("idle (s)", quiet), ("with full request queues (s)", flooded), ("as a ratio", flooded / quiet))])
 
 
 def distant_mb_s(**settings: Any) -> float:

@@ -4,6 +4,9 @@ import os
 import time
 from collections.abc import Callable
 
+from options import QUICK
+
+KAFKA_WARM_SECONDS = 8 if QUICK else 90  # its CPU time per record pauses after about 50 s, and then falls again
 GAIN = 1.03
 ROUNDS_MIN, ROUNDS_MAX = 7, 20  # a pause of the machine must not end it after three
 

@@ -388,6 +388,7 @@ void part_start_sync(struct part *p)
         if (lane != SYNC_FOR_ACK && is_backlog(p, s)) {
             y->backlogs[y->segs_n] = (struct backlog){s->size - part_unsynced_bytes(p, s), s->size};
             y->single = false;
+            y->job.lengthy = true;
         }
         y->segs[y->segs_n++] = s;
         if (i < log_segments_n(l) - 1) y->sealed_n++;
@@ -419,7 +420,7 @@ void part_start_sync(struct part *p)
     y->names = log_names_made(l);
     y->job.run = sync_run;
     y->job.durability = lane != SYNC_FOR_UPKEEP;
-    y->job.lengthy = lane == SYNC_FOR_JOURNAL; /* on threads of their own, they delay no round and no read */
+    y->job.lengthy |= lane == SYNC_FOR_JOURNAL; /* on threads of their own, they delay no round and no read */
     y->job.done = sync_done;
     p->syncer = y;
     ps->syncs[lane].running_n++;

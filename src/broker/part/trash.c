@@ -101,6 +101,7 @@ void trash_add(struct trash *t, char *path_take, bool tree, int64_t delay_ms)
     x->tree = tree;
     x->fd = -1;
     x->due_ns = os_mono_ns(s->os) + min_i64(max_i64(delay_ms, 0), INT64_MAX / 4000000) * 1000000;
+    x->job.lengthy = tree;
     x->job.run = remove_run;
     x->job.done = remove_done;
     /* Delays are mostly the same, so the place is mostly the end. */

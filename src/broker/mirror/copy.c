@@ -660,6 +660,11 @@ static int64_t pull_gather(struct pull *f, bool starts)
     return next_ms;
 }
 
+static bool has_backlog(const struct reader_partition *p)
+{
+    return p->offset < ((const struct copy *)p->arg)->source_end;
+}
+
 static void pull_ask(struct pull *f)
 {
     struct link *l = f->link;
@@ -679,13 +684,13 @@ static void pull_ask(struct pull *f)
     }
     next_ms = min_i64(next_ms, pull_gather(f, false));
     r->conf.wait_ms = (int32_t)min_i64(WAIT_MS, next_ms - now_ms(l));
-    /* A source that has records answers at once. But before 3.8, it cancels a remote read after this wait. */
     int lagging_n = 0;
-    for (int i = 0; i < r->partitions_n; i++)
-        lagging_n += r->partitions[i].offset < ((const struct copy *)r->partitions[i].arg)->source_end;
+    for (int i = 0; i < r->partitions_n; i++) lagging_n += has_backlog(&r->partitions[i]);
+    /* A source that has records answers at once. But before 3.8, it cancels a remote read after this wait. */
     if (lagging_n) r->conf.wait_ms = MIRROR_CALL_MS / 2;
     /* At a distance, a few partitions need the whole response to fill the link. */
-    r->conf.partition_bytes_max = (int32_t)max_i64(PARTITION_BYTES, FETCH_BYTES / max_i64(lagging_n, 1));
+    for (struct reader_partition *p = r->partitions; lagging_n && p < r->partitions + r->partitions_n; p++)
+        if (has_backlog(p)) p->bytes_max = (int32_t)max_i64(PARTITION_BYTES, FETCH_BYTES / lagging_n);
     double bytes = l->throttle ? throttle_share(l) / 4 : FETCH_BYTES;
     r->conf.bytes_max = bytes > FETCH_BYTES ? FETCH_BYTES : (int32_t)max_i64((int64_t)bytes, FETCH_BYTES_MIN);
     f->asked_wall_ms = os_wall_ms(l->b->shard->os);
@@ -713,6 +718,7 @@ static struct pull *pull_of(struct link *l, int32_t node)
                 (struct reader_conf){.node = node,
                                      .incremental = true,
                                      .bytes_min = 1,
+                                     .partition_bytes_max = PARTITION_BYTES,
                                      .timeout_ms = 3 * MIRROR_CALL_MS});
     list_push_back(&l->pulls, &f->in_link);
     return f;

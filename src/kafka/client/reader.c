@@ -179,8 +179,8 @@ void reader_fetch(struct reader *r, reader_done_cb *done)
         parts[i].fetch_offset = p->offset;
         parts[i].current_leader_epoch = p->leader_epoch;
         parts[i].last_fetched_epoch = p->last_epoch;
-        parts[i].partition_max_bytes =
-            r->conf.partition_bytes_max ? r->conf.partition_bytes_max : PARTITION_BYTES_MAX;
+        int32_t bytes_max = p->bytes_max ? p->bytes_max : r->conf.partition_bytes_max;
+        parts[i].partition_max_bytes = bytes_max ? bytes_max : PARTITION_BYTES_MAX;
         if (!i || !slice_eq(p->topic, p[-1].topic))
             q->topics[q->topics_n++] = (struct kp_fetch_request_topic){p->topic, p->topic_id, &parts[i], 0};
         q->topics[q->topics_n - 1].partitions_n++;

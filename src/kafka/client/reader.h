@@ -45,6 +45,7 @@ struct reader_partition {
     /* Optional, and -1 at first: the leader epoch that the broker must be in, and that of the record before
      * `offset`, with which a fetch detects a truncation (KIP-595). */
     int32_t leader_epoch, last_epoch;
+    int32_t bytes_max; /* optional, and for the next fetch only: it replaces partition_bytes_max */
     /* ---- the result of the last request ---- */
     bool received; /* false if the request failed, or the response omits the partition as a throttled one may
                     */

@@ -4,6 +4,7 @@
 import concurrent.futures
 import contextlib
 import json
+import resource
 import signal
 import subprocess
 import threading
@@ -25,6 +26,7 @@ from writing import create, in_sync
 
 CASE_NAMES = ["restarts", "dormant", "crowded", "distant"]
 DEFAULT_TIMEOUTS: dict[str, Any] = {"broker_session_timeout_ms": 9000, "broker_heartbeat_interval_ms": 2000}
+GIVE_UP_S = 45
 LINK_BYTES_PER_S = 12500000
 GROUPS = [b"g%d" % i for i in range(5)]  # one for each partition of __consumer_offsets
 
@@ -157,10 +159,11 @@ def flooding(nodes: list[Any]) -> Iterator[None]:
     def flood(node: Any) -> None:
         with contextlib.ExitStack() as unanswered:
             while not over.wait(0.25):
-                with contextlib.suppress(OSError):
+                with contextlib.suppress(ConnectionError, TimeoutError):
                     a = unanswered.enter_context(Asker(node.port))
                     for _ in range(2):
                         a.send_produce({f"flood{node.id}": [0]}, record)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     over, record = threading.Event(), batch([bytes(500000)], int(time.time() * 1000))
     for node in nodes * 20:
         threading.Thread(target=flood, args=(node,), daemon=True).start()
@@ -170,18 +173,19 @@ def flooding(nodes: list[Any]) -> Iterator[None]:
         over.set()
 
 
-def failover_s(kills_controller: bool, flooded: bool) -> float:
-    """Returns how long a write waits for a follower that fails."""
+def failover_s(kills_controller: bool, flooded: bool) -> float | None:
+    """Returns how long a write waits for a follower that fails, or None if that is longer than GIVE_UP_S."""
     with Cluster(**DEFAULT_TIMEOUTS) as c:
         victim = c.active() if kills_controller else c.node(c.active().id % 3 + 1)
         first, second = others = [n for n in c.nodes if n is not victim]
         for topic, leader, follower in ("t", first, second), (f"flood{first.id}", first, second), (f"flood{second.id}", second, first):
             create_placed(c, topic, [f"{leader.id}:{victim.id}:{follower.id}"])
         victim.process.send_signal(signal.SIGKILL if kills_controller else signal.SIGSTOP)
-        began = time.monotonic()
-        with flooding(others if flooded else []), Asker(first.port) as a:
-            until("a write", lambda: a.produce({"t": [0]}, batch([b"v"], int(time.time() * 1000)))["t", 0][0] == 0, 300)
-            seconds = time.monotonic() - began
+        began, seconds = time.monotonic(), None
+        with flooding(others if flooded else []), contextlib.suppress(TimeoutError), Asker(first.port, timeout=GIVE_UP_S) as a:
+            while seconds is None and time.monotonic() - began < GIVE_UP_S:
+                if a.produce({"t": [0]}, batch([b"v"], int(time.time() * 1000)))["t", 0][0] == 0:
+                    seconds = time.monotonic() - began
         for n in c.nodes:
             n.kill()
         return seconds
@@ -190,8 +194,9 @@ def failover_s(kills_controller: bool, flooded: bool) -> float:
 def crowded() -> None:
     for failure, kills_controller in ("a broker freezes", False), ("the active controller is killed", True):
         quiet, flooded = failover_s(kills_controller, False), failover_s(kills_controller, True)
-        rounds.table(f"{failure}: until the next acknowledgement", [
-            (label, {"moldau": x}) for label, x in (("idle (s)", quiet), ("with full request queues (s)", flooded), ("as a ratio", flooded / quiet))])
+        ratio = flooded / quiet if flooded and quiet else None
+        rounds.table(f"{failure}: until the next acknowledgement, if it comes within {GIVE_UP_S} s", [
+            (label, {"moldau": x}) for label, x in (("idle (s)", quiet), ("with full request queues (s)", flooded), ("as a ratio", ratio))])
 
 
 def distant_mb_s(**settings: Any) -> float:

@@ -423,10 +423,10 @@ int os_flush(struct os *os, int fd)
     file_of(fd); /* a simulated disk is local, so its writes fail at once */
     return 0;
 }
-int os_write_back(struct os *os, int fd, int64_t from, int64_t end)
+int os_write_back(struct os *os, int fd, int64_t from, int64_t end, int64_t pauses_ns)
 {
     (void)os;
-    ASSERT(from >= 0 && from < end);
+    ASSERT(from >= 0 && from < end && pauses_ns >= 0);
     return write_out(file_of(fd), world.faults.sync_error * 30); /* it is far rarer than a sync */
 }
 int os_fdatasync(struct os *os, int fd)

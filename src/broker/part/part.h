@@ -80,6 +80,7 @@ struct part {
     int64_t synced_seg;         /* the segment in which the last sync ended */
     int64_t synced_pos;         /* and the position in it */
     struct part_syncer *syncer; /* NULL: no sync runs */
+    int64_t sync_began_ns;      /* of the latest one */
     struct timer flush_timer;   /* flush.ms: armed while records wait for it */
     int64_t flush_target;       /* it has fired, and everything below this is being synced; otherwise 0 */
     int64_t root_name;          /* the number of the directory's own name in its root: see parts.roots */

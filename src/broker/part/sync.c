@@ -18,6 +18,9 @@
 #include <stdlib.h>
 
 #define SYNC_SEGS_MAX 8
+#define PAUSES_NS_MAX 50000000
+#define PAUSES_DIVISOR 16 /* of the time since the previous sync, so that they cost a busy partition little  \
+                           */
 /* Syncs of a lane at a time: each holds files open, and a thread or a place in the pool's queue. Upkeep gets
  * fewer, so that the others find the disk free. The journal paces its own. */
 #define SYNCS_MAX 16
@@ -36,6 +39,7 @@ struct part_syncer {
     struct backlog {
         int64_t from, end;
     } backlogs[SYNC_SEGS_MAX]; /* these bytes of each are written back in steps first */
+    int64_t pauses_ns;         /* the most time between those steps, in all */
     int segs_n;
     int64_t target, pos; /* pos: where it is in the last of segs; -1: not there */
     int sealed_n;        /* so many of segs get no more records: their index files are synced too */
@@ -159,7 +163,8 @@ static void sync_run(struct os_job *j)
     struct part_syncer *y = CONTAINER_OF(j, struct part_syncer, job);
     for (int i = 0; i < y->segs_n && y->rc == 0; i++)
         if (y->backlogs[i].end)
-            y->rc = os_write_back(y->os, y->segs[i]->fd, y->backlogs[i].from, y->backlogs[i].end);
+            y->rc = os_write_back(y->os, y->segs[i]->fd, y->backlogs[i].from, y->backlogs[i].end,
+                                  y->pauses_ns / y->segs_n);
     for (int i = 0; i < y->segs_n && y->rc == 0; i++) y->rc = os_fdatasync(y->os, y->segs[i]->fd);
     for (int i = 0; i < y->sealed_n && y->rc == 0; i++)
         y->rc = log_sync_index(y->os, y->dir, y->segs[i]->base_offset);
@@ -344,7 +349,7 @@ bool part_upkeep_due(const struct part *p)
  * so would a loop whose append needs the disk, if only to read a block bitmap. */
 static bool is_backlog(const struct part *p, const struct log_seg *s)
 {
-    int64_t bytes_max = p->large_rounds ? BACKLOG_BYTES_LARGE : BACKLOG_BYTES;
+    int64_t bytes_max = p->large_rounds > 1 ? BACKLOG_BYTES_LARGE : BACKLOG_BYTES;
     return part_unsynced_bytes(p, s) > min_i64(bytes_max, p->cfg.segment_bytes / 2);
 }
 
@@ -367,6 +372,8 @@ void part_start_sync(struct part *p)
     y->single = part_sync_is_single(p);
     y->os = p->home->shard->os;
     y->root = p->root;
+    y->pauses_ns = min_i64(max_i64(os_mono_ns(y->os) - p->sync_began_ns, 0) / PAUSES_DIVISOR, PAUSES_NS_MAX);
+    p->sync_began_ns = os_mono_ns(y->os);
     y->target = log_flushed_offset(l);
     y->pos = log_active_segment(l)->size - log_pending_bytes(l);
     strbuf_init(&y->producers);

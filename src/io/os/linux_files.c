@@ -211,7 +211,7 @@ int os_fdatasync(struct os *os, int fd)
 #define WRITE_BACK_STEPS 16
 #define WRITE_BACK_BYTES_MIN ((int64_t)256 << 10)
 #define WRITE_BACK_BYTES_MAX ((int64_t)2 << 20) /* a distant disk is too slow with smaller steps */
-int os_write_back(struct os *os, int fd, int64_t from, int64_t end)
+int os_write_back(struct os *os, int fd, int64_t from, int64_t end, int64_t pauses_ns)
 {
     (void)os;
     int64_t step = WRITE_BACK_BYTES_MIN;
@@ -219,8 +219,13 @@ int os_write_back(struct os *os, int fd, int64_t from, int64_t end)
     const unsigned how = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
     /* Without flags the call does nothing, so only a system that refuses it fails here. */
     if (sync_file_range(fd, 0, 0, 0) < 0) return 0;
-    for (int64_t at = from - from % step; at + step <= end; at += step)
+    for (int64_t at = from - from % step; at + step <= end; at += step) {
+        int64_t began_ns = os_exact_ns(NULL);
         if (sync_file_range(fd, at, step, how) < 0) return ERR_IO;
+        int64_t pause_ns = min_i64(2 * (os_exact_ns(NULL) - began_ns), pauses_ns);
+        if (pause_ns > 0) usleep((useconds_t)(pause_ns / 1000));
+        pauses_ns -= pause_ns;
+    }
     return 0;
 }
 int os_settle(struct os *os, int fd)

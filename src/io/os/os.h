@@ -66,9 +66,10 @@ int os_pwrite(struct os *os, int fd, const void *p, size_t n, int64_t off) MUST_
  * reading and writing. */
 ssize_t os_copy_range(struct os *os, int from_fd, int to_fd, int64_t off, size_t n) MUST_USE;
 int os_fdatasync(struct os *os, int fd) MUST_USE;
-/* Before a sync: writes back a range in small steps, so that the disk's queue stays short for others. It
- * makes nothing durable, but its failure is that of a sync, and is not reported again. */
-int os_write_back(struct os *os, int fd, int64_t from, int64_t end) MUST_USE;
+/* Before a sync: writes back a range in small steps, so that the disk's queue stays short for others.
+ * Between them it pauses, for at most pauses_ns in all. It makes nothing durable, but its failure is that of
+ * a sync, and is not reported again. */
+int os_write_back(struct os *os, int fd, int64_t from, int64_t end, int64_t pauses_ns) MUST_USE;
 /* Writes back what is dirty and forgets the rest of the page cache: reads then show what the disk has.
  * Blocks. */
 int os_settle(struct os *os, int fd) MUST_USE;

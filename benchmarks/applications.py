@@ -139,6 +139,7 @@ def steady() -> None:
         s.create({"t": PARTITIONS}, segment_bytes=16 << 20, retention_bytes=48 << 20)
         if name == "kafka":
             perf_test(s, rate * KAFKA_WARM_SECONDS, rate)
+        os.sync()
         touch_memory(500)
         note(rows, name, perf_test(s, rate * STEADY_SECONDS, rate))
         check_retention(s, PARTITIONS)

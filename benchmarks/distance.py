@@ -196,7 +196,8 @@ def crowded() -> None:
         quiet, flooded = failover_s(kills_controller, False), failover_s(kills_controller, True)
         ratio = flooded / quiet if flooded and quiet else None
         rounds.table(f"{failure}: until the next acknowledgement, if it comes within {GIVE_UP_S} s", [
-            (label, {"moldau": x}) for label, x in (("idle (s)", quiet), ("with full request queues (s)", flooded), ("as a ratio", ratio))])
+            (label, {"moldau": x}) for label, x in (("idle (s)", quiet), ("with full request queues (s)", flooded), ("as a ratio", ratio),
+                                                   ("runs that gave up", [quiet, flooded].count(None)))])
 
 
 def distant_mb_s(**settings: Any) -> float:

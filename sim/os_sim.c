@@ -168,6 +168,7 @@ void os_submit(struct os *os, struct os_job *j)
     j->home = os;
     int64_t takes = job_ns();
     if (os->machine->slow_until_ns > world.now_ns) takes += (int64_t)world_below(2 * SIM_S);
+    /* Beside the calls to a store, this stalls long background syncs and removals, as a slow disk would. */
     if (j->lengthy && !j->durability && world.stall_ns) takes += world.stall_ns();
     world_at(world.now_ns + takes, job_due, j, os->machine->life);
 }

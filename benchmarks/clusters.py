@@ -116,9 +116,12 @@ def catchup(system, quick, kafka):
             away.kill()
             until("a cluster of two", lambda: all(3 not in isr for _, _, isr in describe(c, "t")))
             sh(LOAD, "127.0.0.1:%d" % c.brokers[0].port, "produce", "topic=t", "acks=1", "batch=262144", "seconds=600", "limit=%d" % (gb * 1000), timeout=700)
+            touch_memory()
             started = time.time()
             away.restart()
-            in_sync(c, "t")
+            while any(3 not in isr for _, _, isr in describe(c, "t")):  # until() backs off for longer than a short run takes
+                assert time.time() < started + 600, "the follower does not catch up"
+                time.sleep((time.time() - started) / 50)
             has = written_gb(away)
             got[name] = has / (time.time() - started)
             if name == "moldau":

@@ -19,15 +19,15 @@
 
 #define SYNC_SEGS_MAX 8
 #define PAUSES_NS_MAX 50000000
-#define PAUSES_DIVISOR 16 /* of the time since the previous sync, so that they cost a busy partition little  \
-                           */
+/* Pauses take this fraction of the time since the previous sync, so they cost a busy partition little. */
+#define PAUSES_DIVISOR 16
 /* Syncs of a lane at a time: each holds files open, and a thread or a place in the pool's queue. Upkeep gets
  * fewer, so that the others find the disk free. The journal paces its own. */
 #define SYNCS_MAX 16
 #define SYNCS_IDLE_MAX 2
 #define BACKLOG_BYTES ((int64_t)512 << 10)
-#define BACKLOG_BYTES_LARGE                                                                                  \
-    ((int64_t)4 << 20) /* large writes leave the journal only behind a sync without steps */
+/* Large writes leave the journal only behind a sync without steps. */
+#define BACKLOG_BYTES_LARGE ((int64_t)4 << 20)
 
 struct part_syncer {
     struct os_job job;

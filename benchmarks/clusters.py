@@ -116,6 +116,7 @@ def catchup(system, quick, kafka):
             away.kill()
             until("a cluster of two", lambda: all(3 not in isr for _, _, isr in describe(c, "t")))
             sh(LOAD, "127.0.0.1:%d" % c.brokers[0].port, "produce", "topic=t", "acks=1", "batch=262144", "seconds=600", "limit=%d" % (gb * 1000), timeout=700)
+            os.sync()  # or the follower's start would wait for the writeback of the others
             touch_memory()
             started = time.time()
             away.restart()

@@ -18,6 +18,7 @@
  * 6. A batch is appended only after its producer id has been reserved. */
 #include "mirror/mirror_int.h"
 #include "base/hash.h"
+#include "client/connection.h"
 #include "client/reader.h"
 #include "host/checkpoint_write.h"
 #include "part/import.h"
@@ -689,7 +690,8 @@ static void pull_ask(struct pull *f)
     /* A source that has records answers at once. But before 3.8, it cancels a remote read after this wait. */
     if (lagging_n) r->conf.wait_ms = MIRROR_CALL_MS / 2;
     /* At a distance, a few partitions need the whole response to fill the link. */
-    for (struct reader_partition *p = r->partitions; lagging_n && p < r->partitions + r->partitions_n; p++)
+    bool widens = lagging_n && client_is_distant(l->fetches, r->conf.node);
+    for (struct reader_partition *p = r->partitions; widens && p < r->partitions + r->partitions_n; p++)
         if (has_backlog(p)) p->bytes_max = (int32_t)max_i64(PARTITION_BYTES, FETCH_BYTES / lagging_n);
     double bytes = l->throttle ? throttle_share(l) / 4 : FETCH_BYTES;
     r->conf.bytes_max = bytes > FETCH_BYTES ? FETCH_BYTES : (int32_t)max_i64((int64_t)bytes, FETCH_BYTES_MIN);

@@ -19,6 +19,7 @@
 #include "replica/throttle.h"
 #include "replica/align.h"
 #include "ctl/ids.h"
+#include "client/connection.h"
 
 #include <stdlib.h>
 
@@ -123,7 +124,8 @@ static int64_t partition_bytes_max(const struct follow *x)
     if (x->probing) return 1;
     if (f->lane != LANE_LAGGING || x->part->throttled[THROTTLE_FOLLOWER] ||
         x->part->cfg.leader_throttled_replicas.n ||
-        conf_source(c, CONF_REPLICA_FETCH_MAX_BYTES) != CONF_SOURCE_DEFAULT)
+        conf_source(c, CONF_REPLICA_FETCH_MAX_BYTES) != CONF_SOURCE_DEFAULT ||
+        !client_is_distant(nodes_client(f->b, f->lane), f->node))
         return usual;
     /* At a distance, a few partitions need the whole response to fill the link. */
     return max_i64(usual, conf_i64(c, CONF_REPLICA_FETCH_RESPONSE_MAX_BYTES) / f->parts_n);

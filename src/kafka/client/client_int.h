@@ -26,6 +26,7 @@ enum peer_state {
 
 /* A request on its way; the answers of a connection come in this order. */
 struct flight {
+    int64_t sent_ns;
     struct client_call *call; /* NULL: cancelled, the answer is passed over */
     const struct kp_api *api;
     int16_t version;
@@ -70,6 +71,7 @@ struct client_peer {
     size_t body_seen;   /* body_got when the call's deadline was last extended */
     struct timer timer; /* while it connects and greets */
     int64_t step_ns;    /* when the current step of connecting began */
+    bool near;          /* some response on this connection has begun within NEAR_NS */
     int stalls;         /* handshakes that have timed out in a row */
     int64_t again_ns;   /* it failed a moment ago: no new attempt before */
     int failures;

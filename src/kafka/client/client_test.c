@@ -1,5 +1,6 @@
 /* The client against servers that do what a test says, on the same loop. */
 #include "client/client_int.h"
+#include "client/connection.h"
 #include "client/fake_test.h"
 #include "kp/create_topics.h"
 #include "kp/delete_groups.h"
@@ -219,6 +220,27 @@ TEST(a_silent_handshake_ends_soon_after_its_call_and_the_next_gets_longer)
     CHECK_INT(p->state, PEER_GREETING);
     CHECK_INT(p->timer.node.key - p->step_ns, 40 * 1000000);
     turn_until(&p->stalls, 2);
+    client_call_fini(&b.call);
+    stop();
+}
+
+TEST(a_server_is_distant_until_one_response_is_quick)
+{
+    struct beat b;
+    start(1, false, 60000);
+    fakes[0].act = echo;
+    beat_init(&b, 5);
+    client_send(client, &b.call);
+    struct client_peer *p = b.call.peer;
+    CHECK(!client_is_distant(client, p->id));
+    for (int round = 1; round <= 2; round++) {
+        while (done_n < round) {
+            if (p->flights_n) p->flights[p->flights_at].sent_ns = round == 1 ? -1000000000 : INT64_MAX;
+            shard_turn(&loop.shard, INT64_MAX);
+        }
+        CHECK_INT(client_is_distant(client, p->id), round == 1);
+        client_send(client, &b.call);
+    }
     client_call_fini(&b.call);
     stop();
 }

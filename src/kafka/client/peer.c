@@ -35,6 +35,7 @@
 #define KEEP_BYTES 65536
 #define CREDENTIALS_MS 120000 /* against a program that hangs; requests for tokens time out sooner */
 #define PROGRESS_BYTES 16384  /* of a slow response, within each timeout */
+#define NEAR_NS 2000000       /* the longest round trip to a server that counts as near */
 
 struct resolving {
     struct os_job job;
@@ -96,8 +97,9 @@ static void fly(struct client_peer *p, struct client_call *call, const struct kp
         p->flights_at = 0;
         p->flights_cap = p->flights_cap * 2 + 4;
     }
-    p->flights[(p->flights_at + p->flights_n++) % p->flights_cap] =
-        (struct flight){.call = call, .api = api, .version = version, .correlation = p->client->correlation};
+    struct flight *f = &p->flights[(p->flights_at + p->flights_n++) % p->flights_cap];
+    *f = (struct flight){.call = call, .api = api, .version = version, .correlation = p->client->correlation};
+    f->sent_ns = os_mono_ns(p->client->shard->os);
 }
 static void write_call(struct client_peer *p, struct client_call *call, const struct kp_api *api,
                        int16_t version)
@@ -190,7 +192,7 @@ static void close_peer(struct client_peer *p)
     p->context = NULL;
     os_sock_close(s->os, &p->sock);
     p->state = PEER_CLOSED;
-    p->told_metadata = false;
+    p->told_metadata = p->near = false;
     p->head_n = 0;
     p->body = NULL;
     p->out_at = 0;
@@ -610,6 +612,7 @@ static bool answer_begins(struct client_peer *p)
         return false;
     }
     struct client_call *call = p->flights[p->flights_at].call;
+    p->near |= os_mono_ns(p->client->shard->os) - p->flights[p->flights_at].sent_ns < NEAR_NS;
     p->body_n = n;
     p->body_got = p->body_seen = 4;
     p->body = call ? arena_alloc(&call->arena, n) : NULL;
@@ -778,6 +781,12 @@ int64_t client_connection_id(const struct client *c, int32_t node)
 {
     const struct client_peer *p = peer_of(c, node);
     return p ? p->connection_id : 0;
+}
+
+bool client_is_distant(const struct client *c, int32_t node)
+{
+    const struct client_peer *p = peer_of(c, node);
+    return p && p->state == PEER_READY && !p->near;
 }
 
 struct client_peer *peer_of(const struct client *c, int32_t id)

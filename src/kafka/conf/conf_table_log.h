@@ -61,7 +61,7 @@
     X(NUM_REPLICA_FETCHERS, "num.replica.fetchers", INT, "1", MIN(1), CLUSTER, NONE(THREADS), "Number of fetcher threads per source broker.") \
     X(NUM_REPLICA_ALTER_LOG_DIRS_THREADS, "num.replica.alter.log.dirs.threads", INT, NULL, ANY, READ_ONLY, NONE(THREADS), "Threads that move replicas between log directories.") \
     X(REPLICA_FETCH_BACKOFF_MS, "replica.fetch.backoff.ms", INT, "1000", MIN(0), READ_ONLY, EFFECT, "Delay after a failed fetch of a follower.") \
-    X(REPLICA_FETCH_MAX_BYTES, "replica.fetch.max.bytes", INT, "1048576", MIN(0), READ_ONLY, EFFECT, "Maximum bytes per partition in a follower's fetch. If unset, a few lagging partitions may share the whole response.") \
+    X(REPLICA_FETCH_MAX_BYTES, "replica.fetch.max.bytes", INT, "1048576", MIN(0), READ_ONLY, EFFECT, "Maximum bytes per partition in a follower's fetch. If unset, a few lagging partitions of a distant leader may share the whole response.") \
     X(REPLICA_FETCH_MIN_BYTES, "replica.fetch.min.bytes", INT, "1", ANY, READ_ONLY, EFFECT, "Minimum bytes that a follower's fetch waits for.") \
     X(REPLICA_FETCH_RESPONSE_MAX_BYTES, "replica.fetch.response.max.bytes", INT, "10485760", MIN(0), READ_ONLY, EFFECT, "Maximum total bytes in a follower's fetch.") \
     X(REPLICA_FETCH_WAIT_MAX_MS, "replica.fetch.wait.max.ms", INT, "500", ANY, READ_ONLY, EFFECT, "Maximum time a follower's fetch waits at the leader.") \

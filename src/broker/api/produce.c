@@ -51,12 +51,23 @@ static void tell_leaders(struct produce *p)
     }
 }
 
+/* Writes that wait for a failed follower must not fill queued.max.request.bytes, and stop all others. Nor
+ * must finished ones, whose responses wait behind them. */
+static void frame_release(struct produce *p)
+{
+    if (p->stalled_n < p->waiting || !p->r->frame) return;
+    for (int32_t i = 0; i < p->out.responses_n; i++)
+        p->out.responses[i].name = arena_slice_dup(&p->r->arena, p->out.responses[i].name);
+    req_drop_frame(p->r);
+}
+
 static void finish(struct produce *p)
 {
     struct req *r = p->r;
     struct broker *b = req_broker(r);
     b->producing--;
     b->produced_ns = os_mono_ns(b->shard->os);
+    frame_release(p);
     if (p->in.acks == 0) {
         /* There is no answer to carry an error; closing is how such a producer learns of it. */
         if (p->failed) {
@@ -100,15 +111,6 @@ static void piece_count(const struct piece *x, struct broker *b)
     traffic_add(b->traffic, &b->image, x->origin.topic_id, x->origin.index,
                 (struct partition_traffic){x->records_n, bytes, 0});
     activity_add(b->activity, x->produce->client, x->records_n, bytes, 0);
-}
-
-/* Writes that wait for a failed follower must not fill queued.max.request.bytes, and stop all others. */
-static void frame_release(struct produce *p)
-{
-    if (p->stalled_n < p->waiting || !p->r->frame) return;
-    for (int32_t i = 0; i < p->out.responses_n; i++)
-        p->out.responses[i].name = arena_slice_dup(&p->r->arena, p->out.responses[i].name);
-    req_drop_frame(p->r);
 }
 
 static void piece_stalled_home(struct os_msg *m, void *owner)

@@ -69,6 +69,7 @@ static int lookup(struct part *p, const struct lo_part *x, bool committed)
     struct kp_list_offsets_response_partition *o = x->out;
     struct log *l = p->log;
     int64_t t = x->in->timestamp, end = committed ? part_last_stable_offset(p) : p->high_watermark;
+    if (x->lo->in.replica_id != -1) end = log_flushed_offset(l); /* a replica, or a tool that compares them */
     o->timestamp = -1;
     o->leader_epoch = -1;
     switch (t) {

@@ -317,7 +317,10 @@ static int open_at(struct broker *b, struct image_topic *t, int32_t index, const
 
     struct uuid told = image_dir(ip, b->node->id);
     bool moved = ip->dirs && !uuid_eq(told, b->node->dirs[u.dir].id) && !uuid_eq(told, DIR_LOST);
-    if (moved && !conf_alone(&b->conf)) moves_tell(b, t->id, index, u.dir, NULL);
+    if (moved && !conf_alone(&b->conf)) {
+        p->found_told_ns = os_mono_ns(b->shard->os);
+        moves_tell(b, t->id, index, u.dir, NULL);
+    }
     recall_bygone(b, p);
     repair_resume(b, p);
     part_note_findings(p);

@@ -100,6 +100,15 @@ static bool is_lost(const struct part *p, const struct image_part *ip, int32_t s
     return ip->isr_n > 1 && ids_have(ids_of(ip->isr, ip->isr_n), self);
 }
 
+/* The controller may apply a move's request after the move has given up. If the log's directory were then
+ * offline at a start, the partition would begin empty in the one that the metadata names. */
+static bool is_misplaced(const struct broker *b, const struct part *p, const struct image_part *ip)
+{
+    bool just_told = p->found_told_ns && os_mono_ns(b->shard->os) - p->found_told_ns < TELL_AGAIN_NS;
+    return ip->dirs && !p->holding && !just_told &&
+           !uuid_eq(image_dir(ip, b->node->id), b->node->dirs[p->dir].id);
+}
+
 void writable_check(struct part *p)
 {
     struct broker *b = p->home->shard->broker;
@@ -110,7 +119,7 @@ void writable_check(struct part *p)
     bool lost = is_lost(p, ip, b->node->id) || gives_way(p, ip, b->node->id) ||
                 hands_over(p, ip, b->node->id) || is_refilling(p, ip, b->node->id);
     if (p->damaged_below) repair_schedule(b);
-    if (lost == uuid_eq(image_dir(ip, b->node->id), DIR_LOST)) return;
+    if (lost == uuid_eq(image_dir(ip, b->node->id), DIR_LOST) && (lost || !is_misplaced(b, p, ip))) return;
     if (!lost) {
         p->found_told_ns = now;
         moves_tell(b, p->topic_id, p->index, p->dir, NULL);

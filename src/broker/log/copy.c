@@ -13,6 +13,9 @@
 #define SLICE_BYTES ((int64_t)4 << 20)
 #define BLOCK_BYTES ((size_t)256 << 10)
 
+enum { OFFSET_INDEX, TIME_INDEX, TXN_INDEX, INDEXES_N };
+static const char *const suffixes[] = {"index", "timeindex", "txnindex", "snapshot"};
+
 struct log_copy {
     struct os *os;
     char *from, *to;
@@ -29,9 +32,11 @@ struct log_copy {
     int64_t n;
     bool ends; /* the last one: files of the whole log, and the directory's name */
     struct strbuf epochs;
-    struct strbuf
-        aborts; /* entries that found no room in the last transaction index, and their place in it */
-    int64_t aborts_pos;
+    /* What the last segment's index files lack. It goes only to the copy, as the log's disk may be full. */
+    struct pending {
+        struct strbuf entries;
+        int64_t pos;
+    } pending[INDEXES_N];
 };
 
 struct log_copy *log_copy_new(struct log *l, char *to_take)
@@ -58,7 +63,7 @@ void log_copy_free(struct log_copy *c)
     unpin(c);
     if (c->to_fd >= 0) os_close(c->os, c->to_fd);
     strbuf_fini(&c->epochs);
-    strbuf_fini(&c->aborts);
+    for (int i = 0; i < INDEXES_N; i++) strbuf_fini(&c->pending[i].entries);
     free(c->from);
     free(c->to);
     free(c);
@@ -129,14 +134,19 @@ static void take_epochs(struct log_copy *c, struct log *l)
     l->epochs_dirty = dirty;
 }
 
-static void take_aborts(struct log_copy *c, const struct log_seg *s)
+static void take_pending(struct log_copy *c, const struct log_seg *s)
 {
-    strbuf_reset(&c->aborts);
-    c->aborts_pos = (int64_t)s->txn_n * TXN_INDEX_ENTRY_BYTES;
+    uint8_t entries[LOG_PENDING_BYTES];
+    for (int i = 0; i < INDEXES_N; i++) strbuf_reset(&c->pending[i].entries);
+    c->pending[OFFSET_INDEX].pos = (int64_t)s->index_n * 8;
+    c->pending[TIME_INDEX].pos = (int64_t)s->time_n * 12;
+    c->pending[TXN_INDEX].pos = (int64_t)s->txn_n * TXN_INDEX_ENTRY_BYTES;
+    strbuf_add(&c->pending[OFFSET_INDEX].entries, entries, log_index_pending(s, false, entries));
+    strbuf_add(&c->pending[TIME_INDEX].entries, entries, log_index_pending(s, true, entries));
     for (int i = 0; i < s->tail->aborts_n; i++) {
         uint8_t entry[TXN_INDEX_ENTRY_BYTES];
         aborted_txn_write(&s->tail->aborts[i], entry);
-        strbuf_add(&c->aborts, entry, sizeof entry);
+        strbuf_add(&c->pending[TXN_INDEX].entries, entry, sizeof entry);
     }
 }
 
@@ -158,9 +168,8 @@ int log_copy_next(struct log_copy *c, struct log *l, bool last)
         else if (!c->beside_done && (sealed || last)) {
             c->slice = SLICE_BESIDE;
             c->ends = !sealed;
-            if (!sealed && (rc = log_index_flush(s)) != 0) return fail(c, rc, "cannot write an index");
             if (!sealed) take_epochs(c, l);
-            if (!sealed) take_aborts(c, s);
+            if (!sealed) take_pending(c, s);
         } else if (sealed) {
             begin_seg(c, l->segs[i + 1]->base_offset);
             continue;
@@ -237,13 +246,15 @@ static int sync_names(struct log_copy *c)
     return rc;
 }
 
-static int add_aborts(struct log_copy *c)
+static int add_pending(struct log_copy *c, int index)
 {
+    const struct pending *p = &c->pending[index];
     char path[LOG_PATH_MAX];
-    path_of(c->to, c->base, "txnindex", path);
+    if (!p->entries.n) return 0;
+    path_of(c->to, c->base, suffixes[index], path);
     int fd = os_open(c->os, path, OS_WRITE | OS_CREATE);
     if (fd < 0) return fd;
-    int rc = os_pwrite(c->os, fd, c->aborts.s, c->aborts.n, c->aborts_pos);
+    int rc = os_pwrite(c->os, fd, p->entries.s, p->entries.n, p->pos);
     if (rc == 0) rc = os_fdatasync(c->os, fd);
     os_close(c->os, fd);
     return rc;
@@ -251,7 +262,6 @@ static int add_aborts(struct log_copy *c)
 
 static int copy_beside(struct log_copy *c)
 {
-    static const char *const suffixes[] = {"index", "timeindex", "txnindex", "snapshot"};
     char from[LOG_PATH_MAX], to[LOG_PATH_MAX];
     int rc = copy_records(c); /* an empty segment has a file, too */
     if (rc == 0) rc = os_fdatasync(c->os, c->to_fd);
@@ -261,7 +271,7 @@ static int copy_beside(struct log_copy *c)
         rc = copy_file(c->os, from, to);
     }
     if (rc || !c->ends) return rc;
-    if (c->aborts.n) rc = add_aborts(c);
+    for (int i = 0; i < INDEXES_N && rc == 0; i++) rc = add_pending(c, i);
     static const char *const names[] = {"partition.metadata", "purge-point-checkpoint"};
     for (size_t i = 0; i < NELEMS(names) && rc == 0; i++) {
         snprintf(from, sizeof from, "%s/%s", c->from, names[i]);

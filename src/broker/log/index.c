@@ -16,20 +16,31 @@ static int open_index(struct log_seg *s, const char *suffix, int flags)
     return os_open(s->log->os, path, flags);
 }
 
+size_t log_index_pending(const struct log_seg *s, bool time, uint8_t out[LOG_PENDING_BYTES])
+{
+    const struct log_index_tail *t = s->tail;
+    uint8_t *e = out;
+    for (int i = 0; !time && i < t->index_n; i++, e += 8) {
+        store_be32(e, t->index[i].rel);
+        store_be32(e + 4, t->index[i].pos);
+    }
+    for (int i = 0; time && i < t->time_n; i++, e += 12) {
+        store_be64(e, (uint64_t)t->time[i].time_ms);
+        store_be32(e + 8, t->time[i].rel);
+    }
+    return (size_t)(e - out);
+}
+
 int log_index_flush(struct log_seg *s)
 {
     struct log_index_tail *t = s->tail;
     struct os *os = s->log->os;
-    uint8_t out[LOG_TAIL_ENTRIES * 12];
+    uint8_t out[LOG_PENDING_BYTES];
     int rc = 0;
     if (t->index_n) {
-        for (int i = 0; i < t->index_n; i++) {
-            store_be32(out + i * 8, t->index[i].rel);
-            store_be32(out + i * 8 + 4, t->index[i].pos);
-        }
         int fd = open_index(s, "index", OS_WRITE | OS_CREATE);
         if (fd < 0) return fd;
-        rc = os_pwrite(os, fd, out, (size_t)t->index_n * 8, (int64_t)s->index_n * 8);
+        rc = os_pwrite(os, fd, out, log_index_pending(s, false, out), (int64_t)s->index_n * 8);
         os_close(os, fd);
         if (rc) return rc;
         s->index_n += t->index_n;
@@ -38,13 +49,9 @@ int log_index_flush(struct log_seg *s)
         t->index_n = t->index_cap = 0;
     }
     if (t->time_n) {
-        for (int i = 0; i < t->time_n; i++) {
-            store_be64(out + i * 12, (uint64_t)t->time[i].time_ms);
-            store_be32(out + i * 12 + 8, t->time[i].rel);
-        }
         int fd = open_index(s, "timeindex", OS_WRITE | OS_CREATE);
         if (fd < 0) return fd;
-        rc = os_pwrite(os, fd, out, (size_t)t->time_n * 12, (int64_t)s->time_n * 12);
+        rc = os_pwrite(os, fd, out, log_index_pending(s, true, out), (int64_t)s->time_n * 12);
         os_close(os, fd);
         if (rc) return rc;
         s->time_n += t->time_n;

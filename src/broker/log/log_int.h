@@ -172,6 +172,9 @@ int log_inventory_compare(struct log *l) MUST_USE;
 int log_finish_swaps(struct os *os, const char *dir, struct log_listing *listing) MUST_USE;
 /* Entry for a batch about to be appended at s->size. Writes nothing while the tail has room for an entry. */
 int log_index_note(struct log_seg *s, const struct batch_head *h) MUST_USE;
+#define LOG_PENDING_BYTES (LOG_TAIL_ENTRIES * 12)
+/* Encodes the entries that the offset index or the time index still lacks, and returns their length. */
+size_t log_index_pending(const struct log_seg *s, bool time, uint8_t out[LOG_PENDING_BYTES]);
 int log_index_flush(struct log_seg *s) MUST_USE;
 /* On rolling or closing: the last time entry, then the files. */
 int log_index_seal(struct log_seg *s) MUST_USE;

@@ -158,10 +158,8 @@ static void ended(struct probe *c, const void *resp)
     caller_forget(&loop.client);
     logline(LOG_INFO, "sim", "EndTxn of transaction %d: error %d", loop.number, code);
     if (may_retry(code)) loop_soon(50 * SIM_MS); /* it may have come about: asked until it is told */
-    else if (code == KERR_PRODUCER_FENCED || code == KERR_INVALID_PRODUCER_EPOCH ||
-             (code == KERR_INVALID_TXN_STATE && loop.implicit && loop.commits))
-        begin_anew(); /* its time was over: with KIP-890 the abort's epoch is taken for that of an end asked
-                         again */
+    else if (code == KERR_PRODUCER_FENCED || code == KERR_INVALID_PRODUCER_EPOCH)
+        begin_anew(); /* its time was over */
     else world_fail("EndTxn of transaction %d: error %d", loop.number, code);
 }
 

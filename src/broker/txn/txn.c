@@ -420,6 +420,8 @@ static void on_end(struct ctx *c)
             ev->waiter->producer_id = t->now.producer_id;
             ev->waiter->producer_epoch = t->now.epoch;
             answer(c, ev->waiter, 0);
+        } else if (again && s == TXN_COMPLETE_ABORT) {
+            refuse(c, KERR_PRODUCER_FENCED); /* its time was up; clients can recover from this error */
         } else refuse(c, KERR_INVALID_TXN_STATE);
     }
 }

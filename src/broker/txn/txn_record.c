@@ -72,6 +72,7 @@ struct batch_pair txn_record(struct arena *a, struct slice id, const struct txn_
     value.previous_producer_id = m->previous_id;
     value.next_producer_id = m->next_id;
     value.producer_epoch = m->epoch;
+    value.last_producer_epoch = m->last_epoch;
     value.transaction_timeout_ms = m->timeout_ms;
     value.transaction_status = (int8_t)m->state;
     value.transaction_last_update_timestamp_ms = m->update_ms;
@@ -119,7 +120,7 @@ int txn_record_read(struct arena *a, const struct batch_pair *r, struct slice *i
         .previous_id = value.previous_producer_id,
         .next_id = value.next_producer_id,
         .epoch = value.producer_epoch,
-        .last_epoch = -1,
+        .last_epoch = value.last_producer_epoch,
         .timeout_ms = value.transaction_timeout_ms,
         .start_ms = value.transaction_start_timestamp_ms,
         .update_ms = value.transaction_last_update_timestamp_ms,

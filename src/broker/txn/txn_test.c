@@ -260,6 +260,7 @@ TEST(time_ends_it_though_the_clock_was_set_back)
     struct txn_event ev = {.type = TXN_TICK};
     step(r, &ev);
     CHECK_STR(state(r), "CompleteAbort");
+    CHECK_STR(finish(r, 7, 0, true, 2), "90 -1/-1");
     end(r);
 }
 TEST(who_goes_on_after_an_error_keeps_its_place)
@@ -267,8 +268,12 @@ TEST(who_goes_on_after_an_error_keeps_its_place)
     struct rig *r = rig();
     CHECK_STR(init(r, -1, -1), "0 7/0");
     CHECK_STR(init(r, 7, 0), "0 7/1");
-    CHECK_STR(init(r, 7, 0), "0 7/1");   /* asked again */
+    CHECK_STR(init(r, 7, 0), "0 7/1"); /* asked again */
+    again(r);
+    CHECK_STR(init(r, 7, 0), "0 7/1");
     CHECK_STR(init(r, -1, -1), "0 7/2"); /* somebody else */
+    CHECK_STR(init(r, 7, 1), "90 -1/-1");
+    again(r);
     CHECK_STR(init(r, 7, 1), "90 -1/-1");
     CHECK_STR(init(r, 9, 2), "90 -1/-1");
     end(r);

@@ -25,11 +25,12 @@ static bool same_line(const struct admission *a, const struct admission_ask *q)
     return a->q.index == q->index && a->q.producer_id == q->producer_id &&
            uuid_eq(a->q.topic_id, q->topic_id);
 }
+/* While appends are held back, a marker may be among them. */
 static bool is_open(struct broker *b, const struct admission_ask *q)
 {
     const struct part *p = parts_find(&b->parts, q->topic_id, q->index);
     const struct producer *x = p ? producers_find(&p->producers, q->producer_id) : NULL;
-    return !p || (x && x->epoch == q->producer_epoch && x->txn_first_offset >= 0);
+    return !p || (!p->holding && x && x->epoch == q->producer_epoch && x->txn_first_offset >= 0);
 }
 static bool asks(const struct broker *b, const struct admission_ask *q)
 {

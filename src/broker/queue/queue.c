@@ -37,6 +37,7 @@ struct holder {
     void (*wake)(struct broker *b, uint64_t ticket);
     struct list waiting;
     int64_t seen; /* it found too few bytes below this offset; -1: it found none */
+    bool overdue; /* a fetch's time ran out without a lease, so the next read takes any number of bytes */
 };
 
 void queue_settings(const struct broker *b, struct slice group, struct queue_settings *out)
@@ -496,6 +497,8 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     }
     f->taking.member = h->member;
     f->taking.now_ms = os_mono_ms(b->shard->os);
+    bool last = !f->bytes_min;
+    if (h->overdue) f->bytes_min = 0;
     part_read_begin(p, f->may_block);
     if (q->state == QUEUE_IDLE) q->state = QUEUE_LOADING;
     else if (q->state == QUEUE_PLACING) rc = queue_place(q, p);
@@ -503,6 +506,7 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     else if (q->state == QUEUE_ACTIVE && !q->doubted)
         f->awaits_lease = window_next(&q->window, 0) < queue_limit(q, p);
     part_read_end(p, rc);
+    if (rc != ERR_BUSY) h->overdue = f->awaits_lease && !f->bytes_min;
     if (rc == PART_PENDING) {
         q->watch.remote = true;
         q->watch.arrivals = p->arrivals;
@@ -515,7 +519,7 @@ int queue_fetch(struct broker *b, const struct queue_user *u, struct uuid topic,
     if (rc == ERR_BUSY) return rc;
     if (rc) return ERR_KAFKA_STORAGE_ERROR;
     /* The member would wait here for ever, while producers write to another leader. */
-    return !f->range.seg && !f->bytes_min && part_cut_off(p) ? ERR_NOT_LEADER_OR_FOLLOWER : 0;
+    return !f->range.seg && last && part_cut_off(p) ? ERR_NOT_LEADER_OR_FOLLOWER : 0;
 }
 
 void queue_acknowledge(struct broker *b, const struct queue_user *u, struct uuid topic, int32_t partition,

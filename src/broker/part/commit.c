@@ -227,6 +227,12 @@ void part_release_halves(struct part *p)
         if (log_synced_offset(p->log) >= p->half_end[h]) list_remove(&p->in_half[h]);
 }
 
+bool part_journal_is_full(const struct part *p)
+{
+    const struct commit *c = p->dir < p->home->roots_n ? p->home->roots[p->dir].commit : NULL;
+    return c && c->full;
+}
+
 bool part_journal_wants_sync(const struct part *p)
 {
     int64_t synced = log_synced_offset(p->log);

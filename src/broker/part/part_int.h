@@ -69,6 +69,8 @@ void part_make_durable(struct part *p);
 void part_note_durable(struct part *p, int64_t offset, int64_t seg, int64_t pos);
 /* After a sync: gives up the halves of the journal that it no longer needs. */
 void part_release_halves(struct part *p);
+/* Whether acknowledgements wait until syncs have freed a half of the journal. */
+bool part_journal_is_full(const struct part *p);
 /* Whether the journal wants its files synced now. */
 bool part_journal_wants_sync(const struct part *p);
 /* Whether this append may be acknowledged only from the disk. */

@@ -373,6 +373,7 @@ void part_start_sync(struct part *p)
     y->os = p->home->shard->os;
     y->root = p->root;
     y->pauses_ns = min_i64(max_i64(os_mono_ns(y->os) - p->sync_began_ns, 0) / PAUSES_DIVISOR, PAUSES_NS_MAX);
+    if (part_journal_is_full(p)) y->pauses_ns = 0;
     p->sync_began_ns = os_mono_ns(y->os);
     y->target = log_flushed_offset(l);
     y->pos = log_active_segment(l)->size - log_pending_bytes(l);

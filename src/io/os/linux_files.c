@@ -223,7 +223,7 @@ int os_write_back(struct os *os, int fd, int64_t from, int64_t end, int64_t paus
         int64_t began_ns = os_exact_ns(NULL);
         if (sync_file_range(fd, at, step, how) < 0) return ERR_IO;
         int64_t pause_ns = min_i64(2 * (os_exact_ns(NULL) - began_ns), pauses_ns);
-        if (pause_ns > 0) usleep((useconds_t)(pause_ns / 1000));
+        if (pause_ns > 0 && at + step < end) usleep((useconds_t)(pause_ns / 1000));
         pauses_ns -= pause_ns;
     }
     return 0;

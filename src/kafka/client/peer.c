@@ -99,7 +99,7 @@ static void fly(struct client_peer *p, struct client_call *call, const struct kp
     }
     struct flight *f = &p->flights[(p->flights_at + p->flights_n++) % p->flights_cap];
     *f = (struct flight){.call = call, .api = api, .version = version, .correlation = p->client->correlation};
-    f->sent_ns = os_mono_ns(p->client->shard->os);
+    if (!p->near) f->sent_ns = os_exact_ns(p->client->shard->os);
 }
 static void write_call(struct client_peer *p, struct client_call *call, const struct kp_api *api,
                        int16_t version)
@@ -612,7 +612,7 @@ static bool answer_begins(struct client_peer *p)
         return false;
     }
     struct client_call *call = p->flights[p->flights_at].call;
-    p->near |= os_mono_ns(p->client->shard->os) - p->flights[p->flights_at].sent_ns < NEAR_NS;
+    p->near = p->near || os_mono_ns(p->client->shard->os) - p->flights[p->flights_at].sent_ns < NEAR_NS;
     p->body_n = n;
     p->body_got = p->body_seen = 4;
     p->body = call ? arena_alloc(&call->arena, n) : NULL;

@@ -8,6 +8,7 @@ import time
 
 from broker import MOLDAU, ROOT, sh, until
 from cluster import Cluster
+from messages import Asker
 from rounds import table
 from warm import touch_memory, warm_up
 from writing import create, describe, in_sync
@@ -120,9 +121,10 @@ def catchup(system, quick, kafka):
             touch_memory()
             started = time.time()
             away.restart()
-            while any(3 not in isr for _, _, isr in describe(c, "t")):  # until() backs off for longer than a short run takes
-                assert time.time() < started + 600, "the follower does not catch up"
-                time.sleep((time.time() - started) / 50)
+            with Asker(c.brokers[0].port) as a:  # a tool would compete for the cores, and until() backs off for longer than a short run takes
+                while any(3 not in p["isr_nodes"] for p in a.call(3, 9, topics=[{"name": b"t"}])["topics"][0]["partitions"]):
+                    assert time.time() < started + 600, "the follower does not catch up"
+                    time.sleep((time.time() - started) / 50)
             has = written_gb(away)
             got[name] = has / (time.time() - started)
             if name == "moldau":

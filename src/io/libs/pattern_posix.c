@@ -15,6 +15,7 @@ struct posix {
     int numbers[REFERENCE_MAX + 1]; /* POSIX's number for each of Java's */
     size_t starts[PATTERN_DEPTH_MAX]; /* of the open groups in out */
     size_t anchor_at;                 /* of the last anchor */
+    int open[PATTERN_DEPTH_MAX];      /* the groups around this token; 0 for one that captures nothing */
 };
 
 static bool members_list(const struct pattern_token *t, char members[static sizeof ALPHABET])
@@ -64,12 +65,15 @@ static bool posix_token_add(struct posix *p, const struct pattern_lexer *x)
         return posix_anchor_add(t, p->out);
     case TOKEN_REFERENCE:
         if (t->group > REFERENCE_MAX || !p->numbers[t->group]) return false;
+        for (int i = 0; i < x->depth; i++)
+            if (p->open[i] == t->group) return false;
         strbuf_printf(p->out, "\\%d", p->numbers[t->group]);
         return true;
     case TOKEN_CAPTURE:
     case TOKEN_GROUP:
         if (++p->groups_n <= REFERENCE_MAX && t->kind == TOKEN_CAPTURE)
             p->numbers[x->captures_n] = p->groups_n;
+        p->open[x->depth - 1] = t->kind == TOKEN_CAPTURE ? x->captures_n : 0;
         p->starts[x->depth - 1] = p->out->n;
         strbuf_add_char(p->out, '(');
         return true;

@@ -131,6 +131,16 @@ def explanation(pair: Pair, ours: str, theirs: str) -> str | None:
         return "(?m)^ matches in an empty text"
     elif java and re.search(r"\\[bB]", pattern) and not pair.text.isascii():
         return "words consist of ASCII, as they do since Java 19"
+    elif java and re.search(r"\\[<>]", pattern) and ours[:2] == theirs:
+        return r"in a subscription, \< and \> are the ends of a word"
+    elif java and re.search(r"(\^|\\A).*\)\{2", pattern) and ours[2:] in ("--", ours[:2]) and all(o >= t for o, t in zip(ours, theirs)):
+        return "Java ends a repetition at an empty match, even below its minimum"
+    elif re.search(r"\|.*(\^|\\A).*\)\{0\}", pattern) and ours[:2] == "nn" and theirs == "ny":
+        return "PCRE2 10.42 heeds an anchor in a group that is repeated zero times"
+    elif java and "(?iu)" in pattern and "\u212a" in pair.text:
+        return "with (?iu), the Kelvin sign is a k in ASCII's classes too"
+    elif not java and re.search(r"\(\?i.*\\p\{Ll\}", pattern) and re.search("[K\u212a]", pair.text):
+        return r"RE2/J's (?i)\p{Ll} matches K, but not A"
     return None
 
 

@@ -30,6 +30,7 @@ ACCEPTED_HERE = [
     (r"^acls.*DESCRIBE_CONFIGS", "only supports operations"),
     (r"^acls(?=.*--principal[ =](\S+)).*--allow-principal[ =]\1", "only available if --list"),
     (r"^configs.*--describe", "Topic name is invalid"),
+    (r"^topics(?=.*--alter).*--replication-factor", r"Missing required argument .\[partitions"),
     (r"^topics.*--if-exists", "required to describe a topic"),
     (r"-groups", "Invalid partition ' 1'"),
     (r"^s\w+-groups", "Duplicate key"),

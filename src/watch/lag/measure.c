@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#define SHARE_IDLE_ROUNDS 3 /* without progress, after which a small rise no longer counts as any */
+
 void lag_measure_watch(struct lag_store *s, int cluster)
 {
     s->clusters[cluster].watched = true;
@@ -95,13 +97,21 @@ void lag_measure_reply(struct lag_store *s, int cluster, struct slice group, enu
 /* ---- the end of a round ---- */
 
 /* A share group's position is the log end less its lag. Records that arrived between the two responses make
- * it too high, so a step back that the log's recent growth can explain is not a rewind. */
-static int64_t share_position(const struct lag_partition *p, struct lag_log_ends ends)
+ * it too high, so a step back that the log's recent growth can explain is not a rewind. Nor is such a rise
+ * progress once the group is idle. Until then it counts, because one slow record can hold the start offset
+ * while the group finishes others. */
+static int64_t share_position(struct lag_partition *p, struct lag_log_ends ends)
 {
     int64_t end = ends.v[ends.n - 1], position = max_i64(p->next, end - p->share_lag);
-    if (!p->measured || position >= p->position) return position;
-    int64_t growth = end - ends.v[ends.n > 2 ? ends.n - 3 : 0];
-    return p->position - position <= growth ? p->position : position;
+    int64_t growth = end - ends.v[ends.n > 2 ? ends.n - 3 : 0], rise = position - p->position;
+    bool idle = p->share_idle_n == SHARE_IDLE_ROUNDS;
+    bool start_moved = (uint16_t)p->next != p->share_start;
+    bool advanced = !p->measured || start_moved || rise > (idle ? max_i64(growth, 0) : 0);
+    p->share_start = (uint16_t)p->next;
+    if (advanced) p->share_idle_n = 0;
+    else if (!idle) p->share_idle_n++;
+
+    return !p->measured || (advanced && rise > 0) || -rise > growth ? position : p->position;
 }
 
 /* A coordinator leaves out the topics that the login may not describe, and it can learn of a changed right

@@ -185,4 +185,38 @@ TEST(records_that_arrive_between_looks_neither_inflate_nor_rewind_a_share_group)
     lag_store_fini(&s.store);
 }
 
+/* The log grows by 1,000 records a round, of which `late` arrive between the two responses. */
+static enum judge_status share_round(struct stage *s, int64_t start, int64_t finished, int64_t late)
+{
+    int64_t end = 5000 + (s->now_ms - T0) / 10;
+    s->share = true;
+    s->share_lag = end - late - finished;
+    measure(s, start, end);
+    return status(s);
+}
+
+TEST(a_dead_share_group_on_a_busy_topic_stays_stopped_until_it_resumes)
+{
+    for (int64_t start_moves = 0; start_moves < 2; start_moves++) {
+        struct stage s;
+        stage_init(&s, (struct lag_store_config){0});
+        for (int64_t i = 0; i < 20; i++) share_round(&s, i * 1000, i * 1000 + 4500, i % 2 * 5);
+        for (int i = 0; i < 20; i++) share_round(&s, 19000, 23500, i % 5);
+        for (int i = 0; i < 200; i++) CHECK_INT(share_round(&s, 19000, 23500, i % 2 * i), JUDGE_ERR);
+        CHECK_INT(partition(&s)->commits[partition(&s)->commits_n - 1].time_ms, T0 + 20 * 10000);
+        CHECK(share_round(&s, 19000 + start_moves, start_moves ? 23600 : 26000, 0) != JUDGE_ERR);
+        lag_store_fini(&s.store);
+    }
+}
+
+TEST(a_share_group_whose_start_offset_is_held_by_one_record_is_not_stopped)
+{
+    for (int64_t speed = 10; speed <= 1000; speed *= 10) {
+        struct stage s;
+        stage_init(&s, (struct lag_store_config){0});
+        for (int64_t i = 0; i < 200; i++) CHECK(share_round(&s, 0, i * speed, i % 2 * 15) != JUDGE_ERR);
+        lag_store_fini(&s.store);
+    }
+}
+
 TEST_MAIN

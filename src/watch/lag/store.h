@@ -43,15 +43,17 @@ struct __attribute__((packed, aligned(4))) lag_commit {
 struct lag_partition {          /* of a group */
     struct lag_commit *commits; /* oldest first, room for `intervals`; NULL: no commit, no owner so far */
     int commits_n;
-    uint16_t polled_n; /* the newest commits, if they only stand in for those of the offsets topic */
+    uint16_t polled_n;    /* the newest commits, if they only stand in for those of the offsets topic */
+    uint8_t share_idle_n; /* rounds since a share group last advanced, up to a limit */
     /* ---- the round that is under way ---- */
-    bool fetched;      /* `next` is the coordinator's offset, rather than the window's */
-    bool committed;    /* the offsets topic has delivered a commit */
-    int64_t next;      /* the next position */
-    int32_t share_lag; /* as the coordinator reported it; -1: it did not */
+    bool fetched : 1;   /* `next` is the coordinator's offset, rather than the window's */
+    bool committed : 1; /* the offsets topic has delivered a commit */
+    int64_t next;       /* the next position */
+    int32_t share_lag;  /* as the coordinator reported it; -1: it did not */
     /* ---- the last round ---- */
-    uint8_t gap;   /* enum lag_gap */
-    bool measured; /* position and lag are set; with a gap, they are from an earlier round */
+    uint8_t gap;          /* enum lag_gap */
+    bool measured;        /* position and lag are set; with a gap, they are from an earlier round */
+    uint16_t share_start; /* the low bits of a share group's start offset, enough to see it move */
     int64_t position, lag;
     struct lag_name *owner, *client; /* host and client id of the member that has it; NULL: nobody */
     struct unread *unread; /* NULL: what is unread came within the last minute, if there is anything */

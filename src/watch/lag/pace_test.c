@@ -104,7 +104,8 @@ TEST(data_about_to_be_lost_is_told_ten_minutes_before_and_never_at_steady_lag)
     CHECK_INT(warned_ms(1.2, 50 * MINUTE, 4), -1); /* one that catches up */
 }
 
-/* The same by size: a segment of 6,000 records goes each ten minutes, and 36,000 stay. */
+/* The same by size: a segment of 6,000 records goes each ten minutes, and 36,000 stay. Returns -4 if the
+ * loss is not reported, and -5 if the warning is withdrawn. */
 static int64_t warned_by_size_ms(double speed, int64_t room)
 {
     struct unread u;
@@ -116,6 +117,7 @@ static int64_t warned_by_size_ms(double speed, int64_t room)
             .now_ms = T0 + t, .offset = offset, .time_ms = -1, .start = start, .retention_ms = -1};
         enum unread_fate f = unread_step(&u, &n);
         if (f == UNREAD_AT_RISK && !told) told = t;
+        if (f == UNREAD_SAFE && told) return -5;
         if (start > offset) return f != UNREAD_LOST ? -4 : told ? t - told : -3;
     }
     return told ? -2 : -1;

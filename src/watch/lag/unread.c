@@ -45,6 +45,7 @@ static void start_moved(struct unread *u, const struct unread_now *n)
     if (u->start >= 0 && n->start > u->start) {
         if (u->start_ms && n->now_ms > u->start_ms) {
             u->step = n->start - u->start;
+            u->step_read = n->offset - (u->start + u->room);
             u->step_ms = n->now_ms - u->start_ms;
         }
         u->start_ms = n->now_ms; /* the first step's beginning is not known, so it takes two */
@@ -60,11 +61,11 @@ static int64_t lost_by_steps(const struct unread *u, const struct unread_now *n)
     if (!u->step_ms) return INT64_MAX;
     int64_t since = n->now_ms - u->start_ms, read = n->offset - (u->start + u->room);
     if (since > 2 * u->step_ms) return INT64_MAX; /* it does not go on like that */
-    /* Less than a step's time says little of how fast the group reads. */
+    /* Less than half a step says little of how fast the group reads, so the last step stands in. */
     double a_step = since >= u->step_ms / 2 && since > 0 ? (double)read / (double)since * (double)u->step_ms
-                                                         : (double)read;
+                                                         : (double)max_i64(read, u->step_read);
     double closer = (double)u->step - a_step;
-    if (closer <= 0 || since < u->step_ms / 2) return INT64_MAX;
+    if (closer <= 0) return INT64_MAX;
     double steps = (double)u->room / closer;
     steps = steps < 1 ? 1 : (double)(int64_t)steps + (steps > (double)(int64_t)steps);
     double in = steps * (double)u->step_ms - (double)since;

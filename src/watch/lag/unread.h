@@ -39,6 +39,7 @@ struct unread {
     /* ---- how the log start moves ---- */
     int64_t start, start_ms; /* where it is, and since when; -1: not known */
     int64_t step, step_ms;   /* its last step, and the time between the last two; 0: not two yet */
+    int64_t step_read;       /* how far the group read between the last two */
     int64_t room;            /* between it and the group after that step */
     enum unread_fate fate;
     int64_t lost_ms; /* when the first unread record will be gone; INT64_MAX: it will be read before */

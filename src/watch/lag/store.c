@@ -546,10 +546,13 @@ void lag_store_log_start(struct lag_store *s, int cluster, struct slice topic, i
     t->starts[partition] = offset;
 }
 
-void lag_store_retention(struct lag_store *s, int cluster, struct slice topic, int64_t retention_ms)
+void lag_store_retention(struct lag_store *s, int cluster, struct slice topic, int64_t retention_ms,
+                         bool unlimited)
 {
     struct lag_topic *t = topic_find(s, cluster, topic);
-    if (t) t->retention_ms = retention_ms;
+    if (!t) return;
+    t->retention_ms = retention_ms;
+    t->unlimited = unlimited;
 }
 
 /* Unread records are followed once they are a minute old; where it is not known how old they are, at once,
@@ -600,7 +603,8 @@ static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, 
                                                 .offset = offset,
                                                 .time_ms = at_least ? -1 : time_ms,
                                                 .start = lag_topic_start(t, at),
-                                                .retention_ms = t->retention_ms});
+                                                .retention_ms = t->retention_ms,
+                                                .unlimited = t->unlimited});
     if (!looked || p->unread->markers_end < end) return;
     p->unread->fate = UNREAD_SAFE; /* only markers are unread */
     p->unread->lost_ms = INT64_MAX;

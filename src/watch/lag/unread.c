@@ -58,7 +58,8 @@ static void start_moved(struct unread *u, const struct unread_now *n)
  */
 static int64_t lost_by_steps(const struct unread *u, const struct unread_now *n)
 {
-    if (!u->step_ms) return INT64_MAX;
+    /* Without retention, the steps are an application's: Kafka Streams purges what it has committed. */
+    if (!u->step_ms || n->unlimited) return INT64_MAX;
     int64_t since = n->now_ms - u->start_ms, read = n->offset - (u->start + u->room);
     if (since > 2 * u->step_ms) return INT64_MAX; /* it does not go on like that */
     /* Less than half a step says little of how fast the group reads, so the last step stands in. */

@@ -52,6 +52,7 @@ struct unread_now {
     int64_t time_ms;      /* of the first unread record, as far as known; -1: it is not */
     int64_t start;        /* log start offset; -1: not known */
     int64_t retention_ms; /* -1: unlimited, or not known */
+    bool unlimited;       /* retention is known to delete nothing, by age or by size */
 };
 /* At each refresh. Gives the new fate. */
 enum unread_fate unread_step(struct unread *u, const struct unread_now *n);

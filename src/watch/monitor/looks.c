@@ -198,12 +198,13 @@ static void retention_told(struct client_call *call, int rc)
     for (int32_t i = 0; rc == 0 && i < l->configs_resp.results_n; i++) {
         const struct kp_describe_configs_response_result *r = &l->configs_resp.results[i];
         bool deletes = false;
-        int64_t ms = -1;
+        int64_t ms = -1, bytes = 0;
         for (int32_t k = 0; !r->error_code && k < r->configs_n; k++) {
             char text[64];
             struct slice v = r->configs[k].value;
             snprintf(text, sizeof text, "%.*s", (int)min_size(v.n, sizeof text - 1), (const char *)v.p);
             if (slice_eq_cstr(r->configs[k].name, "retention.ms")) ms = strtoll(text, NULL, 10);
+            if (slice_eq_cstr(r->configs[k].name, "retention.bytes")) bytes = strtoll(text, NULL, 10);
             if (slice_eq_cstr(r->configs[k].name, "cleanup.policy")) deletes = strstr(text, "delete");
         }
         bool refused = r->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
@@ -221,13 +222,15 @@ static void retention_told(struct client_call *call, int rc)
             lag_store_retention(l->w->store, l->w->cluster, r->resource_name,
                                 refused   ? LAG_RETENTION_REFUSED
                                 : deletes ? ms
-                                          : -1);
+                                          : -1,
+                                !refused && (!deletes || (ms < 0 && bytes < 0)));
     }
     client_call_forget(call);
 }
 static void retention_ask(struct looks *l)
 {
     static const struct slice keys[] = {{(const uint8_t *)"retention.ms", 12},
+                                        {(const uint8_t *)"retention.bytes", 15},
                                         {(const uint8_t *)"cleanup.policy", 14}};
     struct watch *w = l->w;
     int64_t now = os_mono_ns(w->shard->os);

@@ -52,7 +52,7 @@ struct looks {
     struct kp_describe_configs_request configs_req;
     struct kp_describe_configs_response configs_resp;
     struct arena configs_arena;
-    bool logged_refusal;
+    bool logged_refusal, logged_read_refusal;
 };
 
 /* ---- a fetch ---- */
@@ -97,6 +97,12 @@ static void looks_fetch_done(struct reader *r)
     for (const struct look *x = f->looks; x < f->looks + f->looks_n; x++) {
         if (x == f->looks || x->slot != x[-1].slot) tail = tail_of(&r->partitions[x->slot]);
         look_told(l, x, tail);
+        if (r->partitions[x->slot].error != KERR_TOPIC_AUTHORIZATION_FAILED || l->logged_read_refusal)
+            continue;
+        logline(LOG_WARN, l->w->conf.name,
+                "not authorized to read topic %s; its unread records may expire without a warning",
+                x->topic->s);
+        l->logged_read_refusal = true;
     }
     if (r->rc) l->rounds = 0;
     looks_fetch_free(f);

@@ -27,6 +27,10 @@ void broker_topic_conf(struct broker *b, const struct image_topic *t, struct con
     import_configure(&b->image, t->id, out);
     /* A topic's own settings cannot combine these, but a later default could. */
     if (out->remote_storage_enable) out->cleanup_compact = false;
+    /* The brokers' default would delete the only record of an idle share group's progress. */
+    if (strcmp(t->name, "__share_group_state") == 0 &&
+        !(c && image_config(c, slice_cstr("retention.bytes")).p))
+        out->retention_bytes = -1;
     /* Coordinators read only the local log. Clearing remote_storage_enable would delete earlier uploads. */
     if (topic_name_is_internal(slice_cstr(t->name))) {
         out->remote_log_copy_disable = true;

@@ -59,7 +59,6 @@ static void internal_settings(const struct conf *c, struct slice name,
     x->n = 0;
     set(x, "cleanup.policy", shares ? "delete" : "compact");
     if (shares) set(x, "retention.ms", "-1");
-    if (shares) set(x, "retention.bytes", "-1");
     set(x, "compression.type", txns ? "uncompressed" : "producer");
     set(x, "segment.bytes", x->segment);
     if (txns || shares) set(x, "min.insync.replicas", x->min_isr);

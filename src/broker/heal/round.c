@@ -158,6 +158,7 @@ void round_report(struct round *r, const struct kp_broker_heartbeat_request *q)
         r->cluster.brokers[broker].dirs[dir].total_bytes = d->total_bytes;
         r->cluster.brokers[broker].dirs[dir].usable_bytes = d->usable_bytes;
     }
+    if (q->disks_n) balance_divide_disks(&r->cluster.brokers[broker]);
     for (int32_t i = 0; i < q->sizes_n; i++) {
         const struct kp_broker_heartbeat_request_size *s = &q->sizes[i];
         const struct round_topic key = {.id = s->topic_id};

@@ -240,6 +240,7 @@ static int dirs_read(struct admin *a, struct survey *s, int32_t broker)
             for (int32_t i = 0; i < in->topics[t].partitions_n; i++)
                 replica_read(s, broker, d, in->topics[t].name, &in->topics[t].partitions[i]);
     }
+    balance_divide_disks(b);
     for (int32_t i = 0; i < r.replica_faults_n; i++) damage_read(s, broker, &r.replica_faults[i]);
     if (!open) b->state = cordoned ? BALANCE_CORDONED : BALANCE_DOWN;
     return 0;

@@ -14,6 +14,28 @@ const struct balance_replica *balance_find(const struct balance_replica *v, int3
     return NULL;
 }
 
+#define SHARED_PERCENT_MIN 10 /* new disks of one size all look alike */
+#define SHARED_DIVISOR 100000 /* of the size: what may be written between two measurements */
+
+static bool disk_is_same(const struct balance_dir *a, const struct balance_dir *b)
+{
+    return balance_percent(a) >= SHARED_PERCENT_MIN && a->total_bytes == b->total_bytes &&
+           llabs(a->usable_bytes - b->usable_bytes) <= a->total_bytes / SHARED_DIVISOR;
+}
+
+void balance_divide_disks(struct balance_broker *b)
+{
+    int32_t *sharers = xcalloc((size_t)b->dirs_n + 1, sizeof *sharers);
+    for (int32_t i = 0; i < b->dirs_n; i++)
+        for (int32_t k = 0; k < b->dirs_n; k++)
+            sharers[i] += b->dirs[k].state == BALANCE_OPEN && disk_is_same(&b->dirs[i], &b->dirs[k]);
+    for (int32_t i = 0; i < b->dirs_n; i++) {
+        b->dirs[i].total_bytes /= max_i64(sharers[i], 1);
+        b->dirs[i].usable_bytes /= max_i64(sharers[i], 1);
+    }
+    free(sharers);
+}
+
 int balance_percent(const struct balance_dir *d)
 {
     if (d->total_bytes <= 0 || d->usable_bytes < 0 || d->usable_bytes > d->total_bytes) return -1;
@@ -77,7 +99,7 @@ static enum balance_obstacle part_resettle(struct planner *pl, struct plan_part 
     for (; n > p->in->wanted_n; n--) planner_move(pl, part_spare(pl, p), NO_BIN);
     for (int32_t s = p->first; n < p->in->wanted_n; s++) {
         if (pl->slots[s].bin != NO_BIN) continue;
-        int32_t to = planner_choose(pl, p, goals->spare_disks ? pl->full_percent : FORCED_PERCENT, INT32_MAX);
+        int32_t to = planner_choose(pl, p, pl->forced_percent, INT32_MAX);
         if (to == NO_BIN)
             return planner_choose(pl, p, INT32_MAX, INT32_MAX) == NO_BIN ? BALANCE_BROKERS : BALANCE_SPACE;
         planner_move(pl, s, to);
@@ -131,6 +153,9 @@ static void resettle_all(struct planner *pl, const struct balance_goals *goals, 
 static void planner_plan(struct planner *pl, const struct balance_goals *goals, bool of_dirs,
                          struct balance_plan *out)
 {
+    /* full_percent rises as the disks fill, so one plan after another would get past it. */
+    int spared_percent = of_dirs ? pl->full_percent : BALANCE_FULL_PERCENT;
+    pl->forced_percent = goals->spare_disks ? spared_percent : FORCED_PERCENT;
     resettle_all(pl, goals, out);
     for (struct plan_part *p = pl->parts; p < pl->parts + pl->parts_n; p++)
         p->pinned |= part_has(pl, p, BALANCE_CORDONED);

@@ -65,7 +65,7 @@ struct balance_goals {
     bool relieve;     /* goal 3 */
     bool level;       /* goals 2, 4 and 5 for all partitions, not only for those that move anyway */
     bool fewer_racks; /* goal 1 may leave a partition in fewer racks than it is in now */
-    bool spare_disks; /* goal 1 stays unmet rather than make a disk full by goal 3 */
+    bool spare_disks; /* goal 1 stays unmet rather than fill a broker beyond BALANCE_FULL_PERCENT */
 };
 
 struct balance_move {
@@ -91,6 +91,8 @@ void balance_plan(const struct balance_cluster *c, const struct balance_goals *g
 const char *balance_why(const struct balance_cluster *c, const struct balance_plan *plan, struct arena *a);
 /* Returns the replica of v that is on this broker, or NULL. */
 const struct balance_replica *balance_find(const struct balance_replica *v, int32_t n, int32_t broker);
+/* Directories on one file system each report all of it. This gives each its share; call it once. */
+void balance_divide_disks(struct balance_broker *b);
 /* Returns how full a file system is, rounded down, or -1 if that is unknown. */
 int balance_percent(const struct balance_dir *d);
 

@@ -45,6 +45,7 @@ struct planner {
     int32_t *open, open_n; /* the bins that take replicas */
     int fill_percent;      /* a bin takes replicas up to here */
     int full_percent;      /* and sheds them above this */
+    int forced_percent;    /* the limit for goal 1 */
     int64_t changes;       /* counts calls of planner_move */
 };
 

@@ -312,6 +312,31 @@ TEST(a_full_disk_is_relieved_and_not_filled_again)
     CHECK_INT(plan.bytes, 0);
 }
 
+TEST(plan_after_plan_spares_the_disks)
+{
+    begin(1, 4, 0, 1);
+    add_topic(288, 1, 4, 10 * MB);
+    for (int32_t b = 0; b < 4; b++) set_disk(b, 0, 1000 * MB);
+    cluster.brokers[3].state = BALANCE_LEAVING;
+    for (int i = 0; i < 5; i++) plan_and_apply(&(struct balance_goals){.spare_disks = true});
+    for (int32_t b = 0; b < 3; b++) CHECK_INT(balance_percent(cluster.brokers[b].dirs), BALANCE_FULL_PERCENT);
+}
+
+TEST(directories_on_one_disk_share_its_space)
+{
+    for (int shared = 0; shared < 2; shared++) {
+        begin(1, 2, 0, 2);
+        add_topic(45, 1, 1, 10 * MB);
+        for (int32_t d = 0; d < 2; d++)
+            cluster.brokers[1].dirs[d] =
+                (struct balance_dir){BALANCE_OPEN, 1000 * MB, (300 + d * !shared) * MB};
+        balance_divide_disks(&cluster.brokers[1]);
+        cluster.brokers[0].state = BALANCE_LEAVING;
+        plan_and_apply(&only_forced);
+        CHECK_INT(plan.obstacle, shared ? BALANCE_SPACE : BALANCE_NONE);
+    }
+}
+
 TEST(a_replica_has_to_fit_into_one_directory)
 {
     begin(1, 3, 0, 2);

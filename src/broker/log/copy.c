@@ -232,6 +232,8 @@ static int copy_records(struct log_copy *c)
         if (c->to_fd < 0) rc = c->to_fd;
     }
     if (rc == 0 && c->n > 0) rc = copy_bytes(c->os, c->seg->fd, c->to_fd, c->pos, c->n);
+    /* Appends wait for the last sync, so little may be left for it. */
+    if (rc == 0 && c->n == SLICE_BYTES) rc = os_fdatasync(c->os, c->to_fd);
     return rc;
 }
 

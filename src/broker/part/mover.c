@@ -2,7 +2,7 @@
  * 1. p->move is the newest request for p; a move that p->move is not, is to be given up.
  * 2. p->holding: the first move is p's and between HOLD and its end.
  * 3. Every move pins its part. Until it has a copy, that pin is idle; from then on, it is the part's reader.
- */
+ * 4. A move that waits has an empty directory under its copy's name, from which a start resumes it. */
 #include "part/mover.h"
 #include "base/logline.h"
 #include "part/dir.h"
@@ -38,6 +38,29 @@ static void wake_after(struct mover *m, int64_t ms)
     timer_set_ms(m->shard, &m->timer, ms);
 }
 
+/* ---- The rate is the broker's, so the shards that have moves divide it. ---- */
+struct busy_news {
+    struct os_msg msg;
+    struct mover *(*of)(struct shard *s);
+    int change;
+};
+
+static void busy_heard(struct os_msg *m, void *owner)
+{
+    struct busy_news *x = CONTAINER_OF(m, struct busy_news, msg);
+    x->of(owner)->busy_shards_n += x->change;
+    free(x);
+}
+
+static void busy_tell(struct mover *m, int change)
+{
+    for (int i = 0; i < m->shard->n; i++) {
+        struct busy_news *x = xmalloc(sizeof *x);
+        *x = (struct busy_news){{.run = busy_heard}, m->of, change};
+        shard_send(m->shard, i, &x->msg);
+    }
+}
+
 /* ---- names ---- */
 /* With the topic's id: there is one copy at most, and none of an earlier topic of that name is taken for it.
  */
@@ -49,6 +72,15 @@ static char *future_name(const char *root, struct uuid topic_id, const char *top
     for (size_t i = 0; i < sizeof topic_id.b; i++) strbuf_printf(&b, "%02x", topic_id.b[i]);
     strbuf_add_cstr(&b, "-future");
     return b.s;
+}
+
+static void mark(const struct move *x, bool wanted)
+{
+    const struct part *p = x->part;
+    char *name = future_name(x->root, p->topic_id, p->topic, p->index);
+    /* The copy reports a failing disk itself. A directory with files is another move's, and stays. */
+    (void)!(wanted ? os_mkdir : os_rmdir)(x->mover->shard->os, name);
+    free(name);
 }
 
 bool mover_name(const char *name, size_t *topic_n, int32_t *index)
@@ -124,12 +156,14 @@ static void end(struct mover *m)
     struct move *x = first(m);
     struct part *p = x->part;
     list_remove(&x->link);
+    if (p->move == x && !x->copy) mark(x, false);
     if (p->move == x) p->move = NULL;
     copy_release(x);
     free(x);
     p->idle_pins--;
     part_unpin(p);
-    if (!list_empty(&m->moves)) wake_after(m, 0);
+    if (list_empty(&m->moves)) busy_tell(m, -1);
+    else wake_after(m, 0);
 }
 
 /* A name that nothing waits for, before the pool removes what is there. */
@@ -222,7 +256,8 @@ static void slice_done(struct os_job *j, void *owner)
     struct move *x = CONTAINER_OF(j, struct move, job);
     struct mover *m = x->mover;
     double bytes = (double)(log_copy_done_bytes(x->copy) - x->slice_bytes);
-    double ns = bytes / m->bytes_per_s * 1e9 - (double)(os_mono_ns(m->shard->os) - x->slice_ns);
+    double ns =
+        bytes * m->busy_shards_n / m->bytes_per_s * 1e9 - (double)(os_mono_ns(m->shard->os) - x->slice_ns);
     m->away = false;
     if (ns < PAUSE_NS_MIN || x->part->holding || x->part->files_wanted) step(m);
     else wake_after(m, ns > 1e15 ? 1000000000 : (int64_t)(ns / 1e6));
@@ -295,9 +330,10 @@ static void fire(struct timer *t, struct shard *s)
     step(CONTAINER_OF(t, struct mover, timer));
 }
 
-void mover_init(struct mover *m, struct parts *home, void (*commit)(struct mover *m, struct part *p, int dir))
+void mover_init(struct mover *m, struct parts *home, struct mover *(*of)(struct shard *s),
+                void (*commit)(struct mover *m, struct part *p, int dir))
 {
-    *m = (struct mover){.home = home, .shard = home->shard, .bytes_per_s = 1e18, .commit = commit};
+    *m = (struct mover){.home = home, .shard = home->shard, .bytes_per_s = 1e18, .of = of, .commit = commit};
     m->timer.fire = fire;
     list_init(&m->moves);
 }
@@ -313,6 +349,7 @@ void mover_request(struct mover *m, struct part *p, int dir, const char *root)
 {
     if (p->move && p->move->dir == dir) return;
     if (p->move && p->move == first(m) && !m->away) wake_after(m, 0); /* to drop its copy */
+    if (p->move && !p->move->copy) mark(p->move, false);
     p->move = NULL;
     if (p->dir == dir) return;
     struct move *x = xcalloc(1, sizeof *x);
@@ -320,6 +357,8 @@ void mover_request(struct mover *m, struct part *p, int dir, const char *root)
     p->move = x;
     part_pin(p);
     p->idle_pins++;
+    mark(x, true);
+    if (list_empty(&m->moves)) busy_tell(m, 1);
     list_push_back(&m->moves, &x->link);
     step(m);
 }

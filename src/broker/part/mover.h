@@ -18,7 +18,9 @@ struct move;
 struct mover {
     struct parts *home;
     struct shard *shard;
-    double bytes_per_s;
+    double bytes_per_s; /* for all shards together */
+    int busy_shards_n;  /* those that have moves */
+    struct mover *(*of)(struct shard *s);
     struct list moves; /* the first one is under way */
     struct timer timer;
     bool away; /* a slice is on the pool, or the metadata log is being written */
@@ -26,7 +28,7 @@ struct mover {
     void (*commit)(struct mover *m, struct part *p, int dir);
 };
 
-void mover_init(struct mover *m, struct parts *home,
+void mover_init(struct mover *m, struct parts *home, struct mover *(*of)(struct shard *s),
                 void (*commit)(struct mover *m, struct part *p, int dir));
 /* A higher rate ends the current pause. */
 void mover_configure(struct mover *m, int64_t bytes_per_s);

@@ -102,6 +102,11 @@ static void configure_background(struct broker *b)
     scrub_configure(&b->scrub, weekly ? SCRUB_WEEKLY : conf_i64(c, CONF_MOLDAU_SCRUB_BYTES_PER_SECOND));
 }
 
+static struct mover *mover_of(struct shard *s)
+{
+    return &s->broker->mover;
+}
+
 static struct audit *audit_of(struct shard *s)
 {
     return &s->broker->audit;
@@ -333,7 +338,7 @@ void broker_init(struct broker *b, struct shard *s, const struct node *node, con
     b->parts.confirm_ns = max_i64(2 * conf_i64(conf, CONF_REPLICA_FETCH_WAIT_MAX_MS), 1000) * 1000000;
     b->parts.journal_bytes = conf_i64(conf, CONF_MOLDAU_ACK_JOURNAL_BYTES);
     cleaner_init(&b->cleaner, &b->parts, cleaner_of);
-    mover_init(&b->mover, &b->parts, moves_commit);
+    mover_init(&b->mover, &b->parts, mover_of, moves_commit);
     scrub_init(&b->scrub, &b->parts);
     int64_t held = conf_i64(conf, CONF_QUEUED_MAX_REQUEST_BYTES);
     net_init(&b->net, s, dispatch, (size_t)conf_i64(conf, CONF_SOCKET_REQUEST_MAX_BYTES),

@@ -156,6 +156,14 @@ static int topics_find(struct run *r)
 }
 
 /* ---- streams ---- */
+#define STARTED_TOO_EARLY 0    /* as started_ms: the stream may have missed a tombstone while it caught up */
+#define CLEANER_PAUSE_MS 15000 /* a tombstone goes only in a second cleaning */
+
+static int64_t tombstones_stay_ms(const struct kp_backup_point_topic *t)
+{
+    return state_setting_number(t->settings, t->settings_n, "delete.retention.ms", DELETE_RETENTION_MS);
+}
+
 /* A stream keeps what compaction removes, so it is replaced after --keep. It is also replaced if it may have
  * missed a tombstone, or else old values would come back with a restore. Once it has caught up, a hole shows
  * that (fetched_add); until then holes are usual, and only its age does. */
@@ -167,9 +175,8 @@ static bool stream_is_stale(const struct run *r, const struct run_part *x)
     if (!state_has_policy(t->settings, t->settings_n, "compact") || p->copied_offset == p->start_offset)
         return false;
     if (keep_ms >= 0 && age_ms > max_i64(keep_ms, DELETE_RETENTION_MS)) return true;
-    return p->end_offset == p->start_offset &&
-           age_ms >
-               state_setting_number(t->settings, t->settings_n, "delete.retention.ms", DELETE_RETENTION_MS);
+    return p->started_ms == STARTED_TOO_EARLY ||
+           (p->end_offset == p->start_offset && age_ms > tombstones_stay_ms(t));
 }
 
 static void stream_replace(struct run *r, struct run_part *x, int64_t offset)
@@ -307,6 +314,11 @@ static int fetched_add(void *arg, struct pull_part *part, struct reader_partitio
         stream_restart(r, x, fetched);
         return 0;
     }
+    int64_t now_ms = os_now_wall_ms();
+    if (p->copied_offset == p->start_offset) p->started_ms = now_ms;
+    else if (has_holes && state_has_policy(x->topic->settings, x->topic->settings_n, "compact") &&
+             now_ms - p->started_ms > max_i64(tombstones_stay_ms(x->topic), CLEANER_PAUSE_MS))
+        p->started_ms = STARTED_TOO_EARLY;
     x->overtaken |= has_holes && fetched->high_watermark > x->cut;
     r->recuts |= x->overtaken;
     if ((rc = epoch_check(r, part, &first.head)) != 0 || part->gone) return rc;
@@ -423,6 +435,12 @@ static bool topic_report(struct run *r, const struct pull_part *first)
         if (x->overtaken)
             run_warn(r, "%.*s-%d was being compacted, and may lack keys that changed just after the point",
                      SLICE_ARGS(t->name), part->index);
+        if (!part->unreadable && x->stored->started_ms == STARTED_TOO_EARLY) {
+            run_warn(r,
+                     "copying %.*s-%d took longer than its delete.retention.ms, so it may keep deleted keys",
+                     SLICE_ARGS(t->name), part->index);
+            r->incomplete = true;
+        }
         if (part_was_purged(part))
             run_warn(r,
                      "offsets %lld to %lld of %.*s-%d were deleted just after the point, so its consumers "

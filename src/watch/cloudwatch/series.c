@@ -32,6 +32,7 @@ struct series_window {
     struct series_window *floor;    /* owned: the lower bounds of partial observations, or NULL */
     int64_t span_s, known_s;
     int64_t blind_s; /* before this, the lack of a sample may mean that the value was unknown */
+    int64_t made_s;  /* before this, only the cluster's series tells of that */
     struct history_datapoint *v;
     int n, cap;
     struct list link; /* in the queue, which holds a reference */
@@ -310,7 +311,7 @@ static struct series_window *window_get(struct sampler *s, struct series_key k, 
     if (!w) {
         w = x->windows[metric] = xmalloc(sizeof *w);
         *w = (struct series_window){
-            .series = x, .metric = metric, .known_s = max_i64(s->first_s, s->minute_s)};
+            .series = x, .metric = metric, .known_s = max_i64(s->first_s, s->minute_s), .made_s = s->end_s};
         window_update(s, w);
         series_note_unknown(s, x);
     }
@@ -351,9 +352,11 @@ struct alarm_period series_window_summary(const struct series_window *w, int64_t
 {
     const struct series_window *o = w->observed;
     const struct alarm_period p = series_summary(w->v, w->n, w->metric, from_s, to_s);
-    *observed = max_i64(p.samples, series_summary(o->v, o->n, o->metric,
-                                                  max_i64(from_s, max_i64(w->known_s, w->blind_s)), to_s)
-                                       .samples);
+    int64_t seen_s = max_i64(from_s, max_i64(w->known_s, w->blind_s));
+    if (seen_s < w->made_s &&
+        series_summary(o->v, o->n, o->metric, seen_s, min_i64(to_s, w->made_s)).most > 0)
+        seen_s = w->made_s;
+    *observed = max_i64(p.samples, series_summary(o->v, o->n, o->metric, seen_s, to_s).samples);
     return p;
 }
 struct alarm_period series_window_floor(const struct series_window *w, int64_t from_s, int64_t to_s)
@@ -398,8 +401,11 @@ static void cluster_sample(struct sampler *s, const struct watch *w, int64_t slo
     const struct lag_store *store = &s->monitor->store;
     int64_t now_ms = monitor_now_ms(s->monitor);
     const struct lag_name *group;
-    if (watch_ready(w) && lag_cluster_gap(store, cluster, NULL, NULL, now_ms, &group) < LAG_GAP_STALE)
-        series_add(s, key_of_cluster(cluster), slot, (double[HISTORY_METRICS]){0});
+    enum lag_gap gap = lag_cluster_gap(store, cluster, NULL, NULL, now_ms, &group);
+    /* The cluster's sample says that it was observed, and is 1 if some lag could not be measured. */
+    if (watch_ready(w) && gap < LAG_GAP_STALE)
+        series_add(s, key_of_cluster(cluster), slot,
+                   (double[HISTORY_METRICS]){[RULE_SUM_OFFSET_LAG] = lag_gap_is_failure(gap)});
     MAP_FOREACH(it, const struct lag_group, g, &store->clusters[cluster].groups)
     for (int i = 0; i < g->topics_n; i++) {
         const struct series_key k = {cluster, lag_name_slice(g->name), lag_name_slice(g->topics[i].name)};

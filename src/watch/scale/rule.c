@@ -21,6 +21,7 @@ struct rule {
     struct alarm alarm;
     struct timer timer;
     struct post *post; /* NULL: none */
+    struct order *last_order;
 };
 
 const char *const rule_metric_names[] = {"SumOffsetLag", "MaxOffsetLag", "EstimatedMaxTimeLag",
@@ -79,7 +80,7 @@ void rule_act(struct rule *r, enum alarm_state was, const char *why)
     const char *command = c->on[r->alarm.state];
     if (!r->shard) return;
     if (command)
-        target_order(r->shard, command, variable("MOLDAU_ALARM", c->name),
+        target_order(r->shard, &r->last_order, command, variable("MOLDAU_ALARM", c->name),
                      variable("MOLDAU_STATE", alarm_state_name(r->alarm.state)));
     if (!r->post) return;
     struct strbuf b;
@@ -196,5 +197,6 @@ void rule_free(struct rule *r)
     free(r->group);
     free(r->topic);
     alarm_fini(&r->alarm);
+    target_forget_order(r->last_order);
     free(r);
 }

@@ -341,7 +341,7 @@ static void read_scaler(struct reading *r, const struct toml *t, struct scale_on
             for (int i = 0; i < out->scaler.topics_n; i++) check_name(r, x, out->scaler.topics[i]);
         } else if (same_key("command", x->key)) {
             char **argv = texts(r, x, &n);
-            out->target.argv = argv;
+            out->target.argv = n ? argv : NULL;
             if (n) check_name(r, x, argv[0]);
         } else if (same_key("out-alarm", x->key)) out->scaler.up = alarm_named(r, x);
         else if (same_key("in-alarm", x->key)) out->scaler.down = alarm_named(r, x);

@@ -334,6 +334,8 @@ struct order {
     struct os_job job;
     char *text, *now, *before;
     int code;
+    struct order *next;
+    struct order **last; /* the owner's pointer to it, while it is the last one */
 };
 static void order_run(struct os_job *j)
 {
@@ -349,21 +351,33 @@ static void order_run(struct os_job *j)
 static void order_done(struct os_job *j, void *owner)
 {
     struct order *o = CONTAINER_OF(j, struct order, job);
-    (void)owner;
+    struct shard *s = owner;
     if (o->code) logline(LOG_ERROR, SUBJECT, "%s exited with code %d", o->text, o->code);
+    if (o->next) os_submit(s->os, &o->next->job);
+    if (o->last) *o->last = NULL;
     free(o->text);
     free(o->now);
     free(o->before);
     free(o);
 }
-void target_order(struct shard *s, const char *command, char *one_take, char *two_take)
+void target_forget_order(struct order *last)
+{
+    if (last) last->last = NULL;
+}
+void target_order(struct shard *s, struct order **last, const char *command, char *one_take, char *two_take)
 {
     struct order *o = xcalloc(1, sizeof *o);
-    *o = (struct order){.job = {.run = order_run, .done = order_done},
+    *o = (struct order){.job = {.run = order_run, .done = order_done, .lengthy = true},
                         .text = xstrdup(command),
                         .now = one_take,
-                        .before = two_take};
-    os_submit(s->os, &o->job);
+                        .before = two_take,
+                        .last = last};
+    if (*last) {
+        logline(LOG_WARN, SUBJECT, "%s waits until %s has ended", command, (*last)->text);
+        (*last)->next = o;
+        target_forget_order(*last);
+    } else os_submit(s->os, &o->job);
+    *last = o;
 }
 
 /* ---- commands that bring a number about ---- */

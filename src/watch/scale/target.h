@@ -56,7 +56,11 @@ void target_processes(const struct target *t, struct strbuf *out);
 void target_free(struct target *t);
 
 /* Runs a shell's command on the pool, with up to two variables (NAME=value, on the heap, taken) in its
- * environment; an exit code other than 0 is told in the log. */
-void target_order(struct shard *s, const char *command, char *one_take, char *two_take);
+ * environment; an exit code other than 0 is told in the log. Commands with the same `last`, which is NULL at
+ * first, run one after another. */
+struct order;
+void target_order(struct shard *s, struct order **last, const char *command, char *one_take, char *two_take);
+/* Must be called before `last` is freed. The commands still run. */
+void target_forget_order(struct order *last);
 
 #endif

@@ -1,5 +1,5 @@
 /* A shard's catalogs in a file, with the positions in __remote_log_metadata that they stand for
- * (docs/FORMATS.md). Losing the file costs only time.
+ * (docs/FORMATS.md). Losing the file costs only time, unless that topic has lost events too.
  *
  *   tier_checkpoint_consider -> the feed pauses -> some segments in each turn -> it resumes -> pool: write */
 #include "tier/tier_int.h"
@@ -146,12 +146,9 @@ void tier_checkpoint_consider(struct tiers *t)
 {
     struct shard *s = t->b->shard;
     size_t segments = 0;
-    MAP_FOREACH(it, struct tier_part, tp, &t->parts)
-    {
-        if (tp->lost_end) return; /* only the old file tells the next start of the loss */
-        segments += tp->catalog.n;
-    }
-    if (t->checkpoint || (size_t)tier_feed_news(t->feed) <= segments / REPLAY_SHARE) return;
+    if (t->checkpoint || t->lost_n) return; /* only the old file tells the next start of a loss */
+    MAP_FOREACH(it, struct tier_part, tp, &t->parts) segments += tp->catalog.n;
+    if (!tier_feed_has_news(t->feed, segments / REPLAY_SHARE)) return;
     struct tier_checkpoint *c = t->checkpoint = xcalloc(1, sizeof *c);
     c->tiers = t;
     c->parts = xcalloc(t->parts.n, sizeof(struct tier_part *));

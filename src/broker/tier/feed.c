@@ -54,6 +54,7 @@ struct tier_feed {
     bool all_wanted;
     struct timer soon;
     int64_t news;
+    bool lane_began; /* a lane has left offset 0 since the last pause */
     int64_t tell_ns; /* failures are not logged before */
     bool paused;
     bool resetting; /* the catalogs are void, and the lanes are coming to rest */
@@ -123,6 +124,7 @@ static int apply_batches(struct lane *lane, struct slice in)
             h.last_offset == INT64_MAX)
             return ERR_CORRUPT_MESSAGE;
         if (!(h.attributes & BATCH_CONTROL)) apply_batch(lane, in.p, &h);
+        lane->feed->lane_began |= lane->at.offset == 0;
         lane->at = (struct tier_position){h.last_offset + 1, h.leader_epoch};
         lane->progress_ns = tier_now_ns(lane->feed->tiers);
     }
@@ -313,11 +315,12 @@ static bool reset_finish(struct tier_feed *f)
     MAP_FOREACH(it, struct tier_part, tp, &f->tiers->parts)
     {
         f->news += (int64_t)tp->catalog.n;
-        tp->lost_end = max_i64(tp->lost_end, tier_uploaded_since(&tp->catalog, 0));
+        tp->events_lost = true; /* even without segments: the checkpoint may predate its uploads */
         tier_catalog_clear(&tp->catalog);
         tp->known = false;
         tier_poke(tp);
     }
+    f->tiers->lost_n = f->tiers->parts.n;
     f->resetting = false;
     f->all_wanted = true;
     return true;
@@ -349,6 +352,8 @@ static void feed_work(struct timer *timer, struct shard *s)
 {
     struct tier_feed *f = CONTAINER_OF(timer, struct tier_feed, soon);
     const struct image_topic *t = image_topic(&s->broker->image, f->name);
+    /* A start notices that a lane has lost its events only if the checkpoint has it past offset 0. */
+    if (f->lane_began) tier_checkpoint_consider(f->tiers);
     if (f->paused) return;
     if (t && f->lanes_n && (!uuid_eq(t->id, f->topic_id) || t->parts_n != f->lanes_n))
         feed_reset(f, "it was created again, or has other partitions");
@@ -460,9 +465,9 @@ const char *tier_feed_why(const struct tier_part *tp)
     return why || !lane ? why : why_since(tp->tiers, lane->failing_ns, lane->why);
 }
 
-int64_t tier_feed_news(const struct tier_feed *f)
+bool tier_feed_has_news(const struct tier_feed *f, size_t events_max)
 {
-    return f->resetting || !f->lanes_n ? 0 : f->news;
+    return !f->resetting && f->lanes_n && (f->lane_began || (size_t)f->news > events_max);
 }
 
 struct tier_positions tier_feed_pause(struct tier_feed *f)
@@ -471,6 +476,7 @@ struct tier_positions tier_feed_pause(struct tier_feed *f)
     for (int32_t i = 0; i < f->lanes_n; i++) at.v[i] = f->lanes[i].at;
     f->paused = true;
     f->news = 0;
+    f->lane_began = false;
     return at;
 }
 

@@ -31,12 +31,18 @@ static void raise_start(struct part *p, int64_t offset, const char *why)
     logline(LOG_INFO, log_directory(p->log), "%s, the log starts at offset %lld", why, (long long)offset);
 }
 
+static void lost_events_clear(struct tier_part *tp)
+{
+    tp->tiers->lost_n -= tp->events_lost;
+    tp->events_lost = false;
+}
+
 /* Segments whose events were lost have not been deleted. If the start offset passed them, they would be, once
  * the events are put back. */
 static void lost_events_check(struct tier_part *tp, const struct part *p)
 {
     const struct tier_view v = tier_view(tp, p);
-    if (v.start_offset >= tp->lost_end || tier_recovered_start(&v) <= v.start_offset) tp->lost_end = 0;
+    if (tier_recovered_start(&v) <= v.start_offset) lost_events_clear(tp);
     else
         tp->remote_delete =
             (struct tier_block){"metadata_unavailable",
@@ -315,8 +321,8 @@ static void step_hosted(struct tier_part *tp, struct part *p, bool current)
     if (!log_faulted(p->log)) tier_check_end(tp, p);
     if (current) tp->opened_end = -1;
     if (log_faulted(p->log)) return;
-    if (current && tp->lost_end) lost_events_check(tp, p);
-    if (still && part_leads(p)) lead_start(tp, p, current && !tp->lost_end);
+    if (current && tp->events_lost) lost_events_check(tp, p);
+    if (still && part_leads(p)) lead_start(tp, p, current && !tp->events_lost);
     if (still && current && !part_leads(p)) follow_start(tp, p);
     if (still && !log_faulted(p->log)) drop_below_start(tp, p, current);
     if (!current) return;
@@ -344,7 +350,7 @@ void tier_step(struct tier_part *tp, bool current)
     if (p && tp->missing) part_remote_arrived(p);
     tp->missing = false;
     if (p || !current) return;
-    tp->lost_end = 0;
+    lost_events_clear(tp);
     if (tp->anchor && !tp->anchor->job.busy) tier_anchor_free(tp->anchor);
     tier_sighting_rest(tp);
     tier_upload_step(tp, NULL);

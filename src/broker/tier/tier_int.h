@@ -27,7 +27,7 @@ struct tier_part {
     struct tier_block copy, local_delete, remote_delete;
     int64_t opened_end;     /* of a lone broker's log, until it has been compared with the catalog; then -1 */
     int32_t opened_epoch;   /* earlier segments may be foreign */
-    int64_t lost_end;       /* the metadata topic may have lost the events of segments below this offset */
+    bool events_lost;       /* the metadata topic may have lost the events of its oldest segments */
     bool was_off;           /* its topic was seen with remote segments but without tiering */
     int64_t rolled_ns;      /* when local retention last rolled the log, or 0 */
     int64_t hold_until_ns;  /* local segments stay until then */
@@ -61,6 +61,7 @@ struct tier_part {
 struct tiers {
     struct broker *b;
     struct map parts;
+    size_t lost_n; /* parts with events_lost */
     struct tier_counts counts;
     struct timer round;
     struct tier_workers workers;
@@ -110,8 +111,8 @@ void tier_emit_state(struct tier_part *tp, struct uuid segment, enum tiered_stat
 bool tier_feed_leads(const struct tier_part *tp);
 /* Returns why the events of tp cannot be read or written, if that has been so for a while; otherwise NULL. */
 const char *tier_feed_why(const struct tier_part *tp);
-/* Returns how many events were applied since the last pause. */
-int64_t tier_feed_news(const struct tier_feed *f);
+/* Returns whether more than events_max events were applied since the last pause, or the first of a lane. */
+bool tier_feed_has_news(const struct tier_feed *f, size_t events_max);
 /* Keeps all catalogs as they are until tier_feed_resume, and returns a copy of the positions. */
 struct tier_positions tier_feed_pause(struct tier_feed *f);
 void tier_feed_resume(struct tier_feed *f);

@@ -248,6 +248,11 @@ static void drop_uploaded(struct tier_part *tp, struct part *p)
     if (tier_covered_to(&v, v.local_start_offset) < end || end > p->high_watermark)
         tp->local_delete =
             (struct tier_block){"not_uploaded", "the oldest local segment is not uploaded yet", false};
+    else if (tp->tiers->lost_n) /* putting the old topic back would discard the event of this upload */
+        tp->local_delete = (struct tier_block){"metadata_unavailable",
+                                               "local segments stay until the events that " TIERED_TOPIC
+                                               " has lost are put back or given up",
+                                               true};
     else if (tier_now_ns(tp->tiers) < tp->hold_until_ns)
         tp->local_delete =
             (struct tier_block){"reenabled", "tiering was switched on again a moment ago", false};

@@ -14,7 +14,7 @@
 
 #include "broker/broker.h"
 
-/* Before the shard's partitions are opened. Blocking: it reads the checkpoint. */
+/* Before the shard's partitions are opened. Blocking: it reads the checkpoint and the metadata log. */
 void tiering_open(struct broker *b);
 /* p was opened, or its role or settings have changed. */
 void tiering_partition_changed(struct broker *b, struct part *p);

@@ -42,6 +42,7 @@ struct tier_part {
     struct tier_removal *removal;
     struct tier_total unremoved; /* segments that are being deleted, and whose objects are still there */
     struct tier_purge *purge;
+    int64_t tiered_offset; /* the image's offset when its topic's tiering was last seen; 0: it never was */
     struct tier_seeding *seeding;
     struct tier_seed_wish { /* what the leader named when the catalog did not have it yet */
         int64_t offset, until_ns;
@@ -149,6 +150,8 @@ void tier_upload_free(struct tier_upload *u);
 void tier_removal_step(struct tier_part *tp, const struct tier_view *v);
 /* Deletes all segments of a topic that is gone, or no longer tiered. */
 void tier_purge_step(struct tier_part *tp);
+/* Finds the topics whose tiering was switched off since the newest snapshot of the metadata. Blocking. */
+void tier_switch_offs_load(struct tiers *t);
 /* Forgets finished work that this node may not go on with. */
 void tier_removal_rest(struct tier_part *tp);
 void tier_removal_free(struct tier_removal *r);

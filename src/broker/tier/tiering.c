@@ -150,6 +150,7 @@ void tiering_open(struct broker *b)
     tier_workers_init(&t->workers, b);
     t->cache = tier_cache_new(t);
     t->feed = tier_feed_new(t, tier_checkpoint_load(t));
+    tier_switch_offs_load(t);
     t->round.fire = round_begin;
     timer_set_ms(b->shard, &t->round, FIRST_ROUND_MS);
     b->parts.remote = &tier_remote;
@@ -162,6 +163,7 @@ void tiering_partition_changed(struct broker *b, struct part *p)
                                           : tier_part_find(b->tiers, p->topic_id, p->index);
     if (!tp) return;
     tp->was_off |= !part_tiered(p);
+    if (part_tiered(p) && !b->image.reverting) tp->tiered_offset = b->image.offset;
     if (!b->serving && conf_alone(&b->conf) && part_tiered(p) && !log_faulted(p->log)) {
         tp->opened_end = log_end_offset(p->log);
         /* Only a mirror truncates here, and a log without any epoch has lost imported records, too. */

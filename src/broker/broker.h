@@ -99,6 +99,11 @@ struct broker {
     } throttles[THROTTLE_SIDES_N];
     struct uuid *tiered_deleted; /* the tiered topics whose deletion this shard has seen (tier/removal.c) */
     size_t tiered_deleted_n, tiered_deleted_cap;
+    struct tiered_before {
+        struct uuid id;
+        int64_t offset;
+    } * tiered_before; /* the topics that were tiered at some offset of the metadata before tiering_open */
+    size_t tiered_before_n, tiered_before_cap;
     struct remote_debt {
         double bytes, at_s;
     } remote_debts[2];   /* shard 0: of the quotas for downloads and uploads (tier/worker.c) */

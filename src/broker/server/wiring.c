@@ -66,6 +66,7 @@ static void config_changed(void *arg, int8_t type, struct slice resource)
                             : type == CTL_RESOURCE_OWN ? import_topic(&b->image, resource)
                                                        : NULL;
     if (b->serving && type == CTL_RESOURCE_OWN && !t && mirror_is_resource(resource)) mirrors_start(b);
+    if (t) tiering_topic_configured(b, t);
     if (!t || !b->serving) return;
     struct conf_topic cfg;
     broker_topic_conf(b, t, &cfg);

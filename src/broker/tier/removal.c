@@ -6,8 +6,6 @@
  *
  * Objects that a late request could still bring back are removed twice: at once, and after TIER_LATE_MS. Only
  * then is the segment forgotten. */
-#include "conf/conf_tiers.h"
-#include "controller/stored.h"
 #include "ctl/recovery.h"
 #include "membership/barrier.h"
 #include "tier/tier_int.h"
@@ -16,7 +14,6 @@
 
 #define EVENTS_MAX 256 /* of one step */
 #define REMOVALS_MAX 64
-#define RESOURCE_TOPIC 2
 #define BACKLOG_MAX 1024 /* a catalog is slow to change far from its ends */
 #define BARRIER_AGAIN_MS 1000
 /* If the controller does not say how current this broker's metadata is, a topic must be gone for this long.
@@ -201,53 +198,6 @@ static bool purge_was_requested(const struct tier_part *tp)
     /* Tiering that ended with the recovery of the quorum was not switched off. */
     return t && conf.remote_log_delete_on_disable && tp->tiered_offset &&
            recoveries_before(tp->tiered_offset + 1) == recoveries_before(b->image.offset + 1);
-}
-
-/* A second pass over the stored metadata, because the broker's image has only the latest settings. */
-struct replay {
-    struct tiers *tiers;
-    struct image image;
-};
-
-static void replay_config_changed(void *arg, int8_t type, struct slice name)
-{
-    struct replay *x = arg;
-    struct broker *b = x->tiers->b;
-    const struct image_topic *t = type == RESOURCE_TOPIC ? image_topic(&x->image, name) : NULL;
-    const struct image_configs *c = image_configs(&x->image, type, name);
-    if (!t || !conf_text_is_true(image_config(c, slice_cstr("remote.storage.enable")))) return;
-    t = image_topic_by_id(&b->image, t->id);
-    for (int32_t i = 0; t && i < t->parts_n; i++)
-        if (broker_part_shard(b, t->id, i) == b->shard->id)
-            tier_part_of(x->tiers, t->id, i)->tiered_offset = b->image.offset;
-}
-
-static int replay_record(void *arg, struct slice value, int64_t offset, int control)
-{
-    char why[IMAGE_WHY_BYTES];
-    return control < 0 ? image_apply(arg, value, offset, why) : 0;
-}
-
-void tier_switch_offs_load(struct tiers *t)
-{
-    bool possible = false;
-    MAP_FOREACH(it, const struct image_topic, topic, &t->b->image.by_id)
-    {
-        struct conf_topic conf;
-        broker_topic_conf(t->b, topic, &conf);
-        possible |= !conf.remote_storage_enable && conf.remote_log_delete_on_disable;
-    }
-    if (!possible) return;
-
-    struct replay x = {.tiers = t};
-    struct strbuf dir = {0};
-    image_init(&x.image);
-    x.image.config_changed = replay_config_changed;
-    x.image.arg = &x;
-    strbuf_printf(&dir, "%s/__cluster_metadata-0", t->b->node->meta_dir);
-    (void)stored_scan(t->b->shard->os, dir.s, &x.image, replay_record);
-    strbuf_fini(&dir);
-    image_fini(&x.image);
 }
 
 static void unclaimed_report(struct tier_part *tp)

@@ -14,8 +14,10 @@
 
 #include "broker/broker.h"
 
-/* Before the shard's partitions are opened. Blocking: it reads the checkpoint and the metadata log. */
+/* Before the shard's partitions are opened. Blocking: it reads the checkpoint. */
 void tiering_open(struct broker *b);
+/* A topic's settings have changed, perhaps in the stored metadata that a start reads. */
+void tiering_topic_configured(struct broker *b, const struct image_topic *t);
 /* p was opened, or its role or settings have changed. */
 void tiering_partition_changed(struct broker *b, struct part *p);
 void tiering_topic_removed(struct broker *b, const struct image_topic *t);

@@ -150,8 +150,6 @@ void tier_upload_free(struct tier_upload *u);
 void tier_removal_step(struct tier_part *tp, const struct tier_view *v);
 /* Deletes all segments of a topic that is gone, or no longer tiered. */
 void tier_purge_step(struct tier_part *tp);
-/* Finds the topics whose tiering was switched off since the newest snapshot of the metadata. Blocking. */
-void tier_switch_offs_load(struct tiers *t);
 /* Forgets finished work that this node may not go on with. */
 void tier_removal_rest(struct tier_part *tp);
 void tier_removal_free(struct tier_removal *r);

@@ -140,6 +140,29 @@ static void round_begin(struct timer *timer, struct shard *s)
     timer_set_ms(s, timer, conf_ms(&t->b->conf, CONF_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS));
 }
 
+void tiering_topic_configured(struct broker *b, const struct image_topic *t)
+{
+    struct conf_topic conf;
+    if (!b->node->tiers || b->tiers) return;
+    broker_topic_conf(b, t, &conf);
+    if (!conf.remote_storage_enable) return;
+    b->tiered_before =
+        grown_z(b->tiered_before, b->tiered_before_n, &b->tiered_before_cap, sizeof *b->tiered_before);
+    b->tiered_before[b->tiered_before_n++] = (struct tiered_before){t->id, max_i64(b->image.offset, 1)};
+}
+
+/* A switch-off in the stored metadata counts as seen, as its deletions may not have been recorded. */
+static void tiered_before_take(struct tiers *t)
+{
+    struct broker *b = t->b;
+    for (size_t k = 0; k < b->tiered_before_n; k++) {
+        const struct image_topic *topic = image_topic_by_id(&b->image, b->tiered_before[k].id);
+        for (int32_t i = 0; topic && i < topic->parts_n; i++)
+            if (broker_part_shard(b, topic->id, i) == b->shard->id)
+                tier_part_of(t, topic->id, i)->tiered_offset = b->tiered_before[k].offset;
+    }
+}
+
 void tiering_open(struct broker *b)
 {
     if (!b->node->tiers) return;
@@ -150,7 +173,7 @@ void tiering_open(struct broker *b)
     tier_workers_init(&t->workers, b);
     t->cache = tier_cache_new(t);
     t->feed = tier_feed_new(t, tier_checkpoint_load(t));
-    tier_switch_offs_load(t);
+    tiered_before_take(t);
     t->round.fire = round_begin;
     timer_set_ms(b->shard, &t->round, FIRST_ROUND_MS);
     b->parts.remote = &tier_remote;
@@ -201,6 +224,7 @@ void tiering_free(struct broker *b)
 {
     struct tiers *t = b->tiers;
     free(b->tiered_deleted);
+    free(b->tiered_before);
     if (!t) return;
     MAP_FOREACH(it, struct tier_part, tp, &t->parts) part_free(tp);
     map_fini(&t->parts);

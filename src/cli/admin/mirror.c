@@ -267,16 +267,17 @@ static int describe(struct tool *t)
 }
 
 /* ---- --promote ---- */
-/* The source may be out of this tool's reach, so a failure stops the promotion only with --source-config,
- * or if a group would skip records. */
+/* A failure stops a promotion, since an ended mirror forgets the positions. Without --source-config, the
+ * source may be out of this tool's reach, which is only a warning. */
 static void shares_copy(struct tool *t, const struct mirror_survey *s, bool promotes)
 {
     const char *config = cli_value(t->options, "source-config");
     bool asks =
         config || (promotes && !s->mirror->knows_shares && strstr(strbuf_cstr(&s->notes), MIRROR_SHARE_NOTE));
-    int rc = mirror_shares_copy(&t->a, s, asks, config);
+    bool source_failed;
+    int rc = mirror_shares_copy(&t->a, s, asks, config, &source_failed);
     if (rc == 0) return;
-    if (config || (promotes && rc == ERR_NON_EMPTY_GROUP))
+    if (config || (promotes && !source_failed))
         cli_die("Mirror %s is not promoted, and goes on copying. %s", t->name, strbuf_cstr(&t->a.why));
     else if (rc == ERR_NON_EMPTY_GROUP) printf("Warning: %s\n", strbuf_cstr(&t->a.why));
     else

@@ -6,6 +6,7 @@
 #include "base/xxh3.h"
 #include "coord/admission.h"
 #include "coord/share_state_ops.h"
+#include "ctl/imports.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -108,6 +109,13 @@ static bool topic_by_name(void *arg, struct slice name, struct grp_topic *out)
 static bool topic_by_id(void *arg, struct uuid id, struct grp_topic *out)
 {
     return topic_of(image_topic_by_id(&((struct broker *)arg)->image, id), out);
+}
+static int32_t topic_own_epoch(void *arg, struct slice name)
+{
+    const struct image *im = &((struct broker *)arg)->image;
+    const struct image_topic *t = image_topic(im, name);
+    const struct import x = t ? import_of(im, t->id) : (struct import){0};
+    return import_runs(&x) ? INT32_MAX : x.own_epoch;
 }
 /* Numbers and UTF-16 go into it with their low bytes first. */
 static void hash_i32(struct kp_writer *w, int32_t v)
@@ -240,10 +248,11 @@ static void group_reply(struct broker *b, const struct grp_reply *reply)
 static int group_step(struct coord *c, struct grp_event *ev)
 {
     struct shard *s = c->b->shard;
-    const struct grp_world world = {c->b,          c->b->topics_version + 1,
-                                    topic_by_name, topic_by_id,
-                                    topic_hash,    settings_of,
-                                    group_conf_of, &c->b->conf};
+    const struct grp_world world = {c->b,           c->b->topics_version + 1,
+                                    topic_by_name,  topic_by_id,
+                                    topic_hash,     settings_of,
+                                    group_conf_of,  &c->b->conf,
+                                    topic_own_epoch};
     struct grp_effects fx;
     ev->now_ms = os_wall_ms(s->os);
     ev->mono_ms = group_clock_ms(c);

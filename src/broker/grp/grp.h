@@ -56,6 +56,8 @@ struct grp_world {
     /* For share and streams groups: all settings of a group, and those of the broker. */
     void (*group_conf)(void *arg, struct slice group, struct conf_group *out);
     const struct conf *conf;
+    /* The first leader epoch after a topic's import: INT32_MAX during it, 0 without one. May be NULL. */
+    int32_t (*own_epoch)(void *arg, struct slice topic);
 };
 
 struct grp_config {

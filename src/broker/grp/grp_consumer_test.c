@@ -520,7 +520,7 @@ static struct world *world_new(uint64_t seed, int classic, bool alike)
     w->seed = seed;
     rig_init(&w->r);
     prng_init(&w->r.prng, test_seed(seed));
-    w->says = (struct grp_world){w, 1, by_name, by_id, hash, settings, NULL, NULL};
+    w->says = (struct grp_world){w, 1, by_name, by_id, hash, settings, NULL, NULL, NULL};
     w->r.world = &w->says;
     for (int t = 0; t < TOPICS; t++) {
         w->ids[t] = prng_uuid(&w->r.prng);

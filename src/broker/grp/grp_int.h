@@ -89,7 +89,9 @@ struct grp_txn {
 /* A topic that groups have offsets of. */
 struct grp_committed {
     struct slice name;
-    struct list offsets; /* struct grp_offset; it goes with the last one */
+    struct list offsets;  /* struct grp_offset; it goes with the last one */
+    int32_t own_epoch;    /* grp_world.own_epoch at the last cleanup */
+    int64_t own_epoch_ms; /* the monotonic time of the first cleanup that saw this value */
 };
 struct grp_offset {
     struct grp_group *group;

@@ -4,7 +4,7 @@
  *
  * Expiry (KIP-211): an explicit retention of OffsetCommit v2-4 ends at its own time. Else, after the
  * retention since the group became empty; or since the commit, for a group that never had members and for
- * topics that a stable consumer group no longer reads. */
+ * topics that a stable consumer group no longer reads. Imports delay that: see held_by_import. */
 #include "grp/grp_int.h"
 #include "base/hash.h"
 #include "grp/grp_consumer.h"
@@ -665,10 +665,33 @@ static bool may_expire(const struct grp_group *g, bool *from_commit, int64_t *ba
     return g->topics_known && g->state == GRP_STABLE;
 }
 
-static bool expired(const struct grp_ctx *c, const struct grp_offset_value *v, bool from_commit,
-                    int64_t base_ms)
+static void imports_observe(struct grp_ctx *c)
+{
+    const struct grp_world *w = c->ev->world;
+    if (!w || !w->own_epoch) return;
+    MAP_FOREACH(it, struct grp_committed, t, &c->s->topics)
+    {
+        int32_t own_epoch = w->own_epoch(w->arg, t->name);
+        if (own_epoch != t->own_epoch) t->own_epoch_ms = c->mono_ms;
+        t->own_epoch = own_epoch;
+    }
+}
+
+/* Consumers move to an imported topic when its import ends, so the retention of an offset in the imported
+ * records starts then. That time is not stored, and a shard that is loaded later counts from its first
+ * cleanup. */
+static bool held_by_import(const struct grp_ctx *c, const struct grp_committed *t,
+                           const struct grp_offset_value *v)
+{
+    return t->own_epoch == INT32_MAX || (t->own_epoch && v->leader_epoch < t->own_epoch &&
+                                         c->mono_ms - t->own_epoch_ms < c->s->config.offsets_retention_ms);
+}
+
+static bool expired(const struct grp_ctx *c, const struct grp_committed *t, const struct grp_offset_value *v,
+                    bool from_commit, int64_t base_ms)
 {
     if (v->expire_ms != -1) return c->now_ms >= v->expire_ms;
+    if (held_by_import(c, t, v)) return false;
     return (from_commit ? v->commit_ms : base_ms) <= c->now_ms - c->s->config.offsets_retention_ms;
 }
 
@@ -683,7 +706,7 @@ static bool expire_offsets(struct grp_ctx *c, struct grp_group *g)
     {
         const struct grp_offset_value *v = newest(o);
         if (has_open_txn(o)) nothing_left = false;
-        else if (v && !grp_subscribed(g, o->topic) && expired(c, v, from_commit, base_ms)) {
+        else if (v && !grp_subscribed(g, o->topic) && expired(c, o->of, v, from_commit, base_ms)) {
             grp_record_offset_tombstone(c, o);
             n++;
         } else if (v) nothing_left = false;
@@ -696,6 +719,7 @@ void grp_on_cleanup(struct grp_ctx *c)
 {
     size_t n = 0;
     struct grp_group **groups = xcalloc(c->s->groups.n + 1, sizeof(struct grp_group *));
+    imports_observe(c);
     MAP_FOREACH(it, struct grp_group, g, &c->s->groups)
     {
         if (!g->deleted && grp_has_offsets(g)) groups[n++] = g;

@@ -697,6 +697,49 @@ TEST(offsets_expire_by_the_rules_of_their_version)
     rig_fini(&r);
 }
 
+static int32_t own_epoch_of(void *arg, struct slice topic)
+{
+    return slice_eq_cstr(topic, "t") ? *(int32_t *)arg : 0;
+}
+
+TEST(the_retention_of_offsets_in_imported_records_starts_when_the_import_ends)
+{
+    struct rig r, loaded;
+    int32_t own_epoch = INT32_MAX;
+    const struct grp_world world = {.arg = &own_epoch, .own_epoch = own_epoch_of};
+    rig_init(&r);
+    r.world = &world;
+    CHECK_INT(committed_of(
+                  rig_offset_commit(&r, (struct commit_args){.generation = -1, .offset = 1, .version = 3})),
+              0);
+    CHECK_INT(committed_of(
+                  rig_offset_commit(&r, (struct commit_args){.generation = -1, .topic = "u", .offset = 1})),
+              0);
+    rig_pass(&r, 3000000);
+    CHECK_INT(rig_offset(&r, "g", "t", 0, false), 1);
+    CHECK_INT(rig_offset(&r, "g", "u", 0, false), -1);
+
+    own_epoch = 3; /* the epoch of the rig's commits from version 6 on */
+    rig_replay(&r, &loaded);
+    struct rig *both[] = {&r, &loaded};
+    for (size_t i = 0; i < NELEMS(both); i++) {
+        rig_pass(both[i], 990000);
+        CHECK_INT(rig_offset(both[i], "g", "t", 0, false), 1);
+        rig_pass(both[i], 140000);
+        CHECK_INT(rig_offset(both[i], "g", "t", 0, false), -1);
+    }
+    rig_fini(&loaded);
+
+    /* Loading does not prolong an offset in the topic's own records. */
+    CHECK_INT(committed_of(rig_offset_commit(&r, (struct commit_args){.generation = -1, .offset = 2})), 0);
+    rig_pass(&r, 990000);
+    rig_replay(&r, &loaded);
+    rig_pass(&loaded, 60000);
+    CHECK_INT(rig_offset(&loaded, "g", "t", 0, false), -1);
+    rig_fini(&loaded);
+    rig_fini(&r);
+}
+
 TEST(offsets_of_a_group_with_members_expire_from_when_it_became_empty)
 {
     struct pair p;

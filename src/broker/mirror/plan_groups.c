@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#define RECOMMIT_MS (10 * 60000) /* offsets that are never committed again would expire */
+#define RECOMMIT_MS (10 * 60000) /* a coordinator of release 0.5.0 lets copied offsets expire */
 
 typedef const struct kp_mirror_status_response_position position;
 

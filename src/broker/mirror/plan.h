@@ -52,6 +52,7 @@ struct plan {
     bool understood;  /* all nodes have CTL_IMPORT_LEVEL */
     bool acls_unread; /* and a topic without ACLs is open here */
     bool may_inherit; /* the ACLs of mirrors that have ended */
+    bool defers;      /* a change of an ACL waits for the next round */
     int64_t *revoked; /* hashes of the copied ACLs that were removed at the source */
     int32_t revoked_n;
     int64_t *copied; /* hashes of the copied ACLs that it still has */

@@ -10,6 +10,7 @@
 #define ADOPTIONS_MAX 1000 /* in a round */
 #define GUARD_PRINCIPAL "User:moldau-nobody"
 #define MEMO_OPENED MIRROR_MEMO_PREFIX "opened/" /* TOPIC_ID: the mirror has removed its last ACL */
+#define MEMO_GRANT MIRROR_MEMO_PREFIX "grant/"   /* HASH: the last round has deferred this right */
 
 /* ---- ACLs ---- */
 static const struct acl any_acl = {
@@ -98,6 +99,8 @@ struct acl_diff {
     struct slice *foreign; /* the sorted names of the topics that are not this mirror's */
     struct slice *moved;   /* those of them that were copied here, or that it selects */
     int32_t foreign_n, moved_n;
+    struct slice *retired, *live; /* the sorted names of this mirror's copies that stay, and of the others */
+    int32_t retired_n, live_n;
 };
 
 /* In a failback, the source's copied rights came from here. */
@@ -123,6 +126,34 @@ static bool acl_spares_namesake(const struct acl_diff *x, const struct kp_backup
 {
     return (e->permission == ACL_ALLOW || x->local->allow_unlisted) && e->resource_type == ACL_TOPIC &&
            e->pattern_type == ACL_LITERAL && is_namesake(x, e->resource_name);
+}
+
+static bool acl_grants_one_topic(const struct kp_backup_point_acl *e)
+{
+    return e->permission == ACL_ALLOW && e->resource_type == ACL_TOPIC && e->pattern_type == ACL_LITERAL &&
+           !slice_eq_cstr(e->resource_name, "*");
+}
+
+/* The right is meant for another topic of this name. */
+static bool acl_spares_kept(const struct acl_diff *x, const struct kp_backup_point_acl *e)
+{
+    return acl_grants_one_topic(e) && state_acl_first_topic(e, x->kept, x->kept_n);
+}
+
+static struct slice acl_memo(const struct plan *p, const char *prefix, const struct kp_backup_point_acl *e)
+{
+    return slice_cstr(arena_printf(p->arena, "%s%016llx", prefix, (unsigned long long)acl_hash(e)));
+}
+
+/* A round reads the topics before the ACLs, so only the next one shows that a change was not made for a
+ * topic's deletion or for its successor. The memo tells that round to go ahead. */
+static void acl_defer(struct acl_diff *x, struct slice memo, struct slice value)
+{
+    struct plan *p = x->plan;
+    plan_memo(p, memo, value, x->out);
+    if (!p->defers)
+        plan_say(p->sync ? &p->problems : &p->notes, "Some changes of ACLs wait for the next comparison.");
+    p->defers = true;
 }
 
 static void acl_change(struct acl_diff *x, struct kp_alter_mirror_request_acl e)
@@ -189,6 +220,12 @@ static void acl_missing(struct acl_diff *x, const struct state_difference *d)
     else if (was_removed_here(x, s)) acl_withhold(x, d);
     else if (acl_spares_namesake(x, s))
         plan_say_difference(&p->details, "Not copied: ", d, ", because the topic here is not a copy");
+    else if (acl_spares_kept(x, s))
+        plan_say_difference(&p->notes, "Not copied: ", d,
+                            ", because the topic here does not follow the source");
+    else if (p->understood && acl_grants_one_topic(s) && state_acl_first_topic(s, x->live, x->live_n) &&
+             !image_config(p->mirror.stored, acl_memo(p, MEMO_GRANT, s)).p)
+        acl_defer(x, acl_memo(p, MEMO_GRANT, s), slice_cstr("1"));
     else acl_change(x, e);
 }
 
@@ -329,8 +366,11 @@ static bool topic_stays(const struct plan *p, const struct image_topic *local)
     if (!t)
         return p->mirror.failback && state_topic_is_copied(slice_cstr(local->name), false, true) &&
                !topic_has_mirror(p, local);
-    struct uuid origin = import_of(p->im, local->id).source_id;
-    return !t->source || (!uuid_is_zero(origin) && !uuid_eq(origin, t->source->topic_id));
+    const struct import x = import_of(p->im, local->id);
+    if (!t->source) return true;
+    /* Without an id, a stopped copy cannot be told from that of an earlier topic. */
+    return uuid_is_zero(x.source_id) ? import_runs(&x) && x.stopped.p
+                                     : !uuid_eq(x.source_id, t->source->topic_id);
 }
 
 static void topics_classify(struct acl_diff *x)
@@ -339,19 +379,25 @@ static void topics_classify(struct acl_diff *x)
     x->kept = arena_zalloc(p->arena, p->im->by_id.n, sizeof *x->kept);
     x->foreign = arena_zalloc(p->arena, p->im->by_id.n, sizeof *x->foreign);
     x->moved = arena_zalloc(p->arena, p->im->by_id.n, sizeof *x->moved);
+    x->retired = arena_zalloc(p->arena, p->im->by_id.n, sizeof *x->retired);
+    x->live = arena_zalloc(p->arena, p->im->by_id.n, sizeof *x->live);
     MAP_FOREACH(it, struct image_topic, t, &p->im->by_id)
     {
         const struct import import = import_of(p->im, t->id);
         struct slice name = slice_cstr(t->name);
-        if (topic_stays(p, t)) x->kept[x->kept_n++] = name;
-        if (!state_topic_is_copied(name, false, true) || slice_eq(mirror_of(&import), p->mirror.name))
-            continue;
+        bool stays = topic_stays(p, t), owned = slice_eq(mirror_of(&import), p->mirror.name);
+        if (stays) x->kept[x->kept_n++] = name;
+        if (owned && stays) x->retired[x->retired_n++] = name;
+        if (owned && !stays) x->live[x->live_n++] = name;
+        if (owned || !state_topic_is_copied(name, false, true)) continue;
         x->foreign[x->foreign_n++] = name;
         if (import.state != IMPORT_NONE || plan_find(p, name)) x->moved[x->moved_n++] = name;
     }
     state_names_sort(x->foreign, x->foreign_n);
     state_names_sort(x->moved, x->moved_n);
     state_names_sort(x->kept, x->kept_n);
+    state_names_sort(x->retired, x->retired_n);
+    state_names_sort(x->live, x->live_n);
     for (int i = 0; p->mirror.failback && i < p->topics_n; i++)
         x->returns |= plan_is_related(p, &p->topics[i]);
 }
@@ -423,7 +469,17 @@ static void guards_plan(struct acl_diff *x)
 }
 
 /* ---- all ACLs ---- */
-/* A wildcard or prefix also applies to the topics that this cluster has from elsewhere. */
+static void acl_memos_plan(struct acl_diff *x)
+{
+    const struct image_configs *stored = x->plan->mirror.stored;
+    for (const struct image_config *c = stored->v; c < stored->v + stored->n; c++) {
+        struct slice rest = c->name;
+        if (mirror_take_prefix(&rest, MEMO_GRANT)) plan_memo(x->plan, c->name, (struct slice){0}, x->out);
+    }
+}
+
+/* A wildcard or prefix also applies to the topics that this cluster has from elsewhere, and to the copies
+ * that stay. */
 static void other_topics_note(const struct acl_diff *x, const struct kp_backup_point *there)
 {
     struct plan *p = x->plan;
@@ -441,8 +497,17 @@ static void other_topics_note(const struct acl_diff *x, const struct kp_backup_p
     state_names_sort(names, n);
     for (int32_t i = 0; i < there->acls_n; i++) {
         const struct kp_backup_point_acl *e = &there->acls[i];
-        const struct slice *name = state_acl_first_topic(e, names, n);
-        if (name && acl_is_wanted(p, e) && !was_removed_here(x, e) && !acl_spares_namesake(x, e))
+        const struct slice *name = state_acl_first_topic(e, names, n),
+                           *old = state_acl_first_topic(e, x->retired, x->retired_n);
+        if (!(name || old) || !acl_is_wanted(p, e) || was_removed_here(x, e) || acl_spares_namesake(x, e) ||
+            acl_spares_kept(x, e))
+            continue;
+        if (old && e->permission == ACL_ALLOW)
+            plan_say(
+                &p->details,
+                "Topic %.*s keeps its old records, and the source's ACL of %.*s on %.*s applies to them.",
+                TEXT(*old), TEXT(e->principal), TEXT(e->resource_name));
+        if (name)
             plan_say(&p->details,
                      "Topic %.*s is not mirrored, but the source's ACL of %.*s on %.*s applies to it too.",
                      TEXT(*name), TEXT(e->principal), TEXT(e->resource_name));
@@ -472,6 +537,7 @@ void plan_acls(struct plan *p, const struct kp_describe_acls_response *source, c
     if (!out) return;
 
     if (local->allow_unlisted) guards_plan(&x);
+    acl_memos_plan(&x);
     if (p->understood && there.acls_n) acls_each(local, &any_acl, acl_adopt, &x);
     acl_changes_sort(out);
 }

@@ -17,7 +17,8 @@
 #include <stdlib.h>
 
 #define USERS_NAMED_MAX 20 /* more would crowd out other notes */
-#define AGAIN_MS 50     /* after a round that changed topics, whose epochs rise in the next */
+/* The pause after a round that deferred an ACL, or changed topics, whose epochs rise in the next. */
+#define AGAIN_MS 50
 #define SHARES_MS 60000 /* each position of a share group costs a record in the metadata log */
 #define STATUS_MS 5000
 
@@ -446,6 +447,7 @@ static void ask_ends_at(struct round *r, int32_t node, int64_t which)
 static void ask_ends(struct round *r)
 {
     r->link->may_not_inherit |= r->acls.rc == ERR_INVALID_REQUEST;
+    r->changed |= r->plan.defers && !r->acls.rc;
     change_judge(r, &r->acls);
     change_judge(r, &r->topics);
     plan_match(&r->plan);

@@ -2,15 +2,19 @@
 #include "mirror/plan.h"
 #include "auth/cidr.h"
 #include "base/hash.h"
+#include "base/text.h"
 #include "ctl/feature.h"
 #include "kp/client_quota_record.h"
 
 #include <stdlib.h>
 
 #define ADOPTIONS_MAX 1000 /* in a round */
+#define DENIALS_MAX 5000   /* that a mirror remembers */
+#define DENIAL_MEMO_MS (30 * 86400000LL)
 #define GUARD_PRINCIPAL "User:moldau-nobody"
 #define MEMO_OPENED MIRROR_MEMO_PREFIX "opened/" /* TOPIC_ID: the mirror has removed its last ACL */
 #define MEMO_GRANT MIRROR_MEMO_PREFIX "grant/"   /* HASH: the last round has deferred this right */
+#define MEMO_DENIAL MIRROR_MEMO_PREFIX "denial/" /* HASH: a denial that the source has removed */
 
 /* ---- ACLs ---- */
 static const struct acl any_acl = {
@@ -101,6 +105,7 @@ struct acl_diff {
     int32_t foreign_n, moved_n;
     struct slice *retired, *live; /* the sorted names of this mirror's copies that stay, and of the others */
     int32_t retired_n, live_n;
+    int32_t denials_n; /* memos */
 };
 
 /* In a failback, the source's copied rights came from here. */
@@ -282,6 +287,80 @@ static bool orphan_has_lapsed(const struct acl_diff *x, const struct kp_backup_p
     return acl_covers_selection(x->plan, e) && !acl_may_serve(e, x->foreign, x->foreign_n);
 }
 
+/* The source may remove a denial long before its topic, so it goes only after a memo has it. */
+static void denial_remove(struct acl_diff *x, const struct acl_id *id, const struct kp_backup_point_acl *e)
+{
+    struct plan *p = x->plan;
+    struct slice memo = acl_memo(p, MEMO_DENIAL, e);
+    if (!p->understood || !state_acl_first_topic(e, x->live, x->live_n) ||
+        slice_eq_cstr(e->principal, GUARD_PRINCIPAL) || image_config(p->mirror.stored, memo).p) {
+        acl_remove(x, id);
+        return;
+    }
+
+    struct strbuf value = {0};
+    strbuf_printf(&value, "%lld %d %d %.*s %zu ", (long long)p->wall_ms, e->pattern_type, e->operation,
+                  TEXT(e->resource_name), e->host.n);
+    strbuf_add_slice(&value, e->host);
+    strbuf_add_slice(&value, e->principal);
+    if (x->denials_n < DENIALS_MAX && value.n <= KP_STRING_BYTES_MAX) {
+        x->denials_n++;
+        acl_defer(x, memo, strbuf_slice(&value));
+    } else
+        plan_say_difference(&p->details, "Left alone: ", x->difference,
+                            ", and the mirror cannot remember it");
+    strbuf_fini(&value);
+}
+
+static bool denial_parse(struct slice memo, int64_t *removed_ms, struct kp_backup_point_acl *out)
+{
+    int64_t pattern, operation, host_bytes;
+    if (!text_i64(text_take_until(&memo, ' '), removed_ms) ||
+        !text_i64(text_take_until(&memo, ' '), &pattern) ||
+        !text_i64(text_take_until(&memo, ' '), &operation))
+        return false;
+    struct slice name = text_take_until(&memo, ' ');
+    if (!text_i64(text_take_until(&memo, ' '), &host_bytes) || (uint64_t)host_bytes >= memo.n) return false;
+    struct slice host = slice_of(memo.p, (size_t)host_bytes),
+                 principal = slice_of(memo.p + host.n, memo.n - host.n);
+    *out = (struct kp_backup_point_acl){ACL_TOPIC,         name,    (int8_t)pattern, principal, host,
+                                        (int8_t)operation, ACL_DENY};
+    return true;
+}
+
+/* Gives a remembered denial back to the copies that stay, each by its name, so that other topics remain
+ * accessible. Returns whether the memo is still needed. */
+static bool denial_restore(struct acl_diff *x, struct slice memo)
+{
+    const struct plan *p = x->plan;
+    struct kp_backup_point_acl e;
+    int64_t removed_ms;
+    bool restores = false;
+    if (!denial_parse(memo, &removed_ms, &e) ||
+        (x->source->acls_n &&
+         bsearch(&e, x->source->acls, (size_t)x->source->acls_n, sizeof e, state_acl_order)))
+        return false;
+
+    for (const struct slice *t = state_acl_first_topic(&e, x->retired, x->retired_n);
+         t && t < x->retired + x->retired_n && state_acl_first_topic(&e, t, 1) &&
+         x->out->acls_n < MIRROR_CHANGES_MAX;
+         t++) {
+        const struct kp_backup_point_acl literal = {ACL_TOPIC, *t,          ACL_LITERAL, e.principal,
+                                                    e.host,    e.operation, ACL_DENY};
+        struct kp_alter_mirror_request_acl change = acl_owned(p, &literal);
+        if (!plan_acl_is_sound(&change) ||
+            image_fact(p->im, IMAGE_ACL, slice_of(change.id.b, sizeof change.id.b)))
+            continue;
+        change.resource_name = arena_slice_dup(p->arena, *t);
+        change.principal = arena_slice_dup(p->arena, e.principal);
+        change.host = arena_slice_dup(p->arena, e.host);
+        acl_change(x, change);
+        restores = true;
+    }
+    return restores || x->out->acls_n >= MIRROR_CHANGES_MAX ||
+           (removed_ms > p->wall_ms - DENIAL_MEMO_MS && state_acl_first_topic(&e, x->live, x->live_n));
+}
+
 static bool acl_surplus(void *arg, const struct acl_id *id, const struct acl *entry)
 {
     struct acl_diff *x = arg;
@@ -300,6 +379,7 @@ static bool acl_surplus(void *arg, const struct acl_id *id, const struct acl *en
         plan_say_difference(&p->notes, "Left alone: ", x->difference,
                             plan_find(p, *kept) ? ", and protects a copy that stays"
                                                 : ", and protects a topic that is not mirrored");
+    else if (follows && e->permission == ACL_DENY) denial_remove(x, id, e);
     else if (follows) acl_remove(x, id);
     else plan_say_difference(&p->details, "Left alone: ", x->difference, "");
     return true;
@@ -474,7 +554,9 @@ static void acl_memos_plan(struct acl_diff *x)
     const struct image_configs *stored = x->plan->mirror.stored;
     for (const struct image_config *c = stored->v; c < stored->v + stored->n; c++) {
         struct slice rest = c->name;
-        if (mirror_take_prefix(&rest, MEMO_GRANT)) plan_memo(x->plan, c->name, (struct slice){0}, x->out);
+        if (mirror_take_prefix(&rest, MEMO_GRANT) ||
+            (mirror_take_prefix(&rest, MEMO_DENIAL) && !denial_restore(x, c->value)))
+            plan_memo(x->plan, c->name, (struct slice){0}, x->out);
     }
 }
 
@@ -528,6 +610,10 @@ void plan_acls(struct plan *p, const struct kp_describe_acls_response *source, c
     if (p->revoked_n > 1) qsort(p->revoked, (size_t)p->revoked_n, sizeof *p->revoked, hash_order);
     if (p->copied_n > 1) qsort(p->copied, (size_t)p->copied_n, sizeof *p->copied, hash_order);
     topics_classify(&x);
+    for (int i = 0; i < p->mirror.stored->n; i++) {
+        struct slice name = p->mirror.stored->v[i].name;
+        x.denials_n += mirror_take_prefix(&name, MEMO_DENIAL);
+    }
     state_acls_of(source, p->arena, &there);
     acls_each(local, &any_acl, acl_describe, &here);
     state_compare(&there, &here, plan_acls_cb, &x);

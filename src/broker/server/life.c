@@ -47,6 +47,16 @@ static void key_unknown(void *arg, int listener)
     struct server *sv = arg;
     token_keys_ask(sv->token_keys[listener]);
 }
+
+/* Before the node is ready, since the quorum's own logins may need the keys. */
+static void token_keys_follow(struct server *sv)
+{
+    struct broker *b = &sv->brokers[0];
+    for (int i = 0; i < sv->listeners_n; i++) token_keys_start(sv->token_keys[i], b->shard);
+    b->on_key_unknown = key_unknown;
+    b->on_key_unknown_arg = sv;
+}
+
 static void limits_changed(void *arg)
 {
     struct server *sv = arg;
@@ -67,9 +77,6 @@ static void dynamic_changed(void *arg)
 static void ready(struct server *sv)
 {
     struct broker *b = &sv->brokers[0];
-    for (int i = 0; i < sv->listeners_n; i++) token_keys_start(sv->token_keys[i], b->shard);
-    b->on_key_unknown = key_unknown;
-    b->on_key_unknown_arg = sv;
     if (sv->reload) b->on_settings = settings_changed;
     b->on_limits = dynamic_changed;
     b->on_settings_arg = sv;
@@ -88,6 +95,12 @@ static void ready(struct server *sv)
 static void listen_all(struct server *sv)
 {
     if (listeners_open(sv, false)) ready(sv);
+}
+
+static void listen_reloaded(void *arg)
+{
+    struct server *sv = arg;
+    if (!sv->stop_asked) listen_all(sv);
 }
 
 bool server_reuses_offsets(const struct server *sv)
@@ -271,7 +284,8 @@ static void open_all(void *arg)
 static void serve(void *arg)
 {
     struct server *sv = arg;
-    if (!sv->stop_asked) listen_all(sv);
+    if (!sv->stop_asked)
+        reload_catch_up(sv->reload, &sv->brokers[0].conf, &sv->secure_conf, listen_reloaded, sv);
 }
 static void metadata_came(void *arg)
 {
@@ -336,6 +350,7 @@ void server_open_shard(struct server *sv, int i)
     if (i == 0)
         sv->reload = reload_new(&sv->shards[0], &sv->secure_conf, sv->damage.file != NULL, &sv->node,
                                 sv->listeners, sv->tls_stamps, sv->listeners_n);
+    if (i == 0) token_keys_follow(sv);
     if (conf_alone(&sv->conf)) open_shard(&sv->boots[i]);
     else if (i == 0) join(sv);
 }

@@ -120,12 +120,20 @@ int peers_security(struct os *os, const struct conf *c, enum peers_refusal refus
     return rc;
 }
 
-void peers_check_scram(struct os *os, const struct conf *c, struct strbuf *problems)
+void peers_check_scram(struct os *os, const struct conf *c, struct strbuf *problems, struct strbuf *warnings)
 {
     struct peer p;
-    if (c->is_controller && max_size(c->voters_n, c->bootstrap_n) > 1 && peer_init(&p, c, true) &&
-        (p.security == CONF_SASL_PLAINTEXT || p.security == CONF_SASL_SSL) &&
-        strncmp(p.mechanism, "SCRAM", 5) == 0 && !node_has_run(os, c))
+    if (!c->is_controller || max_size(c->voters_n, c->bootstrap_n) <= 1 || !peer_init(&p, c, true) ||
+        (p.security != CONF_SASL_PLAINTEXT && p.security != CONF_SASL_SSL) ||
+        strncmp(p.mechanism, "SCRAM", 5) != 0)
+        return;
+    if (node_has_run(os, c))
+        strbuf_printf(warnings,
+                      "sasl.mechanism.controller.protocol=%s: after all controllers have stopped, this login "
+                      "works only if their newest snapshots have the current password. Use PLAIN or "
+                      "certificates between controllers\n",
+                      p.mechanism);
+    else
         strbuf_printf(problems,
                       "sasl.mechanism.controller.protocol=%s cannot form a quorum: SCRAM users are in the "
                       "metadata, which needs a quorum first. Use PLAIN or certificates between controllers\n",

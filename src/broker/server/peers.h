@@ -18,7 +18,7 @@ int peers_security(struct os *os, const struct conf *c, enum peers_refusal refus
                    struct client_security **brokers, struct client_security **controllers,
                    struct strbuf *why) MUST_USE;
 /* Appends a line if this is a new controller that would need SCRAM to elect the first leader. Blocks. */
-void peers_check_scram(struct os *os, const struct conf *c, struct strbuf *problems);
+void peers_check_scram(struct os *os, const struct conf *c, struct strbuf *problems, struct strbuf *warnings);
 /* Appends a line for each listener of this node that would refuse the mechanism that nodes use there. */
 void peers_check_mechanisms(const struct conf *c, struct strbuf *problems);
 /* Has new connections use these settings. Any thread. */

@@ -4,7 +4,8 @@
  *
  * 1. One check runs at a time; one that is requested meanwhile follows it.
  * 2. Each part is loaded by itself: a placeholder, an AWS identity, a listener's certificates, its logins.
- * 3. A part that fails stays as it was. Every check retries it, and broker.reload_fails has it until then. */
+ * 3. A part that fails stays as it was, except in reload_catch_up. Every check retries it, and
+ *    broker.reload_fails has it until then. */
 #include "server/secure.h"
 #include "auth/iam.h"
 #include "base/hash.h"
@@ -35,6 +36,12 @@ struct reload {
     struct report unresolved, removed_users, iam_faults, iam_warnings;
     bool iam_checked; /* its faults and warnings have been logged since the start */
     bool looking, forced, again, again_forced;
+    const struct conf *outdated; /* during the check of reload_catch_up: what the node started with */
+    struct catch_up {
+        const struct conf *outdated;
+        void (*then)(void *arg); /* NULL: none is due */
+        void *arg;
+    } catch_up;
     int n;
     struct reload_listener {
         struct net_listener *listener;
@@ -134,6 +141,11 @@ static void listener_reload(struct reload *r, struct reload_listener *l, struct 
         else if (due && secure_sasl(os, &r->conf, name, l->rules, &l->fresh_rules, &faults->now) == 0)
             l->logins = stamp;
     }
+    if (!r->outdated) return;
+
+    const struct secure_damage damage = {.file = r->outdated, .unresolved = r->unresolved.now};
+    secure_close(os, &r->conf, &damage, name, l->certificate_faults.now.n && !l->fresh ? &l->fresh : NULL,
+                 l->login_faults.now.n ? &l->fresh_rules : NULL);
 }
 
 static void identities_reload(struct reload *r)
@@ -200,7 +212,7 @@ static void listener_swap(struct reload *r, struct reload_listener *l)
     if (l->fresh) {
         bool changed = !tls_context_same(l->fresh, l->listener->tls);
         bool old_key = l->certificate_faults.now.n > 0;
-        if (old_key && changed)
+        if (old_key && changed && !r->outdated)
             logline(LOG_INFO, name, "reloaded the trust store, and kept the previous key");
         if (!old_key && (changed || l->certificate_faults.before.n))
             logline(LOG_INFO, name, "reloaded the certificates for new connections");
@@ -211,7 +223,7 @@ static void listener_swap(struct reload *r, struct reload_listener *l)
     }
     if (l->fresh_rules) {
         update_send(r, (struct update){.listener = index, .rules = l->fresh_rules});
-        logline(LOG_INFO, name, "reloaded users, keys and policies");
+        if (!l->login_faults.now.n) logline(LOG_INFO, name, "reloaded users, keys and policies");
         sasl_rules_put(l->rules);
         l->rules = l->fresh_rules;
         l->fresh_rules = NULL;
@@ -246,13 +258,17 @@ static void reload_done(struct os_job *j, void *owner)
         report_log(&r->unresolved, LOG_ERROR, "config", "keeping the previous value: ");
     report_log(&r->removed_users, LOG_WARN, "config", "");
     r->looking = false;
+    const struct catch_up done = r->outdated ? r->catch_up : (struct catch_up){0};
+    if (done.then) r->catch_up = (struct catch_up){0};
     if (r->again) reload_now(r, &b->conf, r->again_forced);
     else timer_set_ms(r->shard, &r->timer, secure_reload_ms(&r->conf));
+    if (done.then) done.then(done.arg);
 }
 static void begin(struct reload *r, bool forced)
 {
     r->looking = true;
     r->forced = forced;
+    r->outdated = r->catch_up.outdated;
     r->again = r->again_forced = false;
     os_submit(r->shard->os, &r->job);
 }
@@ -273,6 +289,24 @@ void reload_now(struct reload *r, const struct conf *c, bool forced)
     conf_fini(&r->conf);
     conf_copy(&r->conf, c);
     begin(r, forced);
+}
+
+void reload_catch_up(struct reload *r, const struct conf *c, const struct conf *outdated,
+                     void (*then)(void *arg), void *arg)
+{
+    bool differs = false;
+    for (int i = 0; r && i < r->n; i++) {
+        const char *name = r->v[i].listener->name;
+        differs |=
+            stamp_settings(1, c, name, NULL, "ssl.") != stamp_settings(1, outdated, name, NULL, "ssl.") ||
+            stamp_logins(c, name) != stamp_logins(outdated, name);
+    }
+    if (!differs) {
+        then(arg);
+        return;
+    }
+    r->catch_up = (struct catch_up){outdated, then, arg};
+    reload_now(r, c, false);
 }
 
 struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, const struct node *node,

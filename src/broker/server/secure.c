@@ -330,31 +330,41 @@ int64_t secure_reload_ms(const struct conf *c)
 /* The file's key may stand in for a stored one. Its trust store may not, since the stored one may have
  * retired an authority. */
 static int tls_load_damaged(struct os *os, const struct conf *c, const struct secure_damage *damaged,
-                            struct net_listener *l, struct strbuf *why)
+                            const char *name, struct tls_context **out, struct strbuf *why)
 {
     struct slice unresolved = strbuf_slice(&damaged->unresolved);
-    if (!secure_is_unresolved(unresolved, l->name, "ssl.") &&
-        secure_tls(os, c, l->name, NULL, &l->tls, why) == 0)
+    if (!secure_is_unresolved(unresolved, name, "ssl.") && secure_tls(os, c, name, NULL, out, why) == 0)
         return 0;
     strbuf_reset(why);
 
     struct tls_context *key = NULL;
-    int rc = secure_tls(os, damaged->file, l->name, NULL, &key, why);
+    int rc = secure_tls(os, damaged->file, name, NULL, &key, why);
     if (rc) return rc;
-    logline(LOG_ERROR, l->name, "using the key of the file until the stored settings are corrected");
-    if (secure_is_unresolved(unresolved, l->name, "ssl.truststore.") ||
-        secure_tls(os, c, l->name, key, &l->tls, why)) {
-        struct tls_conf t = tls_conf_of(damaged->file, l->name, key);
+    logline(LOG_ERROR, name, "using the key of the file until the stored settings are corrected");
+    if (secure_is_unresolved(unresolved, name, "ssl.truststore.") || secure_tls(os, c, name, key, out, why)) {
+        struct tls_conf t = tls_conf_of(damaged->file, name, key);
         t.truststore = t.trusted = NULL;
-        t.client_auth = tls_conf_of(c, l->name, key).client_auth;
+        t.client_auth = tls_conf_of(c, name, key).client_auth;
         if (t.client_auth != TLS_CLIENT_NONE)
-            logline(LOG_ERROR, l->name,
+            logline(LOG_ERROR, name,
                     "no client certificate is trusted until the stored settings are corrected");
         strbuf_reset(why);
-        rc = tls_context_new(os, &t, true, &l->tls, why);
+        rc = tls_context_new(os, &t, true, out, why);
     }
     tls_context_put(key);
     return rc;
+}
+
+void secure_close(struct os *os, const struct conf *c, const struct secure_damage *damaged,
+                  const char *listener, struct tls_context **tls, struct sasl_rules **rules)
+{
+    struct strbuf why = {0};
+    if (tls && tls_load_damaged(os, c, damaged, listener, tls, &why))
+        logline(LOG_ERROR, listener, "%s", strbuf_cstr(&why));
+    strbuf_reset(&why);
+    if (rules && sasl_load(os, c, listener, damaged, rules, &why))
+        logline(LOG_ERROR, listener, "%s", strbuf_cstr(&why));
+    strbuf_fini(&why);
 }
 
 static int names_load(const struct conf *c, const struct secure_damage *damaged, struct net_listener *l,
@@ -380,7 +390,7 @@ int secure_open(struct os *os, const struct conf *c, const struct secure_damage 
 {
     int rc = 0;
     if (security == CONF_SSL || security == CONF_SASL_SSL)
-        rc = damaged ? tls_load_damaged(os, c, damaged, l, why)
+        rc = damaged ? tls_load_damaged(os, c, damaged, l->name, &l->tls, why)
                      : secure_tls(os, c, l->name, NULL, &l->tls, why);
     if (rc == 0 && l->tls) rc = names_load(c, damaged, l, why);
     l->logs_in = security == CONF_SASL_PLAINTEXT || security == CONF_SASL_SSL;

@@ -20,6 +20,9 @@ bool secure_is_unresolved(struct slice errors, const char *listener, const char 
 int secure_open(struct os *os, const struct conf *c, const struct secure_damage *damaged,
                 enum conf_security security, struct net_listener *l, struct sasl_rules **rules,
                 struct strbuf *why) MUST_USE;
+/* Loads a listener's certificates and logins as secure_open does with `damaged`. Each pointer may be NULL. */
+void secure_close(struct os *os, const struct conf *c, const struct secure_damage *damaged,
+                  const char *listener, struct tls_context **tls, struct sasl_rules **rules);
 /* The context alone, of the listener named l. key_from, unless NULL, replaces its key store. Blocks. */
 int secure_tls(struct os *os, const struct conf *c, const char *l, const struct tls_context *key_from,
                struct tls_context **out, struct strbuf *why) MUST_USE;
@@ -59,6 +62,11 @@ struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, c
 /* Goes on with these settings. forced: the certificates are read even if their files look the same. */
 void reload_now(struct reload *r, const struct conf *c, bool forced);
 /* After the loop and the pool have ended. */
+/* For a node that learns stored settings only after its start, as with a new disk. Calls `then` once those
+ * of c are in use, so that no client meets the outdated ones. What cannot be loaded admits nobody. r may be
+ * NULL. */
+void reload_catch_up(struct reload *r, const struct conf *c, const struct conf *outdated,
+                     void (*then)(void *arg), void *arg);
 void reload_free(struct reload *r);
 
 #endif

@@ -363,7 +363,7 @@ static int options_check(const struct options *o, struct conf *c)
     if (conf_store_lack(c)) strbuf_printf(&r.unsupported, "%s\n", conf_store_lack(c));
     listeners_warn(c, &unknown);
     peers_check_mechanisms(c, conf_alone(c) ? &unknown : &r.unsupported);
-    peers_check_scram(NULL, c, c->voters_n ? &r.unsupported : &unknown);
+    peers_check_scram(NULL, c, c->voters_n ? &r.unsupported : &unknown, &unknown);
     if (access_check(c, &why) || tokens_check(c, &why) || settings_try_security(NULL, c, &unknown, &why))
         strbuf_printf(&r.unsupported, "%s\n", strbuf_cstr(&why));
     mirror_sources_check(NULL, c, &r.unsupported);

@@ -170,7 +170,7 @@ void settings_for_start(struct os *os, const struct conf *c, struct conf *out, s
     strbuf_reset(&why);
     listeners_warn(out, &why);
     peers_check_mechanisms(out, &why);
-    peers_check_scram(os, out, &why);
+    peers_check_scram(os, out, &why, &why);
     for (const char *p = strbuf_cstr(&why); *p; p += strcspn(p, "\n") + 1)
         logline(LOG_WARN, "config", "%.*s", (int)strcspn(p, "\n"), p);
     strbuf_fini(&why);

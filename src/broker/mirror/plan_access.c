@@ -448,6 +448,7 @@ static bool topic_stays(const struct plan *p, const struct image_topic *local)
                !topic_has_mirror(p, local);
     const struct import x = import_of(p->im, local->id);
     if (!t->source) return true;
+    if (p->mirror.failback && !topic_has_mirror(p, local) && !plan_is_related(p, t)) return true;
     /* Without an id, a stopped copy cannot be told from that of an earlier topic. */
     return uuid_is_zero(x.source_id) ? import_runs(&x) && x.stopped.p
                                      : !uuid_eq(x.source_id, t->source->topic_id);

@@ -443,6 +443,8 @@ static int fail_over(struct tool *t)
     if (d->state == MIRROR_PROMOTED) cli_die("Mirror %s has been promoted already.", t->name);
     description *last = d->state == MIRROR_ACTIVE && d->reached ? last_round(t) : NULL;
     if (last) d = last;
+    /* Some changes of ACLs take two comparisons. */
+    if (last && last->problems.n && (last = last_round(t)) != NULL) d = last;
     if (d->state == MIRROR_ACTIVE) alter(t, MIRROR_PAUSE, NULL); /* so that the report stays true */
     bool was_paused = d->state == MIRROR_PAUSED;
     if (mirror_survey(&t->a, d, true, &s)) die(t);

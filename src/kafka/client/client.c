@@ -157,6 +157,7 @@ void call_answered(struct client_call *call)
     }
     /* Whatever it was, the next attempt asks again who is responsible. */
     route_forget(c, call);
+    call->asked_at = 0;
     call->answered = true;
     call_rest(call);
 }

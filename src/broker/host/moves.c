@@ -125,7 +125,7 @@ static int resume_move(void *arg, const char *name, bool is_dir)
     int32_t index;
     if (!is_dir || !mover_name(name, &topic_n, &index)) return 0;
     struct image_topic *t = image_topic(&b->image, slice_of(name, topic_n));
-    bool known = t && index < t->parts_n;
+    bool known = t && index < t->parts_n && mover_name_has_id(name, t->id);
     if ((known ? broker_part_shard(b, t->id, index) : 0) != b->shard->id) return 0;
     if (known && unopened_find(&b->unopened, t->id, index)) return 0; /* the copy may be all that is left */
     struct part *p = known ? parts_find(&b->parts, t->id, index) : NULL;

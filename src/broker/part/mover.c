@@ -96,6 +96,14 @@ bool mover_name(const char *name, size_t *topic_n, int32_t *index)
     return true;
 }
 
+bool mover_name_has_id(const char *name, struct uuid topic_id)
+{
+    char *any = future_name("", topic_id, "", 0);
+    bool same = strcmp(strrchr(name, '.'), strrchr(any, '.')) == 0;
+    free(any);
+    return same;
+}
+
 int mover_finish(struct os *os, const char *root, struct uuid topic_id, const char *topic, int32_t index)
 {
     char *from = future_name(root, topic_id, topic, index), to[4200];

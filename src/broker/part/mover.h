@@ -47,6 +47,8 @@ bool mover_progress(const struct part *p, int *dir, int64_t *bytes, int64_t *off
 /* ---- at a start ---- */
 /* Takes a directory's name apart; false if it is not that of a move. *index, *topic_n: of the partition. */
 bool mover_name(const char *name, size_t *topic_n, int32_t *index);
+/* Whether such a name belongs to this topic, and not to an earlier one of the same name. */
+bool mover_name_has_id(const char *name, struct uuid topic_id);
 /* Looks for a move's copy in root, and compares it with the log in source_root, which may be NULL. */
 int mover_examine(struct os *os, const char *root, const char *source_root, struct uuid topic_id,
                   const char *topic, int32_t index, enum move_copy *out) MUST_USE;

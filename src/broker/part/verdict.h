@@ -29,8 +29,8 @@
  * Invariants
  * 1. A log that was found is never replaced by an empty one.
  * 2. If the metadata names a directory that is missing, an empty log needs another replica with the records.
- * 3. In a cluster, a move's copy is taken only if it has more than its source. A request that timed out can
- * make the metadata name the copy's directory while a later copy is incomplete. */
+ * 3. A move's copy is taken only if it has more than its source. After a request that timed out, or a move
+ *    by hand, the metadata can name the directory of a copy that is incomplete. */
 #ifndef MOLDAU_PART_VERDICT_H
 #define MOLDAU_PART_VERDICT_H
 

@@ -54,13 +54,13 @@ TEST(a_missing_directory_is_replaced_only_if_others_have_the_records)
     }
 }
 
-TEST(a_cluster_takes_only_a_copy_that_is_longer_than_its_source)
+TEST(a_copy_is_taken_only_if_it_is_longer_than_its_source)
 {
     struct place_evidence e;
     EACH_PLACING(e)
     {
         bool source_known = e.in_other || !e.some_offline;
-        bool whole = e.alone ? e.copy != COPY_NONE : e.copy == COPY_LONGER && source_known;
+        bool whole = e.alone && !e.in_other ? e.copy != COPY_NONE : e.copy == COPY_LONGER && source_known;
         CHECK_INT(verdict_place(&e) == PLACE_MOVED, whole && !e.in_named);
     }
 }

@@ -54,7 +54,7 @@ static void broker_copy(struct round *r, int32_t at, const struct image *im, int
     r->brokers[at].dirs = arena_zalloc(&r->arena, (size_t)in->dirs_n, sizeof(struct uuid));
     for (int i = 0; i < in->dirs_n; i++) {
         r->brokers[at].dirs[i] = in->dirs[i];
-        b->dirs[i] = (struct balance_dir){BALANCE_OPEN, -1, -1};
+        b->dirs[i] = (struct balance_dir){BALANCE_OPEN, -1, -1, 0};
         for (int k = 0; k < in->cordoned_n; k++)
             if (uuid_eq(in->dirs[i], in->cordoned[k])) b->dirs[i].state = BALANCE_CORDONED;
     }

@@ -228,7 +228,7 @@ static int dirs_read(struct admin *a, struct survey *s, int32_t broker)
         b->dirs[d] = (struct balance_dir){in->error_code    ? BALANCE_DOWN
                                           : in->is_cordoned ? BALANCE_CORDONED
                                                             : BALANCE_OPEN,
-                                          -1, -1};
+                                          -1, -1, 0};
         if (in->total_bytes >= 0 && in->total_bytes < BYTES_MAX && in->usable_bytes >= 0 &&
             in->usable_bytes <= in->total_bytes) {
             b->dirs[d].total_bytes = in->total_bytes;

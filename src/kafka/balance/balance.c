@@ -25,15 +25,16 @@ static bool disk_is_same(const struct balance_dir *a, const struct balance_dir *
 
 void balance_divide_disks(struct balance_broker *b)
 {
-    int32_t *sharers = xcalloc((size_t)b->dirs_n + 1, sizeof *sharers);
-    for (int32_t i = 0; i < b->dirs_n; i++)
-        for (int32_t k = 0; k < b->dirs_n; k++)
-            sharers[i] += b->dirs[k].state == BALANCE_OPEN && disk_is_same(&b->dirs[i], &b->dirs[k]);
-    for (int32_t i = 0; i < b->dirs_n; i++) {
-        b->dirs[i].total_bytes /= max_i64(sharers[i], 1);
-        b->dirs[i].usable_bytes /= max_i64(sharers[i], 1);
+    struct balance_dir *end = b->dirs + b->dirs_n;
+    for (struct balance_dir *d = b->dirs; d < end; d++) {
+        d->others_n = 0;
+        for (const struct balance_dir *other = b->dirs; other < end; other++)
+            d->others_n += other != d && other->state == BALANCE_OPEN && disk_is_same(d, other);
     }
-    free(sharers);
+    for (struct balance_dir *d = b->dirs; d < end; d++) {
+        d->total_bytes /= d->others_n + 1;
+        d->usable_bytes /= d->others_n + 1;
+    }
 }
 
 int balance_percent(const struct balance_dir *d)
@@ -192,6 +193,9 @@ static void dirs_as_cluster(struct planner *pl, const struct balance_broker *bro
     for (int32_t i = 0; i < broker->dirs_n; i++) {
         struct balance_dir *d = arena_alloc(&pl->arena, sizeof *d);
         *d = broker->dirs[i];
+        /* A replica may take more than its directory's share. The first step has checked their sum. */
+        d->total_bytes *= d->others_n + 1;
+        d->usable_bytes *= d->others_n + 1;
         if (d->usable_bytes >= 0) d->usable_bytes = min_i64(d->usable_bytes + freed[i], d->total_bytes);
         out->brokers[i] = (struct balance_broker){.state = d->state, .dirs = d, .dirs_n = 1};
     }

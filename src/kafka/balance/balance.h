@@ -31,6 +31,7 @@ enum balance_state {
 struct balance_dir {
     enum balance_state state;
     int64_t total_bytes, usable_bytes; /* of its file system; -1: unknown */
+    int32_t others_n; /* the directories that share it with this one: see balance_divide_disks */
 };
 struct balance_broker {
     int32_t id;

@@ -36,7 +36,7 @@ static void begin(uint64_t seed, int32_t brokers, int32_t racks, int32_t dirs)
         *b = (struct balance_broker){.id = i + 1, .dirs_n = dirs};
         b->dirs = arena_zalloc(&arena, (size_t)dirs, sizeof *b->dirs);
         if (racks) b->rack = slice_of(names + i % racks, 1);
-        for (int32_t k = 0; k < dirs; k++) b->dirs[k] = (struct balance_dir){BALANCE_OPEN, -1, -1};
+        for (int32_t k = 0; k < dirs; k++) b->dirs[k] = (struct balance_dir){BALANCE_OPEN, -1, -1, 0};
     }
 }
 
@@ -84,7 +84,7 @@ static struct load load_of(int32_t broker, int32_t dir)
 static void set_disk(int32_t broker, int32_t dir, int64_t total)
 {
     cluster.brokers[broker].dirs[dir] =
-        (struct balance_dir){BALANCE_OPEN, total, total - load_of(broker, dir).bytes};
+        (struct balance_dir){BALANCE_OPEN, total, total - load_of(broker, dir).bytes, 0};
 }
 
 static int32_t racks_of(const struct balance_replica *v, int32_t n)
@@ -329,12 +329,24 @@ TEST(directories_on_one_disk_share_its_space)
         add_topic(45, 1, 1, 10 * MB);
         for (int32_t d = 0; d < 2; d++)
             cluster.brokers[1].dirs[d] =
-                (struct balance_dir){BALANCE_OPEN, 1000 * MB, (300 + d * !shared) * MB};
+                (struct balance_dir){BALANCE_OPEN, 1000 * MB, (300 + d * !shared) * MB, 0};
         balance_divide_disks(&cluster.brokers[1]);
         cluster.brokers[0].state = BALANCE_LEAVING;
         plan_and_apply(&only_forced);
         CHECK_INT(plan.obstacle, shared ? BALANCE_SPACE : BALANCE_NONE);
     }
+}
+
+TEST(a_replica_may_be_larger_than_its_directorys_share_of_a_disk)
+{
+    begin(1, 2, 0, 4);
+    add_topic(1, 1, 1, 150 * MB);
+    for (int32_t d = 0; d < 4; d++)
+        cluster.brokers[1].dirs[d] = (struct balance_dir){BALANCE_OPEN, 1000 * MB, 400 * MB, 0};
+    balance_divide_disks(&cluster.brokers[1]);
+    cluster.brokers[0].state = BALANCE_LEAVING;
+    plan_and_apply(&only_forced);
+    CHECK(!plan.unmet_n && load_of(1, -1).replicas == 1);
 }
 
 TEST(a_replica_has_to_fit_into_one_directory)
@@ -352,7 +364,7 @@ TEST(brokers_that_share_one_nearly_full_disk_are_balanced_too)
     begin(1, 2, 0, 1);
     add_topic(10, 1, 1, MB);
     for (int32_t b = 0; b < 2; b++)
-        cluster.brokers[b].dirs[0] = (struct balance_dir){BALANCE_OPEN, 10000 * MB, 1000 * MB};
+        cluster.brokers[b].dirs[0] = (struct balance_dir){BALANCE_OPEN, 10000 * MB, 1000 * MB, 0};
     plan_and_apply(&everything);
     CHECK_INT(load_of(1, -1).replicas, 5);
 }

@@ -155,8 +155,9 @@ bool planner_fits(const struct planner *pl, int32_t bin, int64_t bytes, int perc
     if (!b->total_bytes) return true;
     bool one_dir_fits = b->in->dirs_n < 2 || bytes <= 0;
     for (const struct balance_dir *d = b->in->dirs; !one_dir_fits && d < b->in->dirs + b->in->dirs_n; d++)
-        one_dir_fits = d->state == BALANCE_OPEN &&
-                       room_for(d->total_bytes - d->usable_bytes + bytes, d->total_bytes, percent);
+        one_dir_fits =
+            d->state == BALANCE_OPEN &&
+            room_for(d->total_bytes - d->usable_bytes + bytes / (d->others_n + 1), d->total_bytes, percent);
     return one_dir_fits && room_for(b->used_bytes + bytes, b->total_bytes, percent);
 }
 

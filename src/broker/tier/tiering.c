@@ -143,7 +143,7 @@ static void round_begin(struct timer *timer, struct shard *s)
 void tiering_topic_configured(struct broker *b, const struct image_topic *t)
 {
     struct conf_topic conf;
-    if (!b->node->tiers || b->tiers) return;
+    if (!b->node->tiers || b->tiers || b->image.reverting) return;
     broker_topic_conf(b, t, &conf);
     if (!conf.remote_storage_enable) return;
     b->tiered_before =

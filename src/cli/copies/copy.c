@@ -172,11 +172,11 @@ static bool stream_is_stale(const struct run *r, const struct run_part *x)
     const struct kp_backup_point_topic *t = x->topic;
     const struct kp_backup_point_partition *p = x->stored;
     int64_t age_ms = os_now_wall_ms() - p->started_ms, keep_ms = r->copy->keep_ms;
+    if (p->started_ms == STARTED_TOO_EARLY) return true;
     if (!state_has_policy(t->settings, t->settings_n, "compact") || p->copied_offset == p->start_offset)
         return false;
     if (keep_ms >= 0 && age_ms > max_i64(keep_ms, DELETE_RETENTION_MS)) return true;
-    return p->started_ms == STARTED_TOO_EARLY ||
-           (p->end_offset == p->start_offset && age_ms > tombstones_stay_ms(t));
+    return p->end_offset == p->start_offset && age_ms > tombstones_stay_ms(t);
 }
 
 static void stream_replace(struct run *r, struct run_part *x, int64_t offset)

@@ -353,7 +353,10 @@ static void order_done(struct os_job *j, void *owner)
     struct order *o = CONTAINER_OF(j, struct order, job);
     struct shard *s = owner;
     if (o->code) logline(LOG_ERROR, SUBJECT, "%s exited with code %d", o->text, o->code);
-    if (o->next) os_submit(s->os, &o->next->job);
+    if (o->next && s->stopping) { /* the pool may be gone */
+        order_run(&o->next->job);
+        order_done(&o->next->job, s);
+    } else if (o->next) os_submit(s->os, &o->next->job);
     if (o->last) *o->last = NULL;
     free(o->text);
     free(o->now);

@@ -34,6 +34,16 @@ static void time_word(struct strbuf *b, const char *word, const struct tm *tm)
                                      : tm->tm_sec);
 }
 
+/* As in Go, no digit may follow the zeros or nines, so the ".01" of "02.01.2006" is a month. */
+static bool time_is_fraction(struct slice layout)
+{
+    const uint8_t *p = layout.p;
+    if (layout.n < 2 || (p[0] != '.' && p[0] != ',') || (p[1] != '0' && p[1] != '9')) return false;
+    size_t n = 2;
+    while (n < layout.n && p[n] == p[1]) n++;
+    return n == layout.n || p[n] < '0' || p[n] > '9';
+}
+
 /* .000 or .999 behind the seconds: milliseconds with so many digits, without zeros at the end for nines. */
 static size_t time_fraction(struct strbuf *b, struct slice layout, int ms)
 {
@@ -58,9 +68,7 @@ void tv_print_time(struct strbuf *b, int64_t ms, struct slice layout)
         struct slice rest = slice_of(layout.p + i, layout.n - i);
         const struct layout_word *w = layout_words, *end = w + NELEMS(layout_words);
         while (w < end && (strlen(w->go) > rest.n || memcmp(w->go, rest.p, strlen(w->go)) != 0)) w++;
-        bool fraction =
-            rest.n > 1 && (rest.p[0] == '.' || rest.p[0] == ',') && (rest.p[1] == '0' || rest.p[1] == '9');
-        if (fraction) {
+        if (time_is_fraction(rest)) {
             i += time_fraction(b, rest, (int)((ms % 1000 + 1000) % 1000));
         } else if (w == end) {
             strbuf_add_char(b, (char)layout.p[i++]);

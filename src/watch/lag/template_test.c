@@ -137,6 +137,8 @@ TEST(functions_count_and_format_as_in_go)
     SAYS("{{.Start.Format \"Jan 02, 2006 15:04:05 UTC\"}}", "Jan 02, 2024 15:04:05 UTC");
     SAYS("{{.Start.Format \"Mon 2 January 06 3:04:05.000 PM -0700 MST\"}}",
          "Tue 2 January 24 3:04:05.067 PM +0000 UTC");
+    SAYS("{{formattimestamp 1700000000567 \"02.01.2006\"}}", "14.11.2023");
+    SAYS("{{formattimestamp 1700000000567 \"2006.01.02 15.04.05,000\"}}", "2023.11.14 22.13.20,567");
     SAYS("{{.Start}}", "2024-01-02 15:04:05.067 +0000 UTC");
     SAYS("{{range .Result.Partitions}}{{formattimestamp .End.Timestamp \"15:04:05\"}} {{end}}",
          "22:14:20 22:14:20 22:14:20 ");

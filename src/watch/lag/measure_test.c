@@ -162,6 +162,39 @@ TEST(a_saved_order_does_not_freeze_the_window)
     lag_store_fini(&s.store);
 }
 
+/* Restores two commits of offset 100, made 10 s apart, and returns the status 100 s after the group's last
+ * commit. That one has `offset`, and came gap_ms after them. */
+static enum judge_status status_restored(uint64_t lag, int64_t gap_ms, int64_t offset, bool polled)
+{
+    struct stage s;
+    const struct lag_commit saved[] = {{.offset = 100, .order = 1, .time_ms = T0 - 10000, .lag = lag},
+                                       {.offset = 100, .order = 2, .time_ms = T0, .lag = lag}};
+    stage_init(&s, (struct lag_store_config){0});
+    s.now_ms += gap_ms - 10000;
+    s.order = 1000;
+    measure(&s, offset, 900);
+    if (!polled) commit(&s, offset);
+    lag_store_restore(&s.store, 0, GROUP, TOPIC, 0, saved, 2);
+    bool skipped = partition(&s)->commits[0].time_ms > T0;
+    ASSERT(!skipped || (gap_ms > 60000 && lag == 0)); /* a short downtime or a stall keeps the window */
+
+    for (int i = 0; i < 10; i++) measure(&s, offset, 900);
+    enum judge_status result = status(&s);
+    lag_store_fini(&s.store);
+    return result;
+}
+
+TEST(a_restored_window_does_not_span_the_monitor_s_downtime)
+{
+    const int64_t days_ms = 2 * 86400000;
+    for (int polled = 0; polled < 2; polled++) {
+        CHECK_INT(status_restored(0, days_ms, 500, polled), JUDGE_ERR);
+        CHECK_INT(status_restored(0, days_ms, 100, polled), JUDGE_ERR);
+        CHECK_INT(status_restored(0, 50000, 500, polled), JUDGE_ERR);
+    }
+    CHECK_INT(status_restored(800, days_ms, 100, false), JUDGE_ERR);
+}
+
 TEST(records_that_arrive_between_looks_neither_inflate_nor_rewind_a_share_group)
 {
     struct stage s;

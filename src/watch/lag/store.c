@@ -55,6 +55,7 @@ void lag_store_init(struct lag_store *s, const struct lag_store_config *config)
 {
     *s = (struct lag_store){.config = *config};
     if (s->config.intervals <= 0) s->config.intervals = 10;
+    if (s->config.patience_ms <= 0) s->config.patience_ms = 60000;
     if (s->config.groups_max <= 0) s->config.groups_max = 100000;
     if (s->config.partitions_max <= 0) s->config.partitions_max = 1000000;
     map_init(&s->names);

@@ -148,6 +148,7 @@ struct lag_store_config {
     int intervals;           /* commits in a window; 0: 10 */
     int64_t min_distance_ms; /* a commit that follows the last one sooner takes its place */
     int64_t expire_group_ms; /* without a commit for so long a group is forgotten; 0: never */
+    int64_t patience_ms;     /* the evaluator's; 0: a minute */
     int64_t groups_max;      /* in all clusters; 0: 100,000. One more is refused, and told in the log once */
     int64_t partitions_max;  /* of all groups together; 0: 1,000,000 */
     lag_wants_cb *wants;     /* which groups are watched; NULL: all */

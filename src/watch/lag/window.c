@@ -75,6 +75,15 @@ static void window_restore_lag(struct lag_partition *p, const struct lag_commit 
             x->lag = saved->lag;
 }
 
+/* A group counts as stopped only after a silence longer than its window, so the window must not span the
+ * monitor's downtime. The times are doubles because a commit may bear any time. */
+static bool window_is_outdated(const struct lag_store_config *c, const struct lag_commit *saved, int n,
+                               const struct lag_commit *next)
+{
+    double last_ms = (double)saved[n - 1].time_ms, gap_ms = (double)next->time_ms - last_ms;
+    return gap_ms > last_ms - (double)saved[0].time_ms && gap_ms > (double)c->patience_ms;
+}
+
 /* Saved orders may be from another log, or from none, so a saved commit never becomes the newest. */
 void lag_window_restore(const struct lag_store_config *c, struct lag_partition *p,
                         const struct lag_commit *saved, int n)
@@ -82,12 +91,15 @@ void lag_window_restore(const struct lag_store_config *c, struct lag_partition *
     if (p->polled_n < p->commits_n) {
         const struct lag_commit oldest = p->commits[0];
         for (int i = 0; i < n; i++) window_restore_lag(p, &saved[i]);
+        bool stalled = saved[0].offset == oldest.offset && saved[0].lag > 0;
+        if (!stalled && window_is_outdated(c, saved, n, &oldest)) return;
         for (int i = 0; i < n; i++)
             if (saved[i].order < oldest.order && saved[i].time_ms <= oldest.time_ms)
                 (void)lag_window_add(c, p, &saved[i]);
         return;
     }
     const struct lag_commit newest = p->commits[p->commits_n - 1];
+    if (saved[n - 1].offset != newest.offset && window_is_outdated(c, saved, n, &newest)) return;
     lag_window_drop_polled(p);
     for (int i = 0; i < n; i++) lag_window_add_polled(c, p, saved[i]);
     if (saved[n - 1].offset != newest.offset) lag_window_add_polled(c, p, newest);

@@ -26,7 +26,8 @@ static inline void lag_window_drop_polled(struct lag_partition *p)
     p->commits_n -= p->polled_n;
     p->polled_n = 0;
 }
-/* Adds the commits from before a restart, oldest first, to a window that is not empty. */
+/* Adds the commits from before a restart, oldest first, to a window that is not empty. They are skipped
+ * if the group went on committing during a long downtime, unless it was stalled throughout. */
 void lag_window_restore(const struct lag_store_config *c, struct lag_partition *p,
                         const struct lag_commit *saved, int n);
 

@@ -121,6 +121,7 @@ int monitor_init(struct monitor *m, struct shard *s, const struct lag_config *co
     struct lag_store_config store = {.intervals = (int)kept->intervals,
                                      .min_distance_ms = kept->min_distance_s * 1000,
                                      .expire_group_ms = expires ? kept->expire_group_s * 1000 : 0,
+                                     .patience_ms = config->evaluator.patience_s * 1000,
                                      .wants = lag_lists_want,
                                      .wants_arg = &kept->lists,
                                      .burrow = burrow};

@@ -63,6 +63,7 @@ void outlook_of(const struct lag_store *s, const struct lag_topic *t, const stru
     if (out->consumed > 0 && closer > 0) out->gone_s = lag / closer;
     out->fate_unknown = t && (t->retention_ms == LAG_RETENTION_REFUSED || (t->retention_ms >= 0 && at_least));
     if (u) {
+        out->fate_unknown |= t && t->sized && !u->step_ms;
         out->fate = u->fate;
         out->lost_ms = u->lost_ms;
     }

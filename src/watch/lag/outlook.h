@@ -22,7 +22,7 @@ struct outlook {
     double rolling_s;          /* the same at the speed of the whole window */
     double gone_s;             /* until nothing is unread, while records go on coming; -1: never */
     enum unread_fate fate;
-    bool fate_unknown; /* it may be worse: the topic's retention or the record's age is not known */
+    bool fate_unknown; /* it may be worse: the retention, its pace or the record's age is not known */
     int64_t lost_ms; /* when the first unread record will have been deleted; INT64_MAX: it will be read */
 };
 /* t: what is known of the topic; NULL: nothing. */

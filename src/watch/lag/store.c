@@ -548,12 +548,13 @@ void lag_store_log_start(struct lag_store *s, int cluster, struct slice topic, i
 }
 
 void lag_store_retention(struct lag_store *s, int cluster, struct slice topic, int64_t retention_ms,
-                         bool unlimited)
+                         bool unlimited, bool sized)
 {
     struct lag_topic *t = topic_find(s, cluster, topic);
     if (!t) return;
     t->retention_ms = retention_ms;
     t->unlimited = unlimited;
+    t->sized = sized;
 }
 
 /* Unread records are followed once they are a minute old; where it is not known how old they are, at once,

@@ -126,6 +126,7 @@ struct lag_topic {
     int32_t partitions_n;
     int64_t retention_ms; /* -1: unlimited, or not known yet; or LAG_RETENTION_REFUSED */
     bool unlimited;       /* retention is known to delete nothing, by age or by size */
+    bool sized;           /* retention.bytes is known to apply */
     struct pace pace;     /* how the log ends moved */
 };
 struct lag_cluster {
@@ -195,7 +196,7 @@ void lag_store_log_gap(struct lag_store *s, int cluster, struct slice topic, int
 void lag_store_log_start(struct lag_store *s, int cluster, struct slice topic, int32_t partition,
                          int64_t offset);
 void lag_store_retention(struct lag_store *s, int cluster, struct slice topic, int64_t retention_ms,
-                         bool unlimited);
+                         bool unlimited, bool sized);
 /* All log ends of a refresh have been told: what is unread is followed from here (outlook.h). */
 void lag_store_refreshed(struct lag_store *s, int cluster, int64_t now_ms);
 /* A look at the log from a committed offset on has shown when the first record there is from (-1: not known),

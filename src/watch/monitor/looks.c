@@ -229,7 +229,7 @@ static void retention_told(struct client_call *call, int rc)
                                 refused   ? LAG_RETENTION_REFUSED
                                 : deletes ? ms
                                           : -1,
-                                !refused && (!deletes || (ms < 0 && bytes < 0)));
+                                !refused && (!deletes || (ms < 0 && bytes < 0)), deletes && bytes >= 0);
     }
     client_call_forget(call);
 }

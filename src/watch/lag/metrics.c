@@ -292,7 +292,9 @@ static void own_rows(struct rows *r, bool fate)
         bool gap = observed(r, t).gap, unknown = false, unsure = false;
         for (int32_t at = 0; at < t->partitions_n; at++) {
             struct outlook o;
-            if (!gap && lag_observe_partition(s, log, &t->partitions[at], at, r->now_ms).records <= 0)
+            bool followed = fate && t->partitions[at].unread; /* it may have a fate without a lag */
+            if (!gap && !followed &&
+                lag_observe_partition(s, log, &t->partitions[at], at, r->now_ms).records <= 0)
                 continue;
             outlook_of(s, log, &t->partitions[at], at, r->now_ms, &o);
             double x = fate ? (double)o.fate : (double)o.behind_ms / 1000;

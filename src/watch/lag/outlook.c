@@ -42,6 +42,7 @@ void outlook_of(const struct lag_store *s, const struct lag_topic *t, const stru
     if (out->lag.gap) out->produced = out->consumed = -1;
     if (out->lag.gap && u) out->fate = u->fate;
     if (lag < 0) return;
+    out->fate_unknown = u && u->presumed && u->looked_at == out->committed;
     if (lag == 0) {
         out->behind_ms = 0;
         out->drain_s = out->rolling_s = out->gone_s = 0;
@@ -61,7 +62,8 @@ void outlook_of(const struct lag_store *s, const struct lag_topic *t, const stru
     if (rolling > 0) out->rolling_s = lag / rolling;
     double closer = out->consumed - (out->produced > 0 ? out->produced : 0);
     if (out->consumed > 0 && closer > 0) out->gone_s = lag / closer;
-    out->fate_unknown = t && (t->retention_ms == LAG_RETENTION_REFUSED || (t->retention_ms >= 0 && at_least));
+    out->fate_unknown |=
+        t && (t->retention_ms == LAG_RETENTION_REFUSED || (t->retention_ms >= 0 && at_least));
     if (u) {
         out->fate_unknown |= t && t->sized && !u->step_ms;
         out->fate = u->fate;

@@ -48,4 +48,46 @@ TEST(what_was_unread_before_the_start_is_not_as_young_as_the_monitor)
     lag_store_fini(&s);
 }
 
+static struct outlook at_start(struct lag_store *s, int64_t start, int64_t offset, int64_t end, int64_t ms)
+{
+    lag_store_log_end(s, 0, topic, 0, 1, end);
+    lag_store_log_start(s, 0, topic, 0, start);
+    return at(s, offset, end, ms);
+}
+
+static void store_init(struct lag_store *s)
+{
+    lag_store_init(s, &(struct lag_store_config){0});
+    lag_store_add_cluster(s, "c");
+}
+
+TEST(an_expired_offset_that_may_have_been_a_marker_is_not_lost)
+{
+    struct lag_store s;
+    store_init(&s);
+    struct outlook o = at_start(&s, 21, 20, 21, 0);
+    CHECK_INT(o.fate, UNREAD_SAFE);
+    CHECK(o.fate_unknown);
+    CHECK_INT(o.lag.records, 0);
+    CHECK_INT(at_start(&s, 21, 20, 25, MINUTE).fate, UNREAD_SAFE);
+    CHECK_INT(at_start(&s, 25, 20, 25, 2 * MINUTE).fate, UNREAD_LOST);
+    lag_store_fini(&s);
+}
+
+TEST(an_expired_offset_that_was_fetched_is_lost_only_if_it_was_a_record)
+{
+    for (int marker = 0; marker < 2; marker++) {
+        struct lag_store s;
+        store_init(&s);
+        at_start(&s, 0, 20, 21, 0);
+        lag_store_looked(&s, 0, group, topic, 0, 20, marker ? -1 : T0, marker ? 21 : 0, T0);
+        for (int64_t end = 21; end < 23; end++) {
+            struct outlook o = at_start(&s, 21, 20, end, end * 1000);
+            CHECK_INT(o.fate, marker ? UNREAD_SAFE : UNREAD_LOST);
+            CHECK(!o.fate_unknown);
+        }
+        lag_store_fini(&s);
+    }
+}
+
 TEST_MAIN

@@ -581,6 +581,20 @@ int64_t lag_unread_time(const struct lag_topic *t, const struct lag_partition *p
     return min_i64(u->time_ms + (int64_t)(part * (double)max_i64(from_ms - u->time_ms, 0)), now_ms);
 }
 
+/* Returns the offset to forecast for: the log start if only markers have expired since `offset`. If just
+ * the log's last offset has expired, and nobody has fetched it, it is presumed to be a marker. */
+static int64_t unread_first(const struct lag_store *s, struct unread *u, int64_t offset, int64_t start,
+                            int64_t end)
+{
+    if (u->looked_at != offset && start == end && offset == end - 1 && !s->config.burrow) {
+        u->looked_at = offset;
+        u->time_ms = -1;
+        u->markers_end = end;
+        u->presumed = true;
+    }
+    return u->looked_at == offset && offset < start && start <= u->markers_end ? start : offset;
+}
+
 static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, struct lag_partition *p,
                                 int32_t at, int64_t now_ms)
 {
@@ -601,13 +615,15 @@ static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, 
         unread_init(p->unread);
         s->unread_n++;
     }
+    int64_t start = lag_topic_start(t, at), first = unread_first(s, p->unread, offset, start, end);
+    if (first != offset) time_ms = lag_unread_time(t, p, at, first, end, now_ms, &at_least);
     unread_step(p->unread, &(struct unread_now){.now_ms = now_ms,
-                                                .offset = offset,
+                                                .offset = first,
                                                 .time_ms = at_least ? -1 : time_ms,
-                                                .start = lag_topic_start(t, at),
+                                                .start = start,
                                                 .retention_ms = t->retention_ms,
                                                 .unlimited = t->unlimited});
-    if (!looked || p->unread->markers_end < end) return;
+    if (p->unread->looked_at != offset || p->unread->markers_end < end) return;
     p->unread->fate = UNREAD_SAFE; /* only markers are unread */
     p->unread->lost_ms = INT64_MAX;
 }
@@ -647,6 +663,7 @@ void lag_store_looked(struct lag_store *s, int cluster, struct slice group, stru
     p->unread->time_ms = time_ms;
     p->unread->markers_end = markers_end;
     p->unread->look_ms = now_ms;
+    p->unread->presumed = false;
 }
 
 void lag_store_delete_group(struct lag_store *s, int cluster, struct slice group, struct slice topic)

@@ -29,6 +29,7 @@ struct unread {
     int64_t time_ms;     /* of the first record there; -1: not known */
     int64_t markers_end; /* from looked_at up to here are only markers of transactions; 0: records, too */
     int64_t look_ms;     /* when */
+    bool presumed;       /* looked_at expired before it was fetched, and may have been a marker */
     /* ---- how the group moves ---- */
     int64_t offset; /* at the last refresh */
     bool stands;    /* and at the one before */

@@ -40,7 +40,7 @@ void outlook_of(const struct lag_store *s, const struct lag_topic *t, const stru
                             .lost_ms = INT64_MAX};
     double lag = (double)out->lag.records;
     if (out->lag.gap) out->produced = out->consumed = -1;
-    if (out->lag.gap && u) out->fate = u->fate;
+    if (u && (out->lag.gap || u->held_ms)) out->fate = u->fate;
     if (lag < 0) return;
     out->fate_unknown = u && u->presumed && u->looked_at == out->committed;
     if (lag == 0) {
@@ -88,15 +88,19 @@ static void topic_minute(const struct lag_store *s, int cluster, struct lag_grou
 {
     const struct lag_topic *log = lag_store_topic(s, cluster, lag_name_slice(t->name));
     const struct lag_observation whole = lag_observe_topic(s, cluster, t, now_ms);
+    enum unread_fate held = UNREAD_SAFE; /* counts even where the lag is 0 or unknown */
+    for (int32_t i = 0; i < t->partitions_n; i++)
+        if (t->partitions[i].unread && t->partitions[i].unread->held_ms) held = UNREAD_LOST;
     if (lag_measured(whole) < 0) {
-        t->minute = (struct lag_minute){
-            .fate = t->minute.fate, .fate_before = t->minute.fate, .failed = lag_gap_is_failure(whole.gap)};
+        t->minute = (struct lag_minute){.fate = held == UNREAD_LOST ? held : t->minute.fate,
+                                        .fate_before = t->minute.fate,
+                                        .failed = lag_gap_is_failure(whole.gap)};
         return;
     }
 
     bool unknown = false;
     struct lag_minute m = {
-        .time_ms = now_ms, .known = true, .fate_before = t->minute.fate, .lost_ms = INT64_MAX};
+        .time_ms = now_ms, .known = true, .fate = held, .fate_before = t->minute.fate, .lost_ms = INT64_MAX};
     const struct lag_minute *last = &t->minute;
     for (int32_t i = 0; i < t->partitions_n; i++) {
         const struct lag_partition *p = &t->partitions[i];

@@ -90,4 +90,67 @@ TEST(an_expired_offset_that_was_fetched_is_lost_only_if_it_was_a_record)
     }
 }
 
+/* The group reads 100 records per refresh, and each minute retention deletes 6,000. Returns the time of the
+ * last refresh before the log start reaches 24,000. The group is then at risk, at `offset`. */
+static int64_t fall_behind(struct lag_store *s, int64_t offset)
+{
+    struct outlook o;
+    store_init(s);
+    for (int i = 0; i < 24; i++) o = at_start(s, i / 6 * 6000, offset - (23 - i) * 100, 90000, i * 10000);
+    ASSERT(o.fate == UNREAD_AT_RISK);
+    return 230000;
+}
+
+TEST(a_consumer_that_resets_past_deleted_records_has_lost_them)
+{
+    const int64_t resets[] = {24000, 90000}; /* to the earliest offset, and to the latest */
+    for (int i = 0; i < 4; i++) {
+        struct lag_store s;
+        int64_t ms = fall_behind(&s, 21000), offset = resets[i % 2];
+        if (i >= 2) CHECK_INT(at_start(&s, 24000, 21000, 90000, ms += 10000).fate, UNREAD_LOST);
+        for (int k = 0; k < 12; k++)
+            CHECK_INT(at_start(&s, 24000, offset, 90000, ms += 10000).fate, UNREAD_LOST);
+        outlook_minute(&s, T0 + ms);
+        CHECK_INT(lag_store_group(&s, 0, group, T0 + ms)->topics[0].minute.fate, UNREAD_LOST);
+        CHECK_INT(at_start(&s, 24000, 90000, 90000, ms + 5 * MINUTE).fate, UNREAD_SAFE);
+        CHECK_INT(s.unread_n, 0);
+        lag_store_fini(&s);
+    }
+}
+
+TEST(a_consumer_that_reads_records_before_their_deletion_has_lost_none)
+{
+    struct lag_store s;
+    int64_t ms = fall_behind(&s, 23950); /* it passes the new log start at its usual rate */
+    CHECK(at_start(&s, 24000, 24050, 90000, ms + 10000).fate != UNREAD_LOST);
+    lag_store_fini(&s);
+
+    ms = fall_behind(&s, 21000); /* it does so while the monitor is blind */
+    CHECK(at_start(&s, 24000, 27000, 90000, ms + 10 * MINUTE).fate != UNREAD_LOST);
+    lag_store_fini(&s);
+
+    ms = fall_behind(&s, 21000); /* it catches up just in time */
+    CHECK_INT(at_start(&s, 18000, 90000, 90000, ms + 10000).fate, UNREAD_SAFE);
+    CHECK_INT(at_start(&s, 24000, 90000, 90000, ms + 20000).fate, UNREAD_SAFE);
+    lag_store_fini(&s);
+
+    store_init(&s); /* a batch job reads everything at once, and purges it */
+    at_start(&s, 0, 0, 90000, 0);
+    CHECK_INT(at_start(&s, 90000, 90000, 90000, 10000).fate, UNREAD_SAFE);
+    lag_store_fini(&s);
+}
+
+TEST(a_risk_outlasts_the_absence_of_the_leader)
+{
+    struct lag_store s;
+    int64_t ms = fall_behind(&s, 21000);
+    struct lag_commit_event reset = {group, topic, 0, 90000, INT32_MAX, T0 + ms + 5000, 0};
+    lag_store_log_gap(&s, 0, topic, 0, 1, LAG_GAP_LEADER);
+    CHECK_INT(lag_store_commit(&s, 0, &reset, reset.time_ms), LAG_TAKEN);
+    lag_store_refreshed(&s, 0, T0 + ms + 10000);
+    CHECK(s.clusters[0].at_risk); /* so the next round fetches the log starts */
+    CHECK_INT(at_start(&s, 24000, 90000, 90000, ms + 20000).fate, UNREAD_LOST);
+    lag_store_fini(&s);
+}
+
 TEST_MAIN

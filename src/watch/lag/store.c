@@ -563,6 +563,7 @@ void lag_store_retention(struct lag_store *s, int cluster, struct slice topic, i
 #define UNREAD_OLD_MS 60000
 #define UNREAD_NEW_MAX 2000
 #define UNREAD_FEW 10
+#define UNREAD_HOLD_MS 300000 /* long enough for the history's minute and for a scrape of the metrics */
 
 int64_t lag_unread_time(const struct lag_topic *t, const struct lag_partition *p, int32_t partition,
                         int64_t offset, int64_t end, int64_t now_ms, bool *at_least)
@@ -595,6 +596,26 @@ static int64_t unread_first(const struct lag_store *s, struct unread *u, int64_t
     return u->looked_at == offset && offset < start && start <= u->markers_end ? start : offset;
 }
 
+/* Returns true while a loss that the group has skipped is still to be reported. */
+static bool loss_hold(const struct lag_store *s, struct unread *u, int64_t offset, int64_t start,
+                      int64_t now_ms)
+{
+    if (!u->held_ms && unread_has_skipped(u, offset, start, now_ms))
+        u->held_ms = now_ms + UNREAD_HOLD_MS + s->config.notice_ms;
+    if (now_ms >= u->held_ms) u->held_ms = 0;
+    return u->held_ms != 0;
+}
+
+static void progress_measure(const struct lag_partition *p, struct unread_now *n)
+{
+    if (p->commits_n < 2) return;
+    const struct lag_commit *first = p->commits, *last = first + p->commits_n - 1;
+    double read = (double)lag_behind(last->offset, first->offset);
+    double span_ms = (double)last->time_ms - (double)first->time_ms;
+    n->stride = read / (p->commits_n - 1);
+    n->rate = span_ms > 0 ? read / span_ms : 0;
+}
+
 static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, struct lag_partition *p,
                                 int32_t at, int64_t now_ms)
 {
@@ -606,7 +627,11 @@ static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, 
     bool rests = ends.n > 1 && ends.v[ends.n - 2] == end && end - offset <= UNREAD_FEW;
     bool old = now_ms - time_ms > UNREAD_OLD_MS ||
                ((at_least || rests) && (p->unread || s->unread_n < UNREAD_NEW_MAX));
-    if (offset >= end || (!old && !looked)) {
+    int64_t start = lag_topic_start(t, at);
+    /* Without the leader, the log start is too old to tell whether an endangered group has escaped. */
+    if (p->unread && p->unread->fate != UNREAD_SAFE && lag_topic_gap(t, at)) return;
+    bool held = p->unread && loss_hold(s, p->unread, offset, start, now_ms);
+    if (!held && (offset >= end || (!old && !looked))) {
         unread_drop(s, p);
         return;
     }
@@ -615,17 +640,23 @@ static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, 
         unread_init(p->unread);
         s->unread_n++;
     }
-    int64_t start = lag_topic_start(t, at), first = unread_first(s, p->unread, offset, start, end);
+
+    struct unread *u = p->unread;
+    int64_t first = unread_first(s, u, offset, start, end);
     if (first != offset) time_ms = lag_unread_time(t, p, at, first, end, now_ms, &at_least);
-    unread_step(p->unread, &(struct unread_now){.now_ms = now_ms,
-                                                .offset = first,
-                                                .time_ms = at_least ? -1 : time_ms,
-                                                .start = start,
-                                                .retention_ms = t->retention_ms,
-                                                .unlimited = t->unlimited});
-    if (p->unread->looked_at != offset || p->unread->markers_end < end) return;
-    p->unread->fate = UNREAD_SAFE; /* only markers are unread */
-    p->unread->lost_ms = INT64_MAX;
+    struct unread_now n = {.now_ms = now_ms,
+                           .offset = first,
+                           .time_ms = at_least ? -1 : time_ms,
+                           .start = start,
+                           .retention_ms = t->retention_ms,
+                           .unlimited = t->unlimited};
+    progress_measure(p, &n);
+    unread_step(u, &n);
+    bool only_markers = u->looked_at == offset && u->markers_end >= end;
+    if (held || only_markers) {
+        u->fate = held ? UNREAD_LOST : UNREAD_SAFE;
+        u->lost_ms = INT64_MAX;
+    }
 }
 
 void lag_store_refreshed(struct lag_store *s, int cluster, int64_t now_ms)
@@ -642,12 +673,16 @@ void lag_store_refreshed(struct lag_store *s, int cluster, int64_t now_ms)
         pace_take(&t->pace, now_ms, newest, t->partitions_n);
     }
     free(newest);
+    c->at_risk = false;
     MAP_FOREACH(at, struct lag_group, g, &c->groups)
     for (int i = 0; i < g->topics_n; i++) {
         const struct lag_topic *t = topic_find(s, cluster, lag_name_slice(g->topics[i].name));
         lag_prefetch_commits(&g->topics[i]);
-        for (int32_t k = 0; t && k < g->topics[i].partitions_n; k++)
-            partition_refreshed(s, t, &g->topics[i].partitions[k], k, now_ms);
+        for (int32_t k = 0; t && k < g->topics[i].partitions_n; k++) {
+            struct lag_partition *p = &g->topics[i].partitions[k];
+            partition_refreshed(s, t, p, k, now_ms);
+            c->at_risk |= p->unread && p->unread->fate == UNREAD_AT_RISK;
+        }
     }
 }
 

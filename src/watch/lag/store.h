@@ -140,6 +140,7 @@ struct lag_cluster {
     bool watched;
     bool starting;                   /* the first lags may still count the markers of transactions */
     bool full;                       /* this round has found more than the store takes */
+    bool at_risk;                    /* the last refresh found unread records at risk */
     enum lag_gap gap;                /* why groups may be missing */
     int64_t measured_ms, expires_ms; /* of the last round that reached a broker, and of the last; or 0 */
 };
@@ -150,6 +151,7 @@ struct lag_store_config {
     int64_t min_distance_ms; /* a commit that follows the last one sooner takes its place */
     int64_t expire_group_ms; /* without a commit for so long a group is forgotten; 0: never */
     int64_t patience_ms;     /* the evaluator's; 0: a minute */
+    int64_t notice_ms;       /* how often notifiers evaluate a group; 0: there are none */
     int64_t groups_max;      /* in all clusters; 0: 100,000. One more is refused, and told in the log once */
     int64_t partitions_max;  /* of all groups together; 0: 1,000,000 */
     lag_wants_cb *wants;     /* which groups are watched; NULL: all */

@@ -4,6 +4,7 @@
 #define JUDGE_MS 120000 /* nothing is said of a group that has been watched for less */
 #define AHEAD_MS 900000 /* risk is told so long before, at least */
 #define AHEAD_PART 10   /* or this part of retention.ms */
+#define SPURT 2         /* a group may read this many times faster than usual */
 
 const char *unread_fate_name(enum unread_fate f)
 {
@@ -73,10 +74,21 @@ static int64_t lost_by_steps(const struct unread *u, const struct unread_now *n)
     return in < 1e15 ? n->now_ms + max_i64((int64_t)in, 0) : INT64_MAX;
 }
 
+bool unread_has_skipped(const struct unread *u, int64_t offset, int64_t start, int64_t now_ms)
+{
+    if (u->fate == UNREAD_SAFE || start <= u->offset || offset < start) return false;
+    /* The consumer may have been a whole commit ahead of its committed offset. */
+    double read = u->stride + u->rate * (double)max_i64(now_ms - u->offset_ms, 0);
+    return (double)start - (double)u->offset > SPURT * read;
+}
+
 enum unread_fate unread_step(struct unread *u, const struct unread_now *n)
 {
     u->stands = u->offset == n->offset;
     u->offset = n->offset;
+    u->offset_ms = n->now_ms;
+    u->stride = n->stride;
+    u->rate = n->rate;
     place_add(u, n);
     start_moved(u, n);
     int64_t ahead = max_i64(AHEAD_MS, n->retention_ms / AHEAD_PART);

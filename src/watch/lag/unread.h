@@ -18,7 +18,7 @@ enum unread_fate {
     UNREAD_SAFE,
     UNREAD_AT_RISK, /* deleted before it is read, within the next quarter of an hour or tenth of retention.ms
                      */
-    UNREAD_LOST,    /* the log begins behind the group's position */
+    UNREAD_LOST,    /* the log begins behind the group's position, or the group has just skipped to there */
 };
 const char *unread_fate_name(enum unread_fate f); /* "safe", "at risk", "lost" */
 
@@ -33,6 +33,9 @@ struct unread {
     /* ---- how the group moves ---- */
     int64_t offset; /* at the last refresh */
     bool stands;    /* and at the one before */
+    int64_t offset_ms;   /* the time of the last refresh */
+    double stride, rate; /* records per commit and per millisecond, over the window at that time */
+    int64_t held_ms;     /* the group has skipped deleted records, and the fate is lost until then; or 0 */
     struct {
         int64_t at_ms, time_ms; /* at that moment, the first unread record was from then */
     } places[UNREAD_PLACES];    /* oldest first */
@@ -49,12 +52,16 @@ void unread_init(struct unread *u);
 
 struct unread_now {
     int64_t now_ms;
-    int64_t offset;       /* committed; below the log end */
+    int64_t offset;       /* committed */
     int64_t time_ms;      /* of the first unread record, as far as known; -1: it is not */
     int64_t start;        /* log start offset; -1: not known */
     int64_t retention_ms; /* -1: unlimited, or not known */
     bool unlimited;       /* retention is known to delete nothing, by age or by size */
+    double stride, rate;  /* as in struct unread */
 };
+/* Returns true if an endangered group has come to `offset`, past a log start that it cannot have reached by
+ * reading. Call it before unread_step. */
+bool unread_has_skipped(const struct unread *u, int64_t offset, int64_t start, int64_t now_ms);
 /* At each refresh. Gives the new fate. */
 enum unread_fate unread_step(struct unread *u, const struct unread_now *n);
 

@@ -106,7 +106,8 @@ void watch_ends_request(struct watch *w)
 
     int64_t now = os_mono_ns(w->shard->os);
     bool probed = false;
-    w->round.has_starts = now >= w->starts_due_ns;
+    /* A consumer resets within seconds of a loss, and only a fresh log start shows what it has skipped. */
+    w->round.has_starts = now >= w->starts_due_ns || w->store->clusters[w->cluster].at_risk;
     if (w->round.has_starts && w->ready) w->starts_due_ns = now + STARTS_NS;
     for (int i = 0; i < w->round.nodes_n; i++) {
         if (round_node_id(w, i) < 0) continue;

@@ -137,6 +137,7 @@ int monitor_init(struct monitor *m, struct shard *s, const struct lag_config *co
     m->upkeep.fire = upkeep;
     timer_set_ms(s, &m->upkeep, NOT_READY_MS);
     lag_notify_init(&m->notify, &m->api, store.seed + 1, monitor_now_ms(m));
+    if (config->notifiers_n) m->store.config.notice_ms = m->notify.interval_ms;
     m->notices.fire = notices;
     if (rc) monitor_fini(m);
     return rc;

@@ -5,8 +5,8 @@
  *     -> COMMIT: the metadata log says where the partition lies from here on
  *     -> SWAP: the names change, the copy is the log
  *
- * What a crash interrupts after COMMIT the next start finishes; before it, the move begins anew. One move at
- * a time. */
+ * After a crash the move begins anew, unless its copy has records that the source lacks (verdict.h). One move
+ * at a time. */
 #ifndef MOLDAU_MOVER_H
 #define MOLDAU_MOVER_H
 

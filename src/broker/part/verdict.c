@@ -4,7 +4,6 @@
 static enum log_place_verdict place_with_dir(const struct place_evidence *e)
 {
     if (e->in_named) return PLACE_NAMED;
-    if (e->copy != COPY_NONE && e->alone && !e->in_other) return PLACE_MOVED;
 
     /* Without its source, nothing shows that a move's copy is whole. */
     if (e->copy != COPY_NONE && !e->in_other && e->some_offline) return e->spare ? PLACE_NEW : PLACE_MISSING;

@@ -60,7 +60,7 @@ TEST(a_copy_is_taken_only_if_it_is_longer_than_its_source)
     EACH_PLACING(e)
     {
         bool source_known = e.in_other || !e.some_offline;
-        bool whole = e.alone && !e.in_other ? e.copy != COPY_NONE : e.copy == COPY_LONGER && source_known;
+        bool whole = e.copy == COPY_LONGER && source_known;
         CHECK_INT(verdict_place(&e) == PLACE_MOVED, whole && !e.in_named);
     }
 }

@@ -187,15 +187,19 @@ static void dirs_as_cluster(struct planner *pl, const struct balance_broker *bro
                             const int64_t *freed, struct balance_cluster *out)
 {
     const struct bin *b = &pl->bins[bin];
+    int32_t open_n = 0;
+    for (int32_t i = 0; i < broker->dirs_n; i++) open_n += broker->dirs[i].state == BALANCE_OPEN;
     *out = (struct balance_cluster){arena_zalloc(&pl->arena, (size_t)broker->dirs_n, sizeof *out->brokers),
                                     broker->dirs_n,
                                     arena_zalloc(&pl->arena, (size_t)b->slots_n, sizeof *out->partitions), 0};
     for (int32_t i = 0; i < broker->dirs_n; i++) {
         struct balance_dir *d = arena_alloc(&pl->arena, sizeof *d);
         *d = broker->dirs[i];
-        /* A replica may take more than its directory's share. The first step has checked their sum. */
-        d->total_bytes *= d->others_n + 1;
-        d->usable_bytes *= d->others_n + 1;
+        /* If the broker has just this disk, the first step has checked it, and the shares need not hold. */
+        if (d->others_n + 1 == open_n) {
+            d->total_bytes *= open_n;
+            d->usable_bytes *= open_n;
+        }
         if (d->usable_bytes >= 0) d->usable_bytes = min_i64(d->usable_bytes + freed[i], d->total_bytes);
         out->brokers[i] = (struct balance_broker){.state = d->state, .dirs = d, .dirs_n = 1};
     }

@@ -23,7 +23,7 @@ struct watch { /* of one group */
     int cluster;
     struct lag_name *group;
     struct incident incidents[ABOUT_N];
-    bool lost;         /* the open incident about data has come to a loss */
+    bool lost;         /* the last judgment of its data was a loss */
     int64_t told_ms[]; /* theirs */
 };
 /* A notifier's lists decide which groups' gaps concern it, so each has its own incident. */
@@ -336,7 +336,7 @@ static void data_judged(struct lag_notify *n, struct watch *w, const struct judg
     if (fate == UNREAD_LOST && !w->lost)
         for (int i = 0; i < n->api->config->notifiers_n; i++) x->told_ms[i] = NEVER;
     found(n, w, x, &f, now_ms, messages);
-    w->lost = x->start_ms != NEVER && (w->lost || fate == UNREAD_LOST);
+    w->lost = fate == UNREAD_LOST;
     free(copy.partitions);
 }
 static void judged(struct lag_notify *n, struct watch *w, const struct judge_group *g, int64_t now_ms,

@@ -587,7 +587,8 @@ int64_t lag_unread_time(const struct lag_topic *t, const struct lag_partition *p
 static int64_t unread_first(const struct lag_store *s, struct unread *u, int64_t offset, int64_t start,
                             int64_t end)
 {
-    if (u->looked_at != offset && start == end && offset == end - 1 && !s->config.burrow) {
+    if (u->looked_at != offset && start == end && offset == end - 1 && u->fate == UNREAD_SAFE &&
+        !s->config.burrow) {
         u->looked_at = offset;
         u->time_ms = -1;
         u->markers_end = end;

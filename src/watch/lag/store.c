@@ -601,8 +601,12 @@ static int64_t unread_first(const struct lag_store *s, struct unread *u, int64_t
 static bool loss_hold(const struct lag_store *s, struct unread *u, int64_t offset, int64_t start,
                       int64_t now_ms)
 {
-    if (!u->held_ms && unread_has_skipped(u, offset, start, now_ms))
-        u->held_ms = now_ms + UNREAD_HOLD_MS + s->config.notice_ms;
+    if (!u->held_ms && unread_has_skipped(u, offset, start, now_ms)) {
+        bool seen = u->fate == UNREAD_LOST;
+        int64_t notice_ms = s->config.notice_ms;
+        u->held_ms =
+            (seen ? u->lost_since_ms : now_ms) + notice_ms + (seen && u->sudden ? notice_ms : UNREAD_HOLD_MS);
+    }
     if (now_ms >= u->held_ms) u->held_ms = 0;
     return u->held_ms != 0;
 }

@@ -98,6 +98,10 @@ enum unread_fate unread_step(struct unread *u, const struct unread_now *n)
     u->lost_ms = min_i64(by_age, by_steps);
     if (u->fate == UNREAD_AT_RISK) ahead += ahead / 2; /* not to and fro */
     bool soon = (old && by_age - n->now_ms <= ahead) || by_steps - n->now_ms <= ahead;
+    if (n->start > n->offset && u->fate != UNREAD_LOST) {
+        u->lost_since_ms = n->now_ms;
+        u->sudden = u->fate == UNREAD_SAFE;
+    }
     u->fate = n->start > n->offset ? UNREAD_LOST : soon ? UNREAD_AT_RISK : UNREAD_SAFE;
     return u->fate;
 }

@@ -132,8 +132,8 @@ static void lists_make(const struct log *l, int64_t from, int64_t to, struct log
 
 int log_inventory_remove(struct log *l)
 {
-    char path[LOG_PATH_MAX];
     if (!l->has_inventory) return 0;
+    char path[LOG_PATH_MAX]; /* not before: the build zeroes it, and every append comes here */
     path_format(l, &l->inventory, path);
     int rc = os_unlink(l->os, path);
     if (rc && rc != ERR_NOENT) {

@@ -23,6 +23,7 @@ REFUSED_HERE = [
     r"^(?=.*--from-file).*-topic[ =][\s\S]*(does not name|TopicException|TopicOrPartitionException|Invalid partition)",
     r"^configs.* ''[\s\S]*must not be specified with --describe",
     r"only the classic group protocol",
+    r"^configs.*-config( ''|= )[\s\S]*At least one setting must be named",
 ]
 # Lines that moldau carries out, and Kafka's reasons to refuse them.
 ACCEPTED_HERE = [

@@ -32,7 +32,7 @@ struct log_copy {
     int64_t n;
     bool ends; /* the last one: files of the whole log, and the directory's name */
     struct strbuf epochs;
-    /* What the last segment's index files lack. It goes only to the copy, as the log's disk may be full. */
+    /* The last segment's unwritten index entries go only to the copy, as the log's disk may be full. */
     struct pending {
         struct strbuf entries;
         int64_t pos;

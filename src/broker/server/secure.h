@@ -63,8 +63,8 @@ struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, c
 void reload_now(struct reload *r, const struct conf *c, bool forced);
 /* After the loop and the pool have ended. */
 /* For a node that learns stored settings only after its start, as with a new disk. Calls `then` once those
- * of c are in use, so that no client meets the outdated ones. What cannot be loaded admits nobody. r may be
- * NULL. */
+ * of c are in use, so that no client meets the outdated ones. A part that fails to load admits nobody. r may
+ * be NULL. */
 void reload_catch_up(struct reload *r, const struct conf *c, const struct conf *outdated,
                      void (*then)(void *arg), void *arg);
 void reload_free(struct reload *r);

@@ -1,4 +1,4 @@
-/* What a client's user may know of the connection to a node. */
+/* Describes a client's connection to a node. */
 #ifndef MOLDAU_CLIENT_CONNECTION_H
 #define MOLDAU_CLIENT_CONNECTION_H
 

@@ -16,6 +16,7 @@
 #include "controller/kraft.h"
 #include "replica/nodes.h"
 #include "access/old_names.h"
+#include "server/founding.h"
 #include "server/peers.h"
 #include "server/secure.h"
 #include "server/settings.h"
@@ -404,7 +405,7 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     }
     sv->conf.others = controller_joins(&sv->brokers[0]);
     for (int i = 0; i < sv->shards_n; i++) sv->brokers[i].conf.others = sv->conf.others;
-    if (sv->conf.others && !sv->node.cluster_id[0]) {
+    if (!sv->node.cluster_id[0] && (sv->conf.others || founding_meets_other(loops[0], &sv->conf))) {
         strbuf_printf(why,
                       "%s is not formatted, and this node is part of a multi-node cluster: format it with "
                       "that cluster's id using `moldau storage format -t CLUSTER_ID -c FILE`",
@@ -413,7 +414,6 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
         free(images);
         return ERR_INVALID_CONFIG;
     }
-    if (!sv->node.cluster_id[0]) settings_warn_of_founding(&sv->conf);
     rc = storage_format(sv->shards[0].os, st, &sv->node, prng, why);
     if (rc == 0) last_run_note_leftovers(sv);
     if (rc == 0) mirrors_remove_leftovers(&sv->brokers[0]);

@@ -12,7 +12,6 @@
 #include "server/token_keys.h"
 
 #include <stdio.h>
-#include <strings.h>
 
 /* ---- placeholders ---- */
 /* If the file configures providers, settings made at run time can neither add others nor lift their limits.
@@ -232,20 +231,4 @@ void settings_log_stored(const struct broker *b)
     }
     strbuf_fini(&why);
     free(found);
-}
-
-void settings_warn_of_founding(const struct conf *c)
-{
-    const struct conf_listener *l = conf_controller_listener(c);
-    if (c->bootstrap_n != 1 || !l) return;
-    const struct conf_listener own = conf_controller_endpoint(c, l);
-    const char *host = c->bootstrap->host;
-    bool is_here =
-        strcasecmp(host, own.host) == 0 || strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0;
-    if (is_here && c->bootstrap->port == own.port) return;
-    logline(
-        LOG_WARN, "storage",
-        "this node is not formatted, so it founds a new cluster. If %s:%d is another controller, stop this "
-        "node, move its directories aside, and format new ones with that cluster's id",
-        host, c->bootstrap->port);
 }

@@ -31,8 +31,5 @@ int settings_try_security(struct os *os, const struct conf *c, struct strbuf *wa
 void settings_log_file(const struct conf *c);
 /* Logs the stored settings of brokers and topics that cannot be honoured. */
 void settings_log_stored(const struct broker *b);
-/* Warns if a node that founds a cluster may have been meant to join its only bootstrap server. That address
- * could also be an alias of this node. */
-void settings_warn_of_founding(const struct conf *c);
 
 #endif

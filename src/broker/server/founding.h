@@ -1,0 +1,13 @@
+/* Decides whether an unformatted node with a single bootstrap server may found a cluster. That address is
+ * either the node's own, perhaps behind a proxy, or that of a controller which the node was meant to join. */
+#ifndef MOLDAU_FOUNDING_H
+#define MOLDAU_FOUNDING_H
+
+#include "conf/conf.h"
+#include "os/os.h"
+
+/* Returns true if another server answers at the address. Call it before the node listens. If the address
+ * is not recognizably the node's own and nothing answers, it blocks for ten seconds and logs a warning. */
+bool founding_meets_other(struct os *os, const struct conf *c);
+
+#endif

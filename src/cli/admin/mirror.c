@@ -119,6 +119,20 @@ static void definition_read(struct tool *t, const char *source, struct kp_alter_
         mirror_login_read(&t->a.c.arena, cli_value(o, "source-config"), source, q);
 }
 
+/* The leaders open the new partitions a moment after the coordinator has created them. Until then, a
+ * description would call them a problem. */
+static void await_leaders(struct tool *t, description *d)
+{
+    int64_t until_ms = os_now_mono_ms() + SETTLE_MS;
+    for (int64_t pause_ms = 5;; pause_ms *= 2) {
+        struct mirror_survey s;
+        bool waits = mirror_survey(&t->a, d, false, &s) == 0 && s.unreported;
+        mirror_survey_fini(&s);
+        if (!waits || os_now_mono_ms() + pause_ms > until_ms) return;
+        os_sleep_ms(pause_ms);
+    }
+}
+
 static int create(struct tool *t)
 {
     struct kp_alter_mirror_request q;
@@ -137,6 +151,7 @@ static int create(struct tool *t)
     }
     if (!d)
         cli_die("Mirror %s was created, but no broker has reached its source yet. See --describe.", t->name);
+    if (!d->problems.n) await_leaders(t, d);
     printf("Created mirror %s from %.*s. Topics: %d.\n", t->name, MIRROR_TEXT(d->source), d->copies_n);
     if (cli_given(t->options, "failback"))
         puts("They get the source's settings, and lose the records that the source never received.");

@@ -32,6 +32,7 @@ struct mirror_survey {
     struct mirror_lag lag;
     struct kp_mirror_status_response *reports; /* of the brokers that have answered */
     int reports_n;
+    bool unreported;               /* no leader has reported on some partition */
     struct strbuf problems, notes; /* a sentence a line */
 };
 /* Asks every broker how far it is. with_transactions adds the groups' offsets too, and needs ALTER. */

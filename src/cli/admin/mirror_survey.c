@@ -90,6 +90,7 @@ static void judge_topic(struct mirror_survey *s, struct mirror_topic *t)
     for (int32_t i = 0; i < t->copy->num_partitions; i++) {
         const struct kp_mirror_status_response_progress *at = t->partitions[i];
         lag_add(&t->lag, mirror_lag_of(s, at));
+        s->unreported |= !at;
         gone |= at && at->gone;
         missed += at ? at->missed : 0;
         if (told || gone || s->mirror->state != MIRROR_ACTIVE || (at && !at->problem.p && !is_silent(at)))

@@ -26,14 +26,19 @@ static bool disk_is_same(const struct balance_dir *a, const struct balance_dir *
 void balance_divide_disks(struct balance_broker *b)
 {
     struct balance_dir *end = b->dirs + b->dirs_n;
+    bool one_disk = true;
     for (struct balance_dir *d = b->dirs; d < end; d++) {
         d->others_n = 0;
-        for (const struct balance_dir *other = b->dirs; other < end; other++)
-            d->others_n += other != d && other->state == BALANCE_OPEN && disk_is_same(d, other);
+        for (const struct balance_dir *other = b->dirs; other < end; other++) {
+            if (other == d || other->state == BALANCE_DOWN) continue;
+            one_disk &= d->state == BALANCE_DOWN || disk_is_same(d, other);
+            d->others_n += other->state == BALANCE_OPEN && disk_is_same(d, other);
+        }
     }
     for (struct balance_dir *d = b->dirs; d < end; d++) {
         d->total_bytes /= d->others_n + 1;
         d->usable_bytes /= d->others_n + 1;
+        if (!one_disk) d->others_n = 0;
     }
 }
 
@@ -187,19 +192,14 @@ static void dirs_as_cluster(struct planner *pl, const struct balance_broker *bro
                             const int64_t *freed, struct balance_cluster *out)
 {
     const struct bin *b = &pl->bins[bin];
-    int32_t open_n = 0;
-    for (int32_t i = 0; i < broker->dirs_n; i++) open_n += broker->dirs[i].state == BALANCE_OPEN;
     *out = (struct balance_cluster){arena_zalloc(&pl->arena, (size_t)broker->dirs_n, sizeof *out->brokers),
                                     broker->dirs_n,
                                     arena_zalloc(&pl->arena, (size_t)b->slots_n, sizeof *out->partitions), 0};
     for (int32_t i = 0; i < broker->dirs_n; i++) {
         struct balance_dir *d = arena_alloc(&pl->arena, sizeof *d);
         *d = broker->dirs[i];
-        /* If the broker has just this disk, the first step has checked it, and the shares need not hold. */
-        if (d->others_n + 1 == open_n) {
-            d->total_bytes *= open_n;
-            d->usable_bytes *= open_n;
-        }
+        d->total_bytes *= d->others_n + 1;
+        d->usable_bytes *= d->others_n + 1;
         if (d->usable_bytes >= 0) d->usable_bytes = min_i64(d->usable_bytes + freed[i], d->total_bytes);
         out->brokers[i] = (struct balance_broker){.state = d->state, .dirs = d, .dirs_n = 1};
     }

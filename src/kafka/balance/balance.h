@@ -31,7 +31,7 @@ enum balance_state {
 struct balance_dir {
     enum balance_state state;
     int64_t total_bytes, usable_bytes; /* of its file system; -1: unknown */
-    int32_t others_n; /* the directories that share it with this one: see balance_divide_disks */
+    int32_t others_n; /* the directories whose shares this one may use too: see balance_divide_disks */
 };
 struct balance_broker {
     int32_t id;
@@ -92,7 +92,8 @@ void balance_plan(const struct balance_cluster *c, const struct balance_goals *g
 const char *balance_why(const struct balance_cluster *c, const struct balance_plan *plan, struct arena *a);
 /* Returns the replica of v that is on this broker, or NULL. */
 const struct balance_replica *balance_find(const struct balance_replica *v, int32_t n, int32_t broker);
-/* Directories on one file system each report all of it. This gives each its share; call it once. */
+/* Directories on one file system each report all of it. This gives each its share; call it once. If the
+ * broker has just one disk, a directory may exceed its share, since the broker's total is checked as well. */
 void balance_divide_disks(struct balance_broker *b);
 /* Returns how full a file system is, rounded down, or -1 if that is unknown. */
 int balance_percent(const struct balance_dir *d);

@@ -349,6 +349,21 @@ TEST(a_replica_may_be_larger_than_its_directorys_share_of_a_disk)
     CHECK(!plan.unmet_n && load_of(1, -1).replicas == 1);
 }
 
+TEST(a_directory_is_drained_within_its_disk_but_overfills_no_other)
+{
+    for (int shared = 0; shared < 2; shared++) {
+        begin(1, 1, 0, 3);
+        add_topic(2, 1, 1, 150 * MB);
+        struct balance_broker *b = &cluster.brokers[0];
+        for (int32_t d = 0; d < 3; d++)
+            b->dirs[d] = (struct balance_dir){BALANCE_OPEN, 1000 * MB, (380 + (!d && !shared)) * MB, 0};
+        balance_divide_disks(b);
+        b->dirs[0].state = BALANCE_LEAVING;
+        plan_and_apply(&only_forced);
+        CHECK_INT(plan.unmet_n > 0, !shared);
+    }
+}
+
 TEST(a_replica_has_to_fit_into_one_directory)
 {
     begin(1, 3, 0, 2);

@@ -605,7 +605,7 @@ static bool loss_hold(const struct lag_store *s, struct unread *u, int64_t offse
         bool seen = u->fate == UNREAD_LOST;
         int64_t notice_ms = s->config.notice_ms;
         u->held_ms =
-            (seen ? u->lost_since_ms : now_ms) + notice_ms + (seen && u->sudden ? notice_ms : UNREAD_HOLD_MS);
+            (seen ? u->lost_since_ms : now_ms) + notice_ms + (seen && u->sudden && notice_ms ? notice_ms : UNREAD_HOLD_MS);
     }
     if (now_ms >= u->held_ms) u->held_ms = 0;
     return u->held_ms != 0;

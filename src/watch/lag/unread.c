@@ -55,14 +55,18 @@ static void start_moved(struct unread *u, const struct unread_now *n)
     u->room = n->offset - n->start;
 }
 
+bool unread_forecasts_steps(const struct unread *u, int64_t now_ms)
+{
+    return u->step_ms && now_ms - u->start_ms <= 2 * u->step_ms;
+}
+
 /* When a step of the log start passes the group: each takes `step` records, and the group reads on meanwhile.
  */
 static int64_t lost_by_steps(const struct unread *u, const struct unread_now *n)
 {
     /* Without retention, the steps are an application's: Kafka Streams purges what it has committed. */
-    if (!u->step_ms || n->unlimited) return INT64_MAX;
+    if (!unread_forecasts_steps(u, n->now_ms) || n->unlimited) return INT64_MAX;
     int64_t since = n->now_ms - u->start_ms, read = n->offset - (u->start + u->room);
-    if (since > 2 * u->step_ms) return INT64_MAX; /* it does not go on like that */
     /* Less than half a step says little of how fast the group reads, so the last step stands in. */
     double a_step = since >= u->step_ms / 2 && since > 0 ? (double)read / (double)since * (double)u->step_ms
                                                          : (double)max_i64(read, u->step_read);

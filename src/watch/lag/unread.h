@@ -27,7 +27,7 @@ struct unread {
     /* ---- what a look at the log has shown ---- */
     int64_t looked_at;   /* the offset that it was for; -1: there was none yet */
     int64_t time_ms;     /* of the first record there; -1: not known */
-    int64_t markers_end; /* from looked_at up to here are only markers of transactions; 0: records, too */
+    int64_t markers_end; /* from looked_at up to here are only markers of transactions; or 0 */
     int64_t look_ms;     /* when */
     bool presumed;       /* looked_at expired before it was fetched, and may have been a marker */
     /* ---- how the group moves ---- */
@@ -64,6 +64,8 @@ struct unread_now {
 /* Returns true if an endangered group has come to `offset`, past a log start that it cannot have reached by
  * reading. Call it before unread_step. */
 bool unread_has_skipped(const struct unread *u, int64_t offset, int64_t start, int64_t now_ms);
+/* Returns true if the log start has moved twice, and its next step is not long overdue. */
+bool unread_forecasts_steps(const struct unread *u, int64_t now_ms);
 /* At each refresh. Gives the new fate. */
 enum unread_fate unread_step(struct unread *u, const struct unread_now *n);
 

@@ -77,7 +77,7 @@ static void look_told(struct looks *l, const struct look *x, struct tail t)
     }
     l->has_told = true;
     lag_store_looked(l->w->store, l->w->cluster, lag_name_slice(x->group), lag_name_slice(x->topic),
-                     x->partition, x->offset, t.time_ms, t.time_ms < 0 ? t.markers_end : 0,
+                     x->partition, x->offset, t.time_ms, t.markers_end,
                      watch_now_ms(l->w));
 }
 static void looks_round(struct looks *l);
@@ -136,7 +136,7 @@ static void looks_fetch_send(struct looks *l, int32_t node, const struct look *l
 static bool worth_a_look(const struct lag_partition *p, int64_t offset, int64_t end, int64_t now_ms)
 {
     const struct unread *u = p->unread;
-    if (u->looked_at == offset) return u->markers_end && u->markers_end < end;
+    if (u->looked_at == offset) return u->time_ms < 0 && u->markers_end && u->markers_end < end;
     if (!u->look_ms && !u->places_n) return true; /* it is older than all that is known */
     /* It has stood there since the last refresh, or is far behind. */
     bool slow = u->places_n && now_ms - u->places[u->places_n - 1].time_ms > SLOW_MS;

@@ -141,6 +141,8 @@ def explanation(pair: Pair, ours: str, theirs: str) -> str | None:
         return "with (?iu), the Kelvin sign is a k in ASCII's classes too"
     elif not java and re.search(r"\(\?i.*\\p\{Ll\}", pattern) and re.search("[K\u212a]", pair.text):
         return r"RE2/J's (?i)\p{Ll} matches K, but not A"
+    elif not java and re.search(r"\(\?i.*\\[wW]", pattern) and "\u212a" in pair.text:
+        return r"RE2/J's (?i)\w includes the Kelvin sign"
     return None
 
 

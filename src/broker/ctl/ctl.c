@@ -398,7 +398,7 @@ int ctl_grow_topic(const struct image *im, struct ctl_now *now,
             more, t->assignments_n);
         return ERR_INVALID_REPLICA_ASSIGNMENT;
     }
-    int32_t from = topic->parts_n, replicas_n = topic->parts[0].replicas_n;
+    int32_t from = topic->parts_n, replicas_n = topic->parts[0].replicas_n - topic->parts[0].removing_n;
     int rc = t->assignments_n < 0 ? check_placement(im, now, replicas_n, why) : 0;
     for (int32_t i = 0; i < t->assignments_n && rc == 0; i++)
         rc = check_assignment(im, from + i, t->assignments[i].broker_ids, t->assignments[i].broker_ids_n,

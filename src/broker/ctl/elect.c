@@ -9,6 +9,7 @@
  *    the eligible ones if the ISR is empty. Without eligible replicas the last member stays in the ISR.
  * 3. Every change of the leader is a new leader epoch; so is the loss of a replica, which makes the others
  *    forget it.
+ * 4. No replica is eligible while the leader can commit, which is while the ISR has min.insync.replicas.
  *
  * A replica that crashed is not eligible, since it may have lost its page cache. If none is left, Apache
  * Kafka elects the last leader, and replicas that kept more truncate their logs. Here the crashed replicas
@@ -418,7 +419,7 @@ static struct plan plan_of(const struct elect *e, const struct image_topic *t, c
     x.replicas = wished(w->replicas, p->replicas, p->replicas_n);
     x.removing = wished(w->removing, p->removing, p->removing_n);
     x.adding = wished(w->adding, p->adding, p->adding_n);
-    x.elr = ids_of(p->elr, p->elr_n);
+    x.elr = ids_of(p->elr, p->leader >= 0 && p->isr_n >= min_isr ? 0 : p->elr_n); /* 4, in an old log */
     x.last_elr = ids_of(p->last_elr, p->last_elr_n);
     /* A broker that has been removed from the replicas comes back empty. */
     if (!ids_cover(ids_of(p->replicas, p->replicas_n), x.last_elr)) x.last_elr.n = 0;
@@ -426,6 +427,7 @@ static struct plan plan_of(const struct elect *e, const struct image_topic *t, c
     elect_end_move(&x);
     elect_eligible(&x, min_isr);
     elect_choose(&x);
+    if (x.leader >= 0 && x.isr.n >= min_isr) x.elr.n = 0;
     if (!x.isr.n && !e->elr) keep_last(&x);
     elect_remember(&x, min_isr);
     x.recovering = x.unclean || (w->recovering >= 0 ? w->recovering == 1 : p->recovering);
@@ -444,6 +446,7 @@ static void plan_check(const struct plan *x, const struct kp_partition_change_re
         ASSERT(ids_have(isr, x->leader) || ids_have(x->w->isr, x->leader) ||
                ids_have(ids_of(p->elr, p->elr_n), x->leader));
     if (x->leader != p->leader || !ids_cover(x->replicas, replicas)) ASSERT(r->leader == x->leader); /* 3 */
+    ASSERT(x->leader < 0 || !x->elr.n || x->isr.n < elect_min_isr(x->e->im, x->t, p, INT32_MAX));    /* 4 */
 }
 #endif
 

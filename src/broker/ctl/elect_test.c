@@ -53,6 +53,24 @@ TEST(who_was_eligible_by_another_min_isr_is_not)
     rig_fini(&r);
 }
 
+TEST(eligibility_ends_when_a_leader_returns_under_a_lower_min_isr)
+{
+    struct rig r;
+    int32_t ids[2] = {1, 2};
+    rig_init(&r, 1, true);
+    rig_brokers(&r, 3);
+    rig_create(&r, ids, 2);
+    set(&r, "min.insync.replicas", "2");
+    happen(&r, "-2 -1");
+    set(&r, "min.insync.replicas", "1");
+    CHECK_STR(rig_state(&r), "leader -1 elr 2,1 last 1 replicas 1,2");
+    happen(&r, "+1");
+    CHECK_STR(rig_state(&r), "leader 1 isr 1 replicas 1,2");
+    happen(&r, "-1 +2");
+    CHECK_STR(rig_state(&r), "leader -1 elr 1 last 1 replicas 1,2");
+    rig_fini(&r);
+}
+
 TEST(leaders_and_isr_follow_what_happens_to_brokers)
 {
     static const struct {

@@ -72,7 +72,8 @@ static void solo_defaults(struct conf *c)
 
 static void node_id_defaults(struct conf *c)
 {
-    if (in_file(c, CONF_BROKER_ID)) set_default(c, CONF_NODE_ID, conf_str(c, CONF_BROKER_ID));
+    if (in_file(c, CONF_BROKER_ID) && conf_i64(c, CONF_BROKER_ID) >= 0)
+        set_default(c, CONF_NODE_ID, conf_str(c, CONF_BROKER_ID));
     if (c->solo) set_default(c, CONF_NODE_ID, "1");
     if (in_file(c, CONF_NODE_ID)) set_default(c, CONF_BROKER_ID, conf_str(c, CONF_NODE_ID));
 }

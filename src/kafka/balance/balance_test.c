@@ -356,7 +356,7 @@ TEST(a_directory_is_drained_within_its_disk_but_overfills_no_other)
         add_topic(2, 1, 1, 150 * MB);
         struct balance_broker *b = &cluster.brokers[0];
         for (int32_t d = 0; d < 3; d++)
-            b->dirs[d] = (struct balance_dir){BALANCE_OPEN, 1000 * MB, (380 + (!d && !shared)) * MB, 0};
+            b->dirs[d] = (struct balance_dir){BALANCE_OPEN, 1000 * MB, (280 + (!d && !shared)) * MB, 0};
         balance_divide_disks(b);
         b->dirs[0].state = BALANCE_LEAVING;
         plan_and_apply(&only_forced);

@@ -39,6 +39,7 @@ static const struct member rule_set_members[] = {
     {"domainRules", OBJECT_LIST, .members = rule_members},
     {"encodingRules", OBJECT_LIST, .members = rule_members},
     {"enableAt", .shape = TEXT},
+    {"enableOnlyAt", .shape = TEXT}, /* its name in Confluent 8.2 */
     {0},
 };
 static const struct member content_members[] = {

@@ -331,6 +331,7 @@ static int cached_load(struct remote *r, struct cached *e, enum path_kind kind)
     const json_t *rules = json_object_get(response, "ruleSet");
     e->encrypts = rules_encrypt(json_object_get(rules, "domainRules")) ||
                   rules_encrypt(json_object_get(rules, "encodingRules"));
+    e->text_hash += e->encrypts; /* two contexts may give one ID to the same text with different rules */
     e->id = id_of(response);
     json_decref(response);
     return rc;

@@ -125,7 +125,10 @@ void schema_print_identity(const struct schema *s, enum schema_form form, struct
 bool schema_can_read(const struct schema *reader, const struct schema *writer, struct strbuf *reasons)
 {
     struct strbuf limit = {0};
-    struct compat c = {.reader = reader, .writer = writer, .reasons = reasons, .trail.why = &limit};
+    struct compat c = {.reader = reader,
+                       .writer = writer,
+                       .reasons = reasons,
+                       .trail = {.why = &limit, .follows_references = true}};
     if (reader->type == writer->type) formats[reader->type].compare(&c);
     else
         compat_fault(&c, "", "SCHEMA_TYPE_CHANGED", "%s cannot read %s", formats[reader->type].name,

@@ -43,22 +43,26 @@ bool trail_spend_bytes(struct trail *t, size_t bytes)
 
 bool trail_enter(struct trail *t, const char *name)
 {
-    if (t->depth == SCHEMA_DEPTH_MAX) return trail_abort(t, "nested too deeply: the limit is 256 levels");
+    if (t->depth == TRAIL_LINKED_DEPTH_MAX)
+        return trail_abort(t, "too long a chain of references: the limit is 4,096 levels");
+    if (t->depth == SCHEMA_DEPTH_MAX && !t->follows_references)
+        return trail_abort(t, "nested too deeply: the limit is 256 levels");
     if (!trail_spend(t, 1)) return false;
-    t->path[t->depth++].name = name;
+    if (t->depth < SCHEMA_DEPTH_MAX) t->path[t->depth].name = name;
+    t->depth++;
     return true;
 }
 
 bool trail_enter_index(struct trail *t, size_t index)
 {
     if (!trail_enter(t, NULL)) return false;
-    t->path[t->depth - 1].index = index;
+    if (t->depth <= SCHEMA_DEPTH_MAX) t->path[t->depth - 1].index = index;
     return true;
 }
 
 void trail_add_path(const struct trail *t, struct strbuf *out)
 {
-    for (int i = 0, shown = 0; i < t->depth; i++) {
+    for (int i = 0, shown = 0; i < t->depth && i < SCHEMA_DEPTH_MAX; i++) {
         const char *name = t->path[i].name;
         if (name && !*name) continue;
         strbuf_add_char(out, '/');

@@ -7,6 +7,7 @@
 
 #define TRAIL_STEPS_MAX 5000000
 #define TRAIL_BYTES_PER_STEP 32
+#define TRAIL_LINKED_DEPTH_MAX 4096 /* needs a thread with the usual size of stack */
 
 struct trail {
     struct strbuf *why; /* gets the first failure; may be NULL */
@@ -14,6 +15,7 @@ struct trail {
     bool exhausted;     /* a limit was reached, so no result of the pass counts */
     int trials;         /* above 0, alternatives are being tried and failures are not reported */
     int depth;
+    bool follows_references; /* each reference adds levels, so TRAIL_LINKED_DEPTH_MAX applies */
     size_t steps;
     const struct strbuf *out; /* may be NULL */
     size_t out_bytes_max;

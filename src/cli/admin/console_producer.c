@@ -298,6 +298,9 @@ static int send_line(struct console_producer *p, struct slice line)
     }
     if (rc == 0) rc = encode_field(p, &p->keys, &key, &why);
     if (rc == 0) rc = encode_field(p, &p->values, &rest, &why);
+    /* A consumer that finds a schema's header expects no ID in front of the payload. */
+    if (headers && p->keys.registry) rd_kafka_header_remove(headers, REMOTE_KEY_HEADER);
+    if (headers && p->values.registry) rd_kafka_header_remove(headers, REMOTE_VALUE_HEADER);
     if (rc == 0) send_record(p, headers, key, rest);
     else {
         if (headers) rd_kafka_headers_destroy(headers);

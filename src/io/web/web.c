@@ -534,7 +534,7 @@ int web_start(const struct web_config *config, uint16_t *port_out, struct web **
         return rc;
     }
     strbuf_reset(why);
-    w->thread = os_thread_start(serve, w);
+    w->thread = os_thread_start_roomy(serve, w);
     w->c.host = w->c.names = w->c.certificate = w->c.key = NULL; /* the caller's */
     *port_out = port;
     *out = w;

@@ -176,6 +176,7 @@ void msk_update_storage(struct msk *m, const struct msk_call *c, struct msk_repl
         msk_refuse(out, BAD, "storageMode",
                    "Tiered storage cannot be disabled for a cluster, only for its topics.");
     msk_take(json_object_get(k, "info"), c->body, "storageMode");
+    (void)msk_check_storage(k, out);
     change_end(c, k, "UPDATE_STORAGE", "UPDATING", out);
 }
 

@@ -161,7 +161,8 @@ static json_t *create(struct msk *m, const struct msk_call *c, const json_t *p, 
                   brokers >= 3 ? 3 : 1, "replicas", zones == 2 ? 2 : (int)min_i64(brokers, 3));
     msk_new_version(k, c->q->dice + 16);
     for (; brokers > 0; brokers--) msk_add_node(m, k, c->q->now_ms);
-    if (!msk_check_ways(k, out) || !msk_check_logs(json_object_get(k, "info"), out)) {
+    if (!msk_check_ways(k, out) || !msk_check_storage(k, out) ||
+        !msk_check_logs(json_object_get(k, "info"), out)) {
         json_decref(k);
         return NULL;
     }

@@ -51,6 +51,7 @@ bool msk_properties(const struct msk *m, const char *arn, long revision, struct 
 bool msk_is_version(const char *s);
 /* False, and out says so: nobody could come into the cluster. */
 bool msk_check_ways(const json_t *cluster, struct msk_reply *out);
+bool msk_check_storage(const json_t *cluster, struct msk_reply *out);
 
 /* False, and out says so: a log group has a name that is none. */
 bool msk_check_logs(const json_t *info, struct msk_reply *out);

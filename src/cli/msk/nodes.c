@@ -47,7 +47,11 @@ bool msk_check_ways(const json_t *k, struct msk_reply *out)
     for (enum msk_way w = 0; w < MSK_WAYS_N; w++) any |= msk_way_open(k, w);
     for (size_t i = 0; i < json_array_size(arns); i++)
         if (!json_is_string(json_array_get(arns, i))) arns = NULL;
-    if (!any)
+    const char *in_transit = msk_text(k, "info.encryptionInfo.encryptionInTransit.clientBroker");
+    if (strcmp(in_transit, "TLS") != 0 && strcmp(in_transit, "TLS_PLAINTEXT") != 0 &&
+        strcmp(in_transit, "PLAINTEXT") != 0)
+        msk_refuse(out, BAD, "clientBroker", "It must be TLS, TLS_PLAINTEXT or PLAINTEXT.");
+    else if (!any)
         msk_refuse(out, BAD, "clientAuthentication",
                    "No client could connect: enable at least one authentication method.");
     else if (takes_certificates(k) && !json_array_size(arns))
@@ -154,7 +158,11 @@ static void defaults(const json_t *k, struct strbuf *b)
                   "transaction.state.log.replication.factor=%ld\n"
                   "num.replica.fetchers=2\n"
                   "unclean.leader.election.enable=true\n"
-                  "allow.everyone.if.no.acl.found=true\n",
+                  "allow.everyone.if.no.acl.found=true\n"
+                  "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n"
+                  "# A dead broker is noticed after this time; increase it on busy machines.\n"
+                  "broker.session.timeout.ms=3000\n"
+                  "broker.heartbeat.interval.ms=500\n",
                   replicas, replicas >= 3 ? 2 : 1, replicas, replicas);
 }
 
@@ -177,6 +185,13 @@ static void listeners(const json_t *k, const json_t *node, bool controller, stru
 bool msk_is_tiered(const json_t *k)
 {
     return strcmp(msk_text(k, "info.storageMode"), "TIERED") == 0;
+}
+
+bool msk_check_storage(const json_t *k, struct msk_reply *out)
+{
+    if (!out->error && !msk_is_tiered(k) && strcmp(msk_text(k, "info.storageMode"), "LOCAL") != 0)
+        msk_refuse(out, BAD, "storageMode", "It must be LOCAL or TIERED.");
+    return !out->error;
 }
 
 void msk_node_settings(const struct msk *m, const json_t *k, const json_t *node, const char *home,
@@ -216,11 +231,7 @@ void msk_node_settings(const struct msk *m, const json_t *k, const json_t *node,
                   "listener.name.iam.sasl.enabled.mechanisms=AWS_MSK_IAM,OAUTHBEARER\n"
                   "moldau.iam.credentials.file=%s/%s/credentials\n"
                   "moldau.iam.cluster.arn=%s\n"
-                  "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n"
-                  "moldau.metrics.listener=localhost:%ld\n"
-                  "# A dead broker is noticed after this time; increase it on busy machines.\n"
-                  "broker.session.timeout.ms=3000\n"
-                  "broker.heartbeat.interval.ms=500\n",
+                  "moldau.metrics.listener=localhost:%ld\n",
                   home, folder, id, home, home, folder, msk_text(k, "info.clusterArn"),
                   msk_number(node, "ports.METRICS"));
     if (takes_certificates(k))

@@ -14,8 +14,8 @@ struct principals {
     bool allows;
 };
 
-/* 123456789012 and arn:aws:iam::123456789012:root are everybody of that account. An Allow for them, or for an
- * identity of another account, only delegates: that identity's own policy decides. */
+/* 123456789012 and arn:aws:iam::123456789012:root are everybody of that account. An Allow for the cluster's
+ * own account only delegates: an identity's own policy decides. */
 static void add_principal(struct principals *out, const char *p)
 {
     char account[13] = "", arn[1024];
@@ -24,7 +24,7 @@ static void add_principal(struct principals *out, const char *p)
     if (bare) snprintf(account, sizeof account, "%s", p);
     else if (sscanf(p, "arn:%*[^:]:%*[^:]::%12[0-9]:%n", account, &at) != 1 || !at) *account = 0;
     bool everybody = bare || (*account && strcmp(p + at, "root") == 0);
-    bool delegates = everybody || (*account && strncmp(account, out->account, 12) != 0);
+    bool delegates = everybody && strcmp(account, out->account) == 0;
 
     if (out->allows && delegates) json_array_append_new(out->arns, json_string(NOBODY));
     else if (everybody) {
@@ -92,6 +92,7 @@ static char *translate(const char *text, const char *account, struct msk_reply *
                 "Statement %zu needs a Principal ({\"AWS\": [...]}), and must not have an ArnLike condition.",
                 i + 1);
     }
+    if (!out->error) json_object_set_new(doc, POLICY_ACCOUNT_MEMBER, json_string(account));
     char *brokers = out->error ? NULL : json_dumps(doc, JSON_INDENT(2));
     json_decref(doc);
     return brokers;

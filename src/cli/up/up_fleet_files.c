@@ -2,6 +2,7 @@
  * left alone. */
 #include "up/up_fleet.h"
 #include "auth/iam.h"
+#include "base/ini.h"
 #include "msk/nodes.h"
 
 #include <errno.h>
@@ -171,14 +172,13 @@ static void keys_of(const struct fleet *f, const char *text, const char *policy,
 {
     for (size_t n; *text; text += n + (text[n] == '\n')) {
         n = strcspn(text, "\n");
-        const char *value = memchr(text, '=', n);
-        size_t blanks = strspn(text, " \t");
-        bool is_policy = value && strncmp(text + blanks, "policy", 6) == 0;
-        if (is_policy) value += 1 + strspn(value + 1, " \t");
-        if (is_policy && *value != '/')
-            strbuf_printf(out, "policy = %s/%.*s\n", f->home, (int)(text + n - value), value);
+        struct ini i;
+        ini_init(&i, slice_of(text, n));
+        enum ini_row row = ini_next(&i);
+        if (row == INI_SETTING && ini_is(&i, "policy") && i.value.n && *i.value.p != '/')
+            strbuf_printf(out, "policy = %s/%.*s\n", f->home, (int)i.value.n, (const char *)i.value.p);
         else strbuf_printf(out, "%.*s\n", (int)n, text);
-        if (text[blanks] == '[' && policy) strbuf_printf(out, "policy = %s\n", policy);
+        if (row == INI_SECTION && policy) strbuf_printf(out, "policy = %s\n", policy);
     }
 }
 void fleet_write_keys(const struct fleet *f, const json_t *k)

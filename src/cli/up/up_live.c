@@ -90,7 +90,10 @@ static bool secret_add(struct fleet *f, struct admin *a, json_t *k, const char *
     if (!read_secret(f, arn, &secret, why)) return false;
     const char *user = msk_text(secret, "username"),
                *before = json_string_value(json_object_get(secret_users(k), arn));
-    bool done = user_alter(a, user, msk_text(secret, "password"), why) &&
+    bool is_ours = strcmp(user, "moldau") == 0;
+    if (is_ours)
+        strbuf_add_cstr(why, "The user name moldau is reserved: the brokers use it as a super user.");
+    bool done = !is_ours && user_alter(a, user, msk_text(secret, "password"), why) &&
                 (!before || strcmp(before, user) == 0 || user_release(a, k, arn, before, why));
     if (done) json_object_set_new(secret_users(k), arn, json_string(user));
     json_decref(secret);

@@ -216,22 +216,41 @@ static bool statement_applies(struct decision *d, const struct statement *s, boo
     return applies;
 }
 
+/* Returns true for the policy of a cluster in another account than the principal's. */
+static bool is_foreign(const struct policy *p, const struct policy_ask *q)
+{
+    struct slice arn[ARN_PARTS] = {0};
+    if (!*p->account) return false;
+    arn_split(slice_cstr(q->principal), arn);
+    return !slice_eq_cstr(arn[ARN_ACCOUNT], p->account);
+}
+
 static enum policy_verdict decide(const struct policy *const *v, int n, const struct policy_ask *q, bool any,
                                   int *file, int *statement)
 {
     struct decision d = {.q = q, .policies = v, .policies_n = n};
     enum policy_verdict verdict = POLICY_SILENT;
     uint32_t action = action_bit(q->action);
-    for (int i = 0; i < n; i++)
+    bool admitted = true;
+    for (int i = 0; i < n; i++) {
+        bool foreign = is_foreign(v[i], q), admits = false;
         for (int k = 0; k < v[i]->n && verdict != POLICY_DENIES; k++) {
             const struct statement *s = &v[i]->v[k];
-            if (!(s->actions & action) || (s->allows && verdict == POLICY_ALLOWS) ||
+            if (!(s->actions & action) || (s->allows && (foreign ? admits : verdict == POLICY_ALLOWS)) ||
                 !statement_applies(&d, s, any))
                 continue;
+            admits = true;
+            if (s->allows && foreign) continue;
             verdict = s->allows ? POLICY_ALLOWS : POLICY_DENIES;
             if (file) *file = i;
             if (statement) *statement = k + 1;
         }
+        admitted &= admits || !foreign;
+    }
+    if (verdict == POLICY_ALLOWS && !admitted) {
+        verdict = POLICY_SILENT;
+        if (file) *file = -1;
+    }
     strbuf_fini(&d.pattern);
     strbuf_fini(&d.arn);
     return verdict;

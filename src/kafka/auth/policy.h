@@ -57,6 +57,9 @@ struct policy_ask {
 };
 /* A key of moldau's own for the Principal of a cluster's policy: the ARNs of both a role and its session. */
 #define POLICY_PRINCIPAL_KEY "moldau:Principal"
+/* A member of moldau's own in a cluster's policy: the cluster's account. An identity of another account needs
+ * an Allow both there and in its own policies. */
+#define POLICY_ACCOUNT_MEMBER "moldau:Account"
 /* Walks the keys that p uses, and for which neither q nor a connection has a real value. *it starts at 0.
  * Returns NULL at the end. */
 const char *policy_next_missing_key(const struct policy *p, const struct policy_ask *q, int *it);

@@ -39,6 +39,7 @@ struct policy {
     atomic_int refs;
     struct statement *v;
     int n;
+    char account[13];        /* POLICY_ACCOUNT_MEMBER, or empty */
     struct strings keys;     /* of its conditions and variables */
     struct strings clusters; /* the NAME of each allowed cluster/NAME */
 };

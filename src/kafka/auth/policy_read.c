@@ -344,6 +344,8 @@ int policy_read(const struct jansson *j, struct slice text, struct policy **out,
         rc = refuse(&r, "", "a policy must be an object with a Statement");
     const char *version = rc ? NULL : j->string_value(j->object_get(root, "Version"));
     r.has_variables = version && strcmp(version, VARIABLES_VERSION) == 0;
+    const char *account = rc ? NULL : j->string_value(j->object_get(root, POLICY_ACCOUNT_MEMBER));
+    if (account) snprintf(p->account, sizeof p->account, "%s", account);
     size_t n = json_is_array(v) ? j->array_size(v) : v ? 1 : 0;
     if (rc == 0 && n > STATEMENTS_MAX) rc = refuse(&r, "", "it has more than %d statements", STATEMENTS_MAX);
     if (rc == 0) p->v = xcalloc(n, sizeof *p->v);

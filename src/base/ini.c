@@ -38,7 +38,8 @@ enum ini_row ini_next(struct ini *i)
     }
     size_t at = 0;
     while (at < row.n && row.p[at] != '=' && row.p[at] != ':') at++;
-    if (at == row.n || *row.p == '[') return INI_ODD;
+    if (*row.p == '[') return INI_OPEN_HEADER;
+    if (at == row.n) return INI_ODD;
     i->name = trim(slice_of(row.p, at));
     i->value = trim(slice_of(row.p + at + 1, row.n - at - 1));
     return INI_SETTING;

@@ -10,7 +10,7 @@ struct ini {
     struct slice section, name, value; /* as far as read; a section begins: no name and no value */
     int line;                          /* from 1 on */
 };
-enum ini_row { INI_END, INI_SECTION, INI_SETTING, INI_ODD /* neither */ };
+enum ini_row { INI_END, INI_SECTION, INI_SETTING, INI_OPEN_HEADER /* it lacks the ] */, INI_ODD };
 
 void ini_init(struct ini *i, struct slice file);
 /* The next row that is no comment and not blank. */

@@ -402,7 +402,8 @@ int aws_sections_read(struct slice in, struct sasl_rules *r, struct strbuf *why)
     for (;;) {
         struct strbuf fault = {0};
         enum ini_row row = ini_next(&i);
-        if (row == INI_ODD) return refuse_row(&i, "neither [section] nor name = value", why);
+        if (row == INI_ODD || row == INI_OPEN_HEADER)
+            return refuse_row(&i, "neither [section] nor name = value", why);
         if (row == INI_SETTING && !k) return refuse_row(&i, "appears before the first [section]", why);
         int rc = !k                   ? 0
                  : row == INI_SETTING ? read_row(k, &i, &fault)

@@ -75,6 +75,9 @@ int aws_ask_service(const struct aws_search *s, const struct aws_ask *q, struct 
     int rc = request_run(&h, s->why) ? 0 : aws_error_of(&h, s->why).rc;
     if (rc == 0) strbuf_add_slice(body, strbuf_slice(&h.response));
     else if (q->optional && !h.status) rc = ERR_NOENT;
+    if (q->unsupported)
+        *q->unsupported =
+            h.status == 403 || h.status == 404 || h.status == 405 || (h.sent && h.result == HTTP_TIMED_OUT);
     http_request_fini(&h);
     free(bundle);
     return rc;
@@ -228,12 +231,20 @@ int aws_ask_container(const struct aws_search *s, struct aws_key *out)
     return rc;
 }
 
-/* Version 2 of the machine's service: a token first. */
+static bool variable_is_true(const char *name)
+{
+    const char *value = getenv(name);
+    return value && strcasecmp(value, "true") == 0;
+}
+
+/* Version 2 of the machine's service wants a token first. Its response may not reach a container, and a proxy
+ * may not know it. Then version 1 is tried, as by the SDKs. */
 static int instance_get(const struct aws_search *s, const char *path, struct strbuf *body)
 {
     const char *given = aws_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"), *at = given ? given : INSTANCE;
     struct strbuf url = {0}, token = {0};
     int at_n = (int)(strlen(at) - (at[strlen(at) - 1] == '/'));
+    bool unsupported = false;
     strbuf_add_cstr(&token, "X-aws-ec2-metadata-token: ");
     strbuf_printf(&url, "%.*s/latest/api/token", at_n, at);
     const struct aws_ask first = {
@@ -241,11 +252,21 @@ static int instance_get(const struct aws_search *s, const char *path, struct str
         .url = url.s,
         .header = {"X-aws-ec2-metadata-token-ttl-seconds: 300", "Content-Length: 0"},
         .near = true,
+        .unsupported = &unsupported,
         .optional = !given}; /* most machines are not Amazon's */
     int rc = aws_ask_service(s, &first, &token);
     strbuf_reset(&url);
     strbuf_printf(&url, "%.*s/latest/%s", at_n, at, path);
-    const struct aws_ask second = {.method = "GET", .url = url.s, .header = {token.s}, .near = true};
+    bool version_1 = unsupported && !variable_is_true("AWS_EC2_METADATA_V1_DISABLED");
+    if (version_1) {
+        strbuf_add_cstr(s->why, "; without a token, ");
+        rc = 0;
+    }
+    const struct aws_ask second = {.method = "GET",
+                                   .url = url.s,
+                                   .header = {version_1 ? NULL : token.s},
+                                   .near = true,
+                                   .optional = version_1 && !given};
     if (rc == 0) rc = aws_ask_service(s, &second, body);
     strbuf_fini(&url);
     strbuf_fini(&token);
@@ -254,12 +275,13 @@ static int instance_get(const struct aws_search *s, const char *path, struct str
 /* Makes two attempts, because one lost packet must not look like a machine without the service. */
 static int ask_instance(const struct aws_search *s, const char *path, struct strbuf *body)
 {
-    const char *off = getenv("AWS_EC2_METADATA_DISABLED");
-    if (off && strcasecmp(off, "true") == 0) return ERR_NOENT;
+    if (variable_is_true("AWS_EC2_METADATA_DISABLED")) return ERR_NOENT;
     struct strbuf cause = {0};
-    struct aws_search first = *s;
-    first.why = &cause;
-    int rc = instance_get(&first, path, body) ? instance_get(s, path, body) : 0;
+    struct aws_search quiet = *s;
+    quiet.why = &cause;
+    int rc = instance_get(&quiet, path, body);
+    strbuf_reset(&cause);
+    if (rc && (rc = instance_get(&quiet, path, body)) != 0) strbuf_add_slice(s->why, strbuf_slice(&cause));
     strbuf_fini(&cause);
     return rc == ERR_INVALID_CONFIG ? ERR_NOENT : rc;
 }

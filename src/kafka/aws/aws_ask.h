@@ -12,6 +12,7 @@ struct aws_ask {
     const char *header[3]; /* "Name: value", or NULL */
     bool near;             /* it is on this machine or beside it: no proxy, and no long wait */
     bool optional;         /* aws_ask_service returns ERR_NOENT if no server responds */
+    bool *unsupported;     /* if set, receives whether a server was there but did not take the request */
     /* Signs the request for this service; NULL: it is not signed. */
     const struct aws_key *key;
     const char *service, *region;

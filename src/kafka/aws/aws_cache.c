@@ -32,7 +32,7 @@ static struct {
 static char *entry_name(const struct aws_wish *w)
 {
     const char *parts[] = {w->profile, w->role_arn, w->role_session,      w->role_external_id,
-                           w->key_id,  w->secret,   getenv("AWS_PROFILE")};
+                           w->key_id,  w->secret,   aws_profile_default()};
     struct strbuf name = {0};
     /* A mirror's login chooses these, and must not be able to spell the name of the broker's own entry. */
     for (size_t i = 0; i < NELEMS(parts); i++)

@@ -5,6 +5,7 @@
 #include "libs/jansson.h"
 #include "os/blocking.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -223,10 +224,12 @@ static int of_environment(struct aws_search *s, struct aws_key *out)
 static int of_chain(struct aws_search *s, const char *profile, struct aws_key *out)
 {
     int rc = profile ? ERR_NOENT : of_environment(s, out);
+    if (rc == ERR_NOENT && !aws_profiles_check(&s->files, s->why)) return ERR_INVALID_CONFIG;
     if (rc == ERR_NOENT) rc = of_profile(s, profile ? profile : aws_profile_default(), 0, out);
     if (rc == ERR_NOENT && !profile && strcmp(s->profile, "default") != 0 &&
         !aws_profile_exists(&s->files, s->profile)) {
-        strbuf_printf(s->why, "AWS_PROFILE is set, but the credentials file has no section [%s]", s->profile);
+        strbuf_printf(s->why, "%s is set, but the credentials file has no section [%s]",
+                      aws_variable("AWS_PROFILE") ? "AWS_PROFILE" : "AWS_DEFAULT_PROFILE", s->profile);
         return ERR_INVALID_CONFIG;
     }
     if (rc == ERR_NOENT && !profile) rc = aws_ask_container(s, out);
@@ -272,6 +275,8 @@ char *aws_region_find(struct os *os, const char *host, const char *profile)
     const char *region = getenv("AWS_REGION"), *end = strstr(host, ".amazonaws.com"), *from = end;
     if (!region || !*region) region = getenv("AWS_DEFAULT_REGION");
     while (from && from > host && from[-1] != '.') from--;
+    if (from && (end == from || !isdigit((unsigned char)end[-1]) || strncmp(from, "compute", 7) == 0))
+        from = NULL; /* as in PrivateLink's and EC2's names */
     if (from || (region && *region)) return from ? xstrndup(from, (size_t)(end - from)) : xstrdup(region);
     struct aws_profiles files;
     aws_profiles_read(os, &files);

@@ -12,8 +12,10 @@ static void read_file(struct os *os, const char *variable, const char *name, str
     const char *path = getenv(variable), *home = getenv("HOME");
     char own[4096];
     strbuf_init(out);
-    snprintf(own, sizeof own, "%s/.aws/%s", home ? home : "", name);
-    if (os_read_file(os, path && *path ? path : own, FILE_BYTES_MAX, out)) strbuf_reset(out);
+    if (!path || !*path) snprintf(own, sizeof own, "%s/.aws/%s", home ? home : "", name);
+    else if (home && strncmp(path, "~/", 2) == 0) snprintf(own, sizeof own, "%s%s", home, path + 1);
+    else snprintf(own, sizeof own, "%s", path);
+    if (os_read_file(os, own, FILE_BYTES_MAX, out)) strbuf_reset(out);
 }
 void aws_profiles_read(struct os *os, struct aws_profiles *p)
 {
@@ -26,6 +28,23 @@ void aws_profiles_fini(struct aws_profiles *p)
     if (p->config.n) explicit_bzero(p->config.s, p->config.n);
     strbuf_fini(&p->credentials);
     strbuf_fini(&p->config);
+}
+
+static bool headers_check(const struct strbuf *file, const char *name, struct strbuf *why)
+{
+    struct ini i;
+    ini_init(&i, strbuf_slice(file));
+    for (enum ini_row row; (row = ini_next(&i)) != INI_END;) {
+        if (row != INI_OPEN_HEADER) continue;
+        strbuf_printf(why, "line %d of AWS's %s file lacks the ] of its section", i.line, name);
+        return false;
+    }
+    return true;
+}
+
+bool aws_profiles_check(const struct aws_profiles *p, struct strbuf *why)
+{
+    return headers_check(&p->credentials, "credentials", why) && headers_check(&p->config, "config", why);
 }
 
 static int indent_of(const struct strbuf *file, struct slice name)
@@ -131,6 +150,7 @@ char *aws_profile_ca_bundle(const struct aws_profiles *p, const char *profile)
 }
 const char *aws_profile_default(void)
 {
-    const char *name = getenv("AWS_PROFILE");
-    return name && *name ? name : "default";
+    const char *name = aws_variable("AWS_PROFILE");
+    if (!name) name = aws_variable("AWS_DEFAULT_PROFILE");
+    return name ? name : "default";
 }

@@ -12,6 +12,8 @@ struct aws_profiles {
 /* A file that is not there is empty. */
 void aws_profiles_read(struct os *os, struct aws_profiles *p);
 void aws_profiles_fini(struct aws_profiles *p);
+/* Returns false if a section's header is not closed, so that its keys would count for the section before. */
+bool aws_profiles_check(const struct aws_profiles *p, struct strbuf *why);
 bool aws_profile_exists(const struct aws_profiles *p, const char *profile);
 /* On the heap; NULL: it has no such setting. */
 char *aws_profile_get(const struct aws_profiles *p, const char *profile, const char *setting);
@@ -27,7 +29,7 @@ char *aws_profile_endpoint(const struct aws_profiles *p, const char *profile, co
 char *aws_profile_ca_bundle(const struct aws_profiles *p, const char *profile);
 /* Returns NULL if the environment variable is unset or empty. */
 const char *aws_variable(const char *name);
-/* AWS_PROFILE, else default. */
+/* AWS_PROFILE, AWS_DEFAULT_PROFILE, or "default". */
 const char *aws_profile_default(void);
 
 #endif

@@ -564,7 +564,7 @@ static void check_options(struct command *c)
         tool_usage_error(
             "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or "
             "--delegation-token <Delegation Token ID>");
-    for (int i = 0; adds && i < c->resources_n; i++)
+    for (int i = 0; !cli_given(o, "list") && i < c->resources_n; i++)
         if (!*c->resources[i].name) tool_usage_error("The name of a resource must not be empty.");
     if (adds && c->pattern != ACL_LITERAL && c->pattern != ACL_PREFIXED)
         tool_usage_error("A '--resource-pattern-type' value of '%s' is not valid when adding acls.",

@@ -366,7 +366,7 @@ static const char *credential_end(const char *p)
         if (!*next) return end;
         if (*next != ',') continue;
         name = trimmed(next + 1, strcspn(next + 1, "="));
-        bool another = is_credential(name) || configs_is_quota(name);
+        bool another = strncasecmp(name, "SCRAM", 5) == 0 || configs_is_quota(name); /* also if misspelled */
         free(name);
         if (another) return end;
     }

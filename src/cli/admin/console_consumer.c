@@ -42,6 +42,7 @@ struct console_consumer {
     int32_t partition; /* -1: not chosen */
     int64_t offset;    /* where to start in it, or RD_KAFKA_OFFSET_* */
     bool has_group, skip_errors, quiet;
+    bool resets_itself;               /* auto.offset.reset has a value that is left to librdkafka */
     int64_t messages_max, timeout_ms; /* -1: no bound */
     int64_t seen;
     bool closed, denied; /* nobody reads the output; the broker refused the credentials */
@@ -148,7 +149,7 @@ static int begin(struct console_consumer *c, struct strbuf *why)
             os_sleep_ms(20);
         }
     }
-    c->assigned = list && list->cnt && (c->partition >= 0 || (!c->has_group && bounded));
+    c->assigned = list && list->cnt && (c->partition >= 0 || (!c->has_group && !c->resets_itself && bounded));
     rd_kafka_resp_err_t err = c->assigned ? rd_kafka_assign(c->rk, list) : 0;
     if (list) rd_kafka_topic_partition_list_destroy(list);
     if (err) strbuf_add_cstr(why, rd_kafka_err2str(err));
@@ -351,6 +352,7 @@ static void configure(struct console_consumer *c, const struct cli_option *o, st
                          reset);
     c->has_group = group != NULL;
     c->offset = start_of(o, beginning || (reset && strcmp(reset, "earliest") == 0));
+    c->resets_itself = reset && strcmp(reset, "earliest") != 0 && strcmp(reset, "latest") != 0;
     snprintf(name, sizeof name, "console-consumer-%lld",
              (long long)(((os_now_wall_ms() << 7) ^ getpid()) % 100000));
     properties_set(p, "group.id", group ? group : name);

@@ -3,6 +3,7 @@
  * difference. */
 #include "admin/group_reset.h"
 #include "base/date.h"
+#include "base/props.h"
 #include "base/grow.h"
 #include "base/hash.h"
 #include "base/text.h"
@@ -23,8 +24,9 @@
 int datetime_parse(const char *s, int64_t *ms)
 {
     struct date d;
-    if (!date_parse(slice_cstr(s), &d) || (d.parts & DATE_LOCAL) != DATE_LOCAL || d.irregular || d.compact ||
-        strchr(s, ' '))
+    struct slice text = java_trim(slice_cstr(s));
+    if (!date_parse(text, &d) || (d.parts & DATE_LOCAL) != DATE_LOCAL || d.irregular || d.compact ||
+        memchr(text.p, ' ', text.n))
         return ERR_FORMAT;
     *ms = date_epoch_ms(&d);
     return 0;
@@ -218,7 +220,7 @@ static int to_time(struct admin *a, struct group_offsets *plan, int64_t ms)
     int64_t *latest = xcalloc((size_t)plan->n + 1, sizeof *latest);
     int rc = group_plan_ask(a, plan, TIME_LATEST);
     for (int32_t i = 0; i < plan->n; i++) latest[i] = plan->v[i].answer;
-    if (rc == 0) rc = group_plan_ask(a, plan, ms);
+    if (rc == 0) rc = group_plan_ask(a, plan, max_i64(ms, 0));
     for (int32_t i = 0; i < plan->n && rc == 0; i++) {
         struct group_offset *g = &plan->v[i];
         if (g->answer < 0)

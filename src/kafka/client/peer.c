@@ -21,6 +21,7 @@
 #include "kp/alter_partition_reassignments.h"
 #include "kp/create_delegation_token.h"
 #include "kp/elect_leaders.h"
+#include "kp/list_groups.h"
 #include "kp/update_features.h"
 #include "os/lookup.h"
 #include "base/version.h"
@@ -150,6 +151,8 @@ static int16_t version_needed(const struct client_call *call)
         return ((const struct kp_create_delegation_token_request *)req)->owner_principal_name.n ? 3 : 0;
     case KP_API_ELECT_LEADERS:
         return ((const struct kp_elect_leaders_request *)req)->election_type != 0;
+    case KP_API_LIST_GROUPS:
+        return ((const struct kp_list_groups_request *)req)->states_filter_n > 0 ? 4 : 0;
     case KP_API_UPDATE_FEATURES:
         return ((const struct kp_update_features_request *)req)->validate_only;
     default:

@@ -16,15 +16,24 @@ static bool is_local(struct os *os, const char *host)
     return true;
 }
 
-/* A proxy in front of this node accepts the connection too, but closes it for want of a server. */
-static bool answers(const char *host, uint16_t port)
+static bool responds(const char *host, uint16_t port, struct slice request)
 {
+    uint8_t first;
     int fd = os_connect_wait(host, port, TRY_MS);
     if (fd < 0) return false;
-    os_event_wait(fd, TRY_MS);
-    bool stays = !os_peer_closed(fd);
+    bool does =
+        os_send_wait(fd, request.p, request.n, TRY_MS) == 0 && os_recv_wait(fd, &first, 1, TRY_MS) == 0;
     os_close_wait(fd);
-    return stays;
+    return does;
+}
+
+/* A proxy in front of this node accepts a connection too, so only a response counts. */
+static bool answers(const char *host, uint16_t port)
+{
+    static const uint8_t api_versions[] = {0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 0, 0, 0},
+                         empty_tls_hello[] = {22, 3, 1, 0, 4, 1, 0, 0, 0}; /* gets an alert */
+    return responds(host, port, slice_of(api_versions, sizeof api_versions)) ||
+           responds(host, port, slice_of(empty_tls_hello, sizeof empty_tls_hello));
 }
 
 bool founding_meets_other(struct os *os, const struct conf *c)
@@ -34,7 +43,8 @@ bool founding_meets_other(struct os *os, const struct conf *c)
     const struct conf_listener own = conf_controller_endpoint(c, l);
     const char *host = c->bootstrap->host;
     uint16_t port = (uint16_t)c->bootstrap->port;
-    if (port == own.port && (strcasecmp(host, own.host) == 0 || is_local(os, host))) return false;
+    if (port == own.port && strcasecmp(host, own.host) == 0) return false;
+    if (port == own.port && is_local(os, host)) return answers(host, port);
     for (int64_t until_ms = os_now_mono_ms() + PATIENCE_MS; os_now_mono_ms() < until_ms; os_sleep_ms(100))
         if (answers(host, port)) return true;
     logline(LOG_WARN, "storage",

@@ -249,8 +249,7 @@ static void aws_file_cb(void *r, const char *path)
  * name a token's file. */
 static void add_aws(struct reach *r)
 {
-    static const char *const names[] = {"AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE", "AWS_CA_BUNDLE",
-                                        "AWS_WEB_IDENTITY_TOKEN_FILE",
+    static const char *const names[] = {"AWS_CA_BUNDLE", "AWS_WEB_IDENTITY_TOKEN_FILE",
                                         "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"};
     struct strbuf path = {0};
     struct aws_profiles files;
@@ -259,6 +258,8 @@ static void add_aws(struct reach *r)
     add(r, strbuf_slice(&path), false);
     add_each(r, path.s, add_alone);
     aws_profiles_read(NULL, &files);
+    if (aws_variable("AWS_SHARED_CREDENTIALS_FILE")) aws_file_cb(r, files.credentials_path.s);
+    if (aws_variable("AWS_CONFIG_FILE")) aws_file_cb(r, files.config_path.s);
     aws_profiles_each(&files, "web_identity_token_file", aws_file_cb, r);
     aws_profiles_each(&files, "ca_bundle", aws_file_cb, r);
     aws_profiles_fini(&files);

@@ -7,20 +7,20 @@
 
 #define FILE_BYTES_MAX (1 << 20)
 
-static void read_file(struct os *os, const char *variable, const char *name, struct strbuf *out)
+static void read_file(struct os *os, const char *variable, const char *name, struct strbuf *path,
+                      struct strbuf *out)
 {
-    const char *path = getenv(variable), *home = getenv("HOME");
-    char own[4096];
-    strbuf_init(out);
-    if (!path || !*path) snprintf(own, sizeof own, "%s/.aws/%s", home ? home : "", name);
-    else if (home && strncmp(path, "~/", 2) == 0) snprintf(own, sizeof own, "%s%s", home, path + 1);
-    else snprintf(own, sizeof own, "%s", path);
-    if (os_read_file(os, own, FILE_BYTES_MAX, out)) strbuf_reset(out);
+    const char *given = aws_variable(variable), *home = getenv("HOME");
+    if (!given) strbuf_printf(path, "%s/.aws/%s", home ? home : "", name);
+    else if (home && strncmp(given, "~/", 2) == 0) strbuf_printf(path, "%s%s", home, given + 1);
+    else strbuf_add_cstr(path, given);
+    if (os_read_file(os, path->s, FILE_BYTES_MAX, out)) strbuf_reset(out);
 }
 void aws_profiles_read(struct os *os, struct aws_profiles *p)
 {
-    read_file(os, "AWS_SHARED_CREDENTIALS_FILE", "credentials", &p->credentials);
-    read_file(os, "AWS_CONFIG_FILE", "config", &p->config);
+    *p = (struct aws_profiles){0};
+    read_file(os, "AWS_SHARED_CREDENTIALS_FILE", "credentials", &p->credentials_path, &p->credentials);
+    read_file(os, "AWS_CONFIG_FILE", "config", &p->config_path, &p->config);
 }
 void aws_profiles_fini(struct aws_profiles *p)
 {
@@ -28,6 +28,8 @@ void aws_profiles_fini(struct aws_profiles *p)
     if (p->config.n) explicit_bzero(p->config.s, p->config.n);
     strbuf_fini(&p->credentials);
     strbuf_fini(&p->config);
+    strbuf_fini(&p->credentials_path);
+    strbuf_fini(&p->config_path);
 }
 
 static bool headers_check(const struct strbuf *file, const char *name, struct strbuf *why)
@@ -36,7 +38,7 @@ static bool headers_check(const struct strbuf *file, const char *name, struct st
     ini_init(&i, strbuf_slice(file));
     for (enum ini_row row; (row = ini_next(&i)) != INI_END;) {
         if (row != INI_OPEN_HEADER) continue;
-        strbuf_printf(why, "line %d of AWS's %s file lacks the ] of its section", i.line, name);
+        strbuf_printf(why, "line %d of %s lacks the ] of its section", i.line, name);
         return false;
     }
     return true;
@@ -44,7 +46,8 @@ static bool headers_check(const struct strbuf *file, const char *name, struct st
 
 bool aws_profiles_check(const struct aws_profiles *p, struct strbuf *why)
 {
-    return headers_check(&p->credentials, "credentials", why) && headers_check(&p->config, "config", why);
+    return headers_check(&p->credentials, p->credentials_path.s, why) &&
+           headers_check(&p->config, p->config_path.s, why);
 }
 
 static int indent_of(const struct strbuf *file, struct slice name)

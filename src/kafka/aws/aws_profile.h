@@ -8,6 +8,7 @@
 
 struct aws_profiles {
     struct strbuf credentials, config;
+    struct strbuf credentials_path, config_path;
 };
 /* A file that is not there is empty. */
 void aws_profiles_read(struct os *os, struct aws_profiles *p);

@@ -366,7 +366,9 @@ static const char *credential_end(const char *p)
         if (!*next) return end;
         if (*next != ',') continue;
         name = trimmed(next + 1, strcspn(next + 1, "="));
-        bool another = strncasecmp(name, "SCRAM", 5) == 0 || configs_is_quota(name); /* also if misspelled */
+        const char *value = strchr(next, '=');
+        bool another = is_credential(name) || configs_is_quota(name) ||
+                       (value && value[1] == '[' && !strchr(name, ']')); /* a misspelled one */
         free(name);
         if (another) return end;
     }

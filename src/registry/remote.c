@@ -24,6 +24,7 @@
 #define CACHE_TEXT_BYTES_MAX ((size_t)16 << 20)
 #define REFERENCES_MAX 1000
 #define CONTEXTS_MAX 100
+#define TOPIC_BYTES_MAX 249
 #define LATEST_MS 1000 /* for how long a subject's latest version is trusted */
 
 /* A guessed subject is the path's query, which is dropped if the registry rejects it. */
@@ -33,6 +34,7 @@ struct cached {
     struct schema *schema;
     int32_t id;
     bool encrypts;
+    bool in_subject;   /* the guessed subject has the ID */
     bool not_for_keys; /* the registry forbids it, or has it only under subjects of values */
     int rc;
     struct strbuf why;
@@ -304,6 +306,9 @@ static int cached_load(struct remote *r, struct cached *e, enum path_kind kind)
     json_t *response;
     bool for_key = kind == PATH_GUESSED_SUBJECT && ends_with(r->path.s, "-key");
     int rc = json_call(r, NULL, &response, &e->why), status = remote_http_status(r->http);
+    const char *subject = jsondoc_text(response, "subject"), *colon = subject ? strrchr(subject, ':') : NULL;
+    e->in_subject = kind == PATH_GUESSED_SUBJECT && subject &&
+                    strcmp(colon ? colon + 1 : subject, strrchr(r->path.s, '=') + 1) == 0;
     if (kind == PATH_GUESSED_SUBJECT &&
         (status == 404 || (status == 403 && (r->has_context || guess_is_in_default_context(r))))) {
         strbuf_reset(&e->why);
@@ -367,11 +372,27 @@ bool remote_is_framed(struct slice framed, struct slice id_header)
            ((*s.p == 0 && s.p[1] < 0x80) || (*s.p == 1 && id_header.n >= GUID_PREFIX_BYTES));
 }
 
-static void path_of_topic_id(struct remote *r, const char *topic, bool key, int32_t id)
+static bool name_ends_with(struct slice name, const char *end)
+{
+    return name.n >= strlen(end) && memcmp(name.p + name.n - strlen(end), end, strlen(end)) == 0;
+}
+
+/* Confluent's serializers append their header to those that a record has inherited, so the last one counts.
+ * Retry topics have their first topic's name in front. */
+void remote_note_header(struct remote_part *p, struct slice name, struct slice value)
+{
+    if (slice_eq_cstr(name, p->key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER)) p->id_header = value;
+    bool names_origin = name_ends_with(name, "original-topic") || name_ends_with(name, ".errors.topic") ||
+                        slice_eq_cstr(name, "dead-letter-topic");
+    bool is_retry = p->origin.n && value.n > p->origin.n && memcmp(value.p, p->origin.p, p->origin.n) == 0;
+    if (names_origin && value.n && value.n <= TOPIC_BYTES_MAX && !is_retry) p->origin = value;
+}
+
+static void path_of_topic_id(struct remote *r, struct slice topic, bool key, int32_t id)
 {
     path_of_id(r, id);
     strbuf_add_cstr(&r->path, "?subject=");
-    percent_add(&r->path, slice_cstr(topic));
+    percent_add(&r->path, topic);
     strbuf_add_cstr(&r->path, key ? "-key" : "-value");
 }
 
@@ -379,16 +400,17 @@ bool remote_key_is_long(struct remote *r, const char *topic, struct slice key)
 {
     struct strbuf why = {0};
     if (key.n != sizeof(int64_t)) return false;
-    path_of_topic_id(r, topic, true, (int32_t)load_be32(key.p + 1));
+    path_of_topic_id(r, slice_cstr(topic), true, (int32_t)load_be32(key.p + 1));
     bool is = cache_get(r, PATH_GUESSED_SUBJECT, &why)->not_for_keys;
     strbuf_fini(&why);
     return is;
 }
 
-int remote_decode(struct remote *r, const char *topic, bool key, const struct schema_view *view,
-                  struct slice framed, struct slice id_header, enum schema_type *type, int32_t *id,
-                  struct strbuf *json, struct strbuf *why)
+int remote_decode(struct remote *r, const struct remote_part *p, const struct schema_view *view,
+                  enum schema_type *type, int32_t *id, struct strbuf *json, struct strbuf *why)
 {
+    const struct slice framed = p->data, id_header = p->id_header;
+    size_t why_n = why->n;
     struct slice rest = id_header.p ? id_header : framed, prefix;
     if (!remote_is_framed(framed, id_header) ||
         !octets_take(&rest, *rest.p ? GUID_PREFIX_BYTES : ID_PREFIX_BYTES, &prefix)) {
@@ -397,8 +419,13 @@ int remote_decode(struct remote *r, const char *topic, bool key, const struct sc
     }
     int32_t number = (int32_t)load_be32(prefix.p + 1);
     if (*prefix.p) path_of_guid(r, prefix.p + 1);
-    else path_of_topic_id(r, topic, key, number);
+    else path_of_topic_id(r, slice_cstr(p->topic), p->key, number);
     const struct cached *e = cache_get(r, *prefix.p ? PATH_EXACT : PATH_GUESSED_SUBJECT, why);
+    if (!*prefix.p && p->origin.n && !e->in_subject) {
+        octets_truncate(why, why_n);
+        path_of_topic_id(r, p->origin, p->key, number);
+        e = cache_get(r, PATH_GUESSED_SUBJECT, why);
+    }
     if (e->rc) return e->rc;
     struct strbuf joined = {0};
     if (id_header.p) {

@@ -21,16 +21,26 @@ int remote_new(struct os *os, const char *url, settings_cb *get, const void *arg
 /* NULL is allowed. */
 void remote_free(struct remote *r);
 
+/* A record's key or value. */
+struct remote_part {
+    const char *topic;
+    bool key;
+    struct slice data;
+    struct slice id_header, origin; /* set by remote_note_header; null if there is no such header */
+};
+/* Call it for each of the record's headers, in their order. */
+void remote_note_header(struct remote_part *p, struct slice name, struct slice value);
+
 /* Whether a key or value claims to have a schema. id_header is the value of its header, or null. */
 bool remote_is_framed(struct slice framed, struct slice id_header);
 /* Whether a key that looks framed is more likely a Long: it has 8 bytes, and the schema that it would name is
  * forbidden or one of values. */
 bool remote_key_is_long(struct remote *r, const char *topic, struct slice key);
 /* view, type and id may be NULL. The ID is -1 if the record has a GUID and the registry does not tell the ID.
- * Each context has its own IDs, so the subject of the topic's keys or values chooses among them. */
-int remote_decode(struct remote *r, const char *topic, bool key, const struct schema_view *view,
-                  struct slice framed, struct slice id_header, enum schema_type *type, int32_t *id,
-                  struct strbuf *json, struct strbuf *why) MUST_USE;
+ * Each context has its own IDs, so the subject of the topic's keys or values chooses among them. If that
+ * lacks the ID, and the record is a dead letter, the subject of its first topic chooses. */
+int remote_decode(struct remote *r, const struct remote_part *p, const struct schema_view *view,
+                  enum schema_type *type, int32_t *id, struct strbuf *json, struct strbuf *why) MUST_USE;
 /* As schema_encode_input. Uses the subject's latest version if id is negative. Refuses a schema with a rule
  * that encrypts. */
 int remote_encode(struct remote *r, const char *subject, int32_t id, const char *message,

@@ -141,7 +141,7 @@ static int add_key_or_value(const struct record_format *f, const struct moldau_r
     bool schema = type == TYPE_SCHEMA || type == TYPE_SCHEMA_OR_TEXT;
     size_t start = out->n;
     int32_t id = -1;
-    int rc = schema ? serde_decode(f->registry, m, key, type == TYPE_SCHEMA, &id, out, why) : 0;
+    int rc = schema ? serde_decode(f->registry, m, key, type == TYPE_SCHEMA, NULL, &id, out, why) : 0;
     if (rc == 0 && out->n == start)
         rc = add_field(f, type, key ? slice_of(m->key, m->key_n) : slice_of(m->value, m->value_n), out, why);
     if (rc || !schema || !f->id_separator) return rc;

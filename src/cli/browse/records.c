@@ -153,7 +153,12 @@ static bool record_print(void *arg, const char *topic, int32_t partition, const 
         strbuf_add_char(&t->out, '\n');
         if (t->to_terminal || t->out.n >= OUT_BYTES) output_write(t);
         t->found++;
-    }
+    } else
+        for (const struct record_view_part *p = t->view.parts; p < t->view.parts + VIEW_PARTS; p++) {
+            if (!p->ready || !p->registry_failed || t->incomplete) continue;
+            fprintf(stderr, "The search is incomplete: %s\n", strbuf_cstr(&p->problem));
+            t->incomplete = true;
+        }
     return wants_records(t);
 }
 

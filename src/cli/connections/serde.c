@@ -49,17 +49,20 @@ bool serde_class(const char *class, const char *suffix, enum schema_type *type)
     return false;
 }
 
-int serde_decode(struct remote *registry, const struct moldau_record *r, bool key, bool strict, int32_t *id,
-                 struct strbuf *json, struct strbuf *why)
+int serde_decode(struct remote *registry, const struct moldau_record *r, bool key, bool strict,
+                 const struct schema_view *view, int32_t *id, struct strbuf *json, struct strbuf *why)
 {
-    struct slice data = key ? slice_of(r->key, r->key_n) : slice_of(r->value, r->value_n), header = {0};
+    struct remote_part p = {.topic = r->topic,
+                            .key = key,
+                            .data = key ? slice_of(r->key, r->key_n) : slice_of(r->value, r->value_n)};
     for (size_t i = 0; i < r->headers_n; i++)
-        if (strcmp(r->headers[i].name, key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER) == 0)
-            header = slice_of(r->headers[i].value, r->headers[i].value_n);
+        remote_note_header(&p, slice_cstr(r->headers[i].name),
+                           slice_of(r->headers[i].value, r->headers[i].value_n));
+    const struct slice data = p.data, header = p.id_header;
     if (!data.p || (!strict && !remote_is_framed(data, header))) return 0;
     if (key && !strict && !header.p && remote_key_is_long(registry, r->topic, data)) return 0;
     struct strbuf reason = {0};
-    int rc = remote_decode(registry, r->topic, key, NULL, data, header, NULL, id, json, &reason);
+    int rc = remote_decode(registry, &p, view, NULL, id, json, &reason);
     if (key && !strict && !header.p && rc != ERR_IO) rc = 0;
     if (rc)
         strbuf_printf(why, "cannot decode the %s of %s-%d at offset %lld: %s", key ? "key" : "value",

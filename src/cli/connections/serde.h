@@ -19,8 +19,9 @@ bool serde_class(const char *class, const char *suffix, enum schema_type *type);
 /* Appends a record's key or value as JSON. Data without a schema appends nothing, and is an error only if
  * strict. A key that does not decode counts as such data, because binary numbers also begin with a zero byte.
  */
-int serde_decode(struct remote *registry, const struct moldau_record *r, bool key, bool strict, int32_t *id,
-                 struct strbuf *json, struct strbuf *why) MUST_USE;
+int serde_decode(struct remote *registry, const struct moldau_record *r, bool key, bool strict,
+                 const struct schema_view *view, int32_t *id, struct strbuf *json,
+                 struct strbuf *why) MUST_USE;
 
 /* Encodes either keys or values. A zeroed one passes text through. */
 struct serde_writer {

@@ -36,13 +36,15 @@ static void decoder_hold(struct listen_decoder *d, struct task *t, const char *w
 /* Leaves each task's result in its status and why. */
 static void batch_decode(struct listen_decoder *d)
 {
+    const struct schema_view *view = d->decimal_numbers ? &(struct schema_view){0} : NULL;
     for (int i = 0; i < d->batch.n; i++) {
         struct task *t = d->batch.v[i];
         strbuf_reset(&t->key_json);
         strbuf_reset(&t->value_json);
         strbuf_reset(&t->why);
-        int rc = serde_decode(d->registry, &t->view, true, false, NULL, &t->key_json, &t->why);
-        if (rc == 0) rc = serde_decode(d->registry, &t->view, false, false, NULL, &t->value_json, &t->why);
+        int rc = serde_decode(d->registry, &t->view, true, false, view, NULL, &t->key_json, &t->why);
+        if (rc == 0)
+            rc = serde_decode(d->registry, &t->view, false, false, view, NULL, &t->value_json, &t->why);
         t->status = rc;
     }
 }

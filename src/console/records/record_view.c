@@ -94,13 +94,12 @@ static bool mask_hides_cb(const void *mask, const char *name)
     return mask_found_in(mask, slice_cstr(name));
 }
 
-static bool part_decode_remotely(struct record_view *v, struct record_view_part *p, struct slice id_header,
-                                 enum schema_type *type)
+static bool part_decode_remotely(struct record_view *v, struct record_view_part *p,
+                                 const struct remote_part *part, enum schema_type *type)
 {
     const struct schema_view view = {v->mask ? mask_hides_cb : NULL, v->mask, "\"" MASK_TEXT "\"",
                                      &p->message};
-    int rc = remote_decode(v->registry, v->topic, p == &v->parts[VIEW_KEY], &view, p->bytes, id_header, type,
-                           &p->schema_id, &p->decoded, &p->problem);
+    int rc = remote_decode(v->registry, part, &view, type, &p->schema_id, &p->decoded, &p->problem);
     p->registry_failed = rc == ERR_IO;
     if (rc && rc != ERR_IO && v->mask) { /* the reason may quote the record */
         strbuf_reset(&p->problem);
@@ -110,9 +109,14 @@ static bool part_decode_remotely(struct record_view *v, struct record_view_part 
     return rc == 0;
 }
 
-static bool part_decode_by_schema(struct record_view *v, struct record_view_part *p, struct slice id_header)
+static bool part_decode_by_schema(struct record_view *v, struct record_view_part *p)
 {
     enum schema_type type;
+    struct remote_part part = {.topic = v->topic, .key = p == &v->parts[VIEW_KEY], .data = p->bytes};
+    struct slice rest = v->record->headers, name, value;
+    while (p != &v->parts[VIEW_HEADER] && v->record->headers_n && record_header_next(&rest, &name, &value))
+        remote_note_header(&part, name, value);
+    const struct slice id_header = part.id_header;
     bool framed = p->size >= 5 && p->bytes.p[0] == 0 && (int32_t)load_be32(p->bytes.p + 1) > 0;
     if (!framed && !id_header.p) return false;
     strbuf_reset(&p->decoded);
@@ -122,7 +126,7 @@ static bool part_decode_by_schema(struct record_view *v, struct record_view_part
     else if (p == &v->parts[VIEW_KEY] && p->wanted == VIEW_AUTO && !id_header.p &&
              remote_key_is_long(v->registry, v->topic, p->bytes))
         strbuf_add_cstr(&p->problem, "the schema that it seems to name is not one of keys");
-    else if (part_decode_remotely(v, p, id_header, &type)) {
+    else if (part_decode_remotely(v, p, &part, &type)) {
         p->format = type == SCHEMA_AVRO ? VIEW_AVRO : type == SCHEMA_PROTOBUF ? VIEW_PROTOBUF : VIEW_JSON;
         p->text = strbuf_slice(&p->decoded);
         return true;
@@ -179,8 +183,7 @@ static bool part_detect(struct record_view_part *p)
     return part_decode_as(p, real ? VIEW_FLOAT : VIEW_INTEGER);
 }
 
-static void part_decode(struct record_view *v, struct record_view_part *p, struct slice bytes,
-                        struct slice id_header)
+static void part_decode(struct record_view *v, struct record_view_part *p, struct slice bytes)
 {
     /* Another format would show the same bytes without the names that a mask goes by. */
     enum record_view_format wanted = v->mask ? VIEW_AUTO : p->wanted;
@@ -194,7 +197,7 @@ static void part_decode(struct record_view *v, struct record_view_part *p, struc
     bool by_schema = wanted <= VIEW_PROTOBUF && (wanted != VIEW_AUTO || p != &v->parts[VIEW_HEADER]);
     if (bytes.p && by_schema && wanted == VIEW_AUTO && *v->topic == '_' && part_decode_coordinator(v, p))
         return;
-    if (!bytes.p || (by_schema && part_decode_by_schema(v, p, id_header))) return;
+    if (!bytes.p || (by_schema && part_decode_by_schema(v, p))) return;
     if (wanted != VIEW_AUTO && part_decode_as(p, wanted)) return;
     if (!part_detect(p)) {
         p->format = VIEW_HEX;
@@ -274,8 +277,7 @@ const struct record_view_part *record_view_part(struct record_view *v, enum reco
     struct record_view_part *p = &v->parts[which];
     bool key = which == VIEW_KEY;
     if (p->ready) return p;
-    part_decode(v, p, key ? v->record->key : v->record->value,
-                record_view_header_bytes(v->record, key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER));
+    part_decode(v, p, key ? v->record->key : v->record->value);
     if (v->mask) part_mask(p, v->mask, which, key ? v->mask->key : v->mask->all);
     p->ready = true;
     return p;
@@ -285,7 +287,7 @@ const struct record_view_part *record_view_header(struct record_view *v, struct 
                                                   struct slice value)
 {
     struct record_view_part *p = &v->parts[VIEW_HEADER];
-    part_decode(v, p, value, slice_of(NULL, 0));
+    part_decode(v, p, value);
     if (v->mask) part_mask(p, v->mask, VIEW_HEADER, mask_hides_header(v->mask, name));
     return p;
 }

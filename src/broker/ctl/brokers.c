@@ -354,6 +354,7 @@ int ctl_broker_registration(const struct image *im, struct ctl_now *now, registr
     bool clean = b && b->epoch == q->previous_broker_epoch;
     if (e.elr && !clean) e.crashed = q->broker_id;
     else e.gone = q->broker_id;
+    e.registers = &(struct image_broker){.id = q->broker_id, .dirs = q->log_dirs, .dirs_n = q->log_dirs_n};
     elect_all(&e, rs);
     arena_fini(&a);
     *epoch = now->offset + rs->n; /* so who has applied records up to its epoch knows its registration */

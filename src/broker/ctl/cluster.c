@@ -220,11 +220,22 @@ static int check_update(const struct image *im, const struct ctl_now *at, int16_
     return check_dependencies(u, mv, why);
 }
 
+/* Such replicas were eligible before the feature was switched off, and may have missed commits since. */
+static bool some_elr_is_left(const struct image *im)
+{
+    MAP_FOREACH(it, struct image_topic, t, &im->by_id)
+    for (int32_t i = 0; i < t->parts_n; i++)
+        if (t->parts[i].elr_n || t->parts[i].last_elr_n) return true;
+    return false;
+}
+
 /* Where eligible replicas begin to count, min.insync.replicas is one number for the whole cluster (KIP-966).
  */
 static void put_elr(const struct image *im, const struct ctl_now *now, struct ctl_records *rs)
 {
     struct slice name = slice_cstr("min.insync.replicas");
+    if (some_elr_is_left(im))
+        ctl_put(rs, &kp_clear_elr_record_message, 0, &(struct kp_clear_elr_record){KP_EMPTY});
     MAP_FOREACH(it, struct image_configs, c, &im->configs)
     if (c->type == 4 && c->resource.n && image_config(c, name).p)
         ctl_set_config(4, c->resource, name, (struct slice){0}, rs);

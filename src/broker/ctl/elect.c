@@ -119,6 +119,14 @@ static bool leaves(const struct elect *e, const struct image_part *p, int32_t br
     return false;
 }
 
+/* Returns the replica that must begin anew because its broker is back without its directory, or -1. It would
+ * not do so while it is eligible. Without a leader, its directory is still awaited. */
+static int32_t emptied(const struct elect *e, const struct image_part *p)
+{
+    if (!e->registers || p->leader < 0 || !ids_have(ids_of(p->elr, p->elr_n), e->registers->id)) return -1;
+    return elect_dir_online(e->registers, image_dir(p, e->registers->id)) ? -1 : e->registers->id;
+}
+
 /* ---- how the partition will be ---- */
 struct plan {
     const struct elect *e;
@@ -164,7 +172,8 @@ static void elect_eligible(struct plan *x, int32_t min_isr)
     struct ids elr = {v, 0};
     for (int32_t i = 0; i < x->elr.n + p->isr_n; i++) {
         int32_t id = i < x->elr.n ? x->elr.v[i] : p->isr[i - x->elr.n];
-        if (id == e->crashed || ids_have(x->isr, id) || ids_have(elr, id) || !ids_have(x->replicas, id))
+        if (id == e->crashed || id == emptied(e, p) || ids_have(x->isr, id) || ids_have(elr, id) ||
+            !ids_have(x->replicas, id))
             continue;
         v[elr.n++] = id;
     }
@@ -193,7 +202,29 @@ static log_end *end_of(const struct plan *x, int32_t id)
     return sessions_log_end(x->e->now->sessions, id, x->t, (int32_t)(x->p - x->t->parts));
 }
 
-/* As in Raft: a log that reaches into a later epoch has everything that was committed before it. */
+static bool is_whole(log_end *end)
+{
+    return end && end->end_offset >= 0 && !end->lacks_synced && !end->damaged;
+}
+
+/* A leader commits records of earlier epochs without writing one of its own. So a log that ends in a later
+ * epoch may yet be on an abandoned branch. It is if it diverges from a replica that took part in every
+ * commit, since that replica would otherwise have been truncated. */
+static bool is_abandoned(const struct plan *x, int32_t id)
+{
+    log_end *own = end_of(x, id);
+    if (!own || own->end_offset < 0 || own->epoch_length <= 0 || ids_have(x->last_elr, id) ||
+        ids_have(x->elr, id))
+        return false;
+    for (int32_t i = 0; i < x->last_elr.n; i++) {
+        log_end *end = end_of(x, x->last_elr.v[i]);
+        if (is_whole(end) && end->last_epoch >= 0 && end->last_epoch < own->last_epoch &&
+            end->end_offset > own->end_offset - own->epoch_length)
+            return true;
+    }
+    return false;
+}
+
 static bool longer(log_end *a, log_end *b)
 {
     if (!a || !b) return false;
@@ -213,7 +244,9 @@ static int32_t longest(const struct plan *x, int32_t best)
 {
     for (int32_t i = 0; i < x->replicas.n; i++) {
         int32_t id = x->replicas.v[i];
-        if (alive(x, id) && better(end_of(x, id), end_of(x, best))) best = id;
+        if (alive(x, id) && !is_abandoned(x, id) &&
+            (better(end_of(x, id), end_of(x, best)) || (is_abandoned(x, best) && end_of(x, id))))
+            best = id;
     }
     return best;
 }
@@ -239,10 +272,8 @@ static bool all_ruined(const struct plan *x, struct ids replicas)
 
 static bool any_whole(const struct plan *x, struct ids replicas)
 {
-    for (int32_t i = 0; i < replicas.n; i++) {
-        log_end *end = end_of(x, replicas.v[i]);
-        if (end && end->end_offset >= 0 && !end->lacks_synced && !end->damaged) return true;
-    }
+    for (int32_t i = 0; i < replicas.n; i++)
+        if (is_whole(end_of(x, replicas.v[i]))) return true;
     return false;
 }
 
@@ -262,7 +293,7 @@ static int32_t recovery_leader(const struct plan *x)
         int32_t id = x->replicas.v[i];
         log_end *end = end_of(x, id);
         bool awaited = elect_reports_ends(x->e->im, id) && (awaits_all || ids_have(last, id) || alive(x, id));
-        if (awaited && (!end || longer(end, end_of(x, best)))) return -1;
+        if (awaited && (!end || (longer(end, end_of(x, best)) && !is_abandoned(x, id)))) return -1;
     }
     return alive(x, best) ? best : -1;
 }
@@ -414,7 +445,7 @@ static struct plan plan_of(const struct elect *e, const struct image_topic *t, c
                            const struct elect_wish *w)
 {
     struct plan x = {.e = e, .t = t, .p = p, .w = w};
-    int32_t min_isr = e->elr ? elect_min_isr(e->im, t, p, t->parts[0].replicas_n) : 0;
+    int32_t min_isr = e->elr ? elect_min_isr(e->im, t, p, p->replicas_n) : 0;
     x.isr = wished(w->isr, p->isr, p->isr_n);
     x.replicas = wished(w->replicas, p->replicas, p->replicas_n);
     x.removing = wished(w->removing, p->removing, p->removing_n);
@@ -502,7 +533,8 @@ void elect_all(const struct elect *e, struct ctl_records *rs)
         struct elect_wish w = {ELECT_WISH};
         bool fewer = isr_after(e, p, &w.isr);
         bool retry = p->leader < 0 && (e->back >= 0 || (e->reported && !p->isr_n));
-        if (!fewer && !retry && !ids_have(ids_of(p->elr, p->elr_n), e->crashed)) continue;
+        if (!fewer && !retry && !ids_have(ids_of(p->elr, p->elr_n), e->crashed) && emptied(e, p) < 0)
+            continue;
         w.how = elect_unclean(e->im, e->now, t) ? ELECT_UNCLEAN : ELECT_ONLINE;
         (void)elect_put(e, t, i, &w, rs, NULL);
     }

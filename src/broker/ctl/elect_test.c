@@ -224,6 +224,19 @@ TEST(a_running_replica_is_awaited_until_it_reports_or_is_fenced)
     }
 }
 
+TEST(a_later_epoch_wins_only_if_it_continues_the_logs_that_were_in_sync)
+{
+    for (int64_t start = 99; start <= 100; start++) {
+        struct rig r;
+        begin_reporting(&r, UINT64_MAX, "-1 -2 -3 *2 *3 +1");
+        report(&r, 2, 1, 100);
+        report(&r, 3, 1, 100);
+        report_end(&r, 1, (log_end){.last_epoch = 2, .end_offset = 110, .epoch_length = 110 - start});
+        CHECK_INT(rig_part(&r)->leader, start == 100 ? 1 : 3);
+        rig_fini(&r);
+    }
+}
+
 TEST(every_replica_is_awaited_if_the_last_eligible_ones_all_lack_synced_records)
 {
     for (int both = 0; both < 2; both++) {

@@ -53,6 +53,10 @@ static void end_describe(log_end *end, const struct part *p)
     end->end_offset = credible_end(p);
     end->last_epoch = log_epoch_of(l, max_i64(end->end_offset - 1, log_start_offset(l)));
     if (end->last_epoch > p->leader_epoch) end->last_epoch = -1;
+    int n;
+    const struct log_epoch *epochs = log_epochs(l, &n);
+    while (n && epochs[n - 1].epoch != end->last_epoch) n--;
+    if (n) end->epoch_length = max_i64(end->end_offset - epochs[n - 1].start_offset, 0);
     end->lacks_synced = part_lacks_synced(p) || p->is_blank || end->end_offset < log_end_offset(l);
 }
 

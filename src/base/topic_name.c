@@ -33,3 +33,14 @@ bool topic_name_is_internal(struct slice name)
     return slice_eq_cstr(name, "__consumer_offsets") || slice_eq_cstr(name, "__transaction_state") ||
            slice_eq_cstr(name, "__share_group_state");
 }
+
+bool topic_name_is_failure_of(struct slice topic, struct slice base)
+{
+    static const char *const suffixes[] = {"-retry", "-dlt", ".DLT"};
+    if (!base.n || topic.n < base.n || memcmp(topic.p, base.p, base.n) != 0) return false;
+    for (size_t i = 0; i < NELEMS(suffixes); i++)
+        if (slice_eq_cstr(slice_of(topic.p + base.n, min_size(topic.n - base.n, strlen(suffixes[i]))),
+                          suffixes[i]))
+            return true;
+    return false;
+}

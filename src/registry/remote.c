@@ -9,6 +9,7 @@
 #include "base/grow.h"
 #include "base/hash.h"
 #include "base/percent.h"
+#include "base/topic_name.h"
 #include "os/blocking.h"
 #include "registry/catalog.h"
 #include "registry/remote_http.h"
@@ -34,6 +35,7 @@ struct cached {
     struct schema *schema;
     int32_t id;
     bool encrypts;
+    bool forbidden;
     bool in_subject;   /* the guessed subject has the ID */
     bool not_for_keys; /* the registry forbids it, or has it only under subjects of values */
     int rc;
@@ -318,6 +320,7 @@ static int cached_load(struct remote *r, struct cached *e, enum path_kind kind)
     } else if (kind == PATH_GUESSED_SUBJECT && status == 403)
         strbuf_add_cstr(&e->why,
                         "; if no other context has that subject, end the registry's URL with /contexts/.");
+    e->forbidden = status == 403;
     e->not_for_keys = for_key && (status == 403 || (ends_with(jsondoc_text(response, "subject"), "-value") &&
                                                     id_is_only_for_values(r)));
     const char *type_name = jsondoc_text(response, "schemaType");
@@ -384,8 +387,8 @@ void remote_note_header(struct remote_part *p, struct slice name, struct slice v
     if (slice_eq_cstr(name, p->key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER)) p->id_header = value;
     bool names_origin = name_ends_with(name, "original-topic") || name_ends_with(name, ".errors.topic") ||
                         slice_eq_cstr(name, "dead-letter-topic");
-    bool is_retry = p->origin.n && value.n > p->origin.n && memcmp(value.p, p->origin.p, p->origin.n) == 0;
-    if (names_origin && value.n && value.n <= TOPIC_BYTES_MAX && !is_retry) p->origin = value;
+    if (names_origin && value.n && value.n <= TOPIC_BYTES_MAX && !topic_name_is_failure_of(value, p->origin))
+        p->origin = value;
 }
 
 static void path_of_topic_id(struct remote *r, struct slice topic, bool key, int32_t id)
@@ -421,7 +424,7 @@ int remote_decode(struct remote *r, const struct remote_part *p, const struct sc
     if (*prefix.p) path_of_guid(r, prefix.p + 1);
     else path_of_topic_id(r, slice_cstr(p->topic), p->key, number);
     const struct cached *e = cache_get(r, *prefix.p ? PATH_EXACT : PATH_GUESSED_SUBJECT, why);
-    if (!*prefix.p && p->origin.n && !e->in_subject) {
+    if (!*prefix.p && p->origin.n && !e->in_subject && (e->rc != ERR_IO || e->forbidden)) {
         octets_truncate(why, why_n);
         path_of_topic_id(r, p->origin, p->key, number);
         e = cache_get(r, PATH_GUESSED_SUBJECT, why);

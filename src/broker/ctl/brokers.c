@@ -139,8 +139,16 @@ static void keep_log_ends(struct session *x, const struct kp_broker_heartbeat_re
     x->ends = NULL;
     x->ends_n = (size_t)q->log_ends_n;
     if (!x->ends_n) return;
-    x->ends = xcalloc(x->ends_n, sizeof *x->ends);
-    memcpy(x->ends, q->log_ends, x->ends_n * sizeof *x->ends);
+    struct kp_broker_heartbeat_request_epoch *next; /* they follow the ends in one block */
+    size_t epochs_n = 0;
+    for (size_t i = 0; i < x->ends_n; i++) epochs_n += (size_t)q->log_ends[i].epochs_n;
+    x->ends = xmalloc(x->ends_n * sizeof *x->ends + epochs_n * sizeof *next);
+    next = (void *)(x->ends + x->ends_n);
+    for (size_t i = 0; i < x->ends_n; i++) {
+        x->ends[i] = q->log_ends[i];
+        x->ends[i].epochs = next;
+        for (int32_t k = 0; k < q->log_ends[i].epochs_n; k++) *next++ = q->log_ends[i].epochs[k];
+    }
     qsort(x->ends, x->ends_n, sizeof *x->ends, by_partition);
 }
 
@@ -354,7 +362,8 @@ int ctl_broker_registration(const struct image *im, struct ctl_now *now, registr
     bool clean = b && b->epoch == q->previous_broker_epoch;
     if (e.elr && !clean) e.crashed = q->broker_id;
     else e.gone = q->broker_id;
-    e.registers = &(struct image_broker){.id = q->broker_id, .dirs = q->log_dirs, .dirs_n = q->log_dirs_n};
+    const struct image_broker dirs = {.id = q->broker_id, .dirs = q->log_dirs, .dirs_n = q->log_dirs_n};
+    if (q->all_dirs_online) e.all_dirs = &dirs;
     elect_all(&e, rs);
     arena_fini(&a);
     *epoch = now->offset + rs->n; /* so who has applied records up to its epoch knows its registration */

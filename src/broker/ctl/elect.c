@@ -119,12 +119,14 @@ static bool leaves(const struct elect *e, const struct image_part *p, int32_t br
     return false;
 }
 
-/* Returns the replica that must begin anew because its broker is back without its directory, or -1. It would
- * not do so while it is eligible. Without a leader, its directory is still awaited. */
-static int32_t emptied(const struct elect *e, const struct image_part *p)
+/* Returns the replica that has crashed, or -1. An eligible replica whose directory has been removed counts as
+ * crashed, since it would not begin anew while it is eligible. */
+static int32_t crashed_in(const struct elect *e, const struct image_part *p)
 {
-    if (!e->registers || p->leader < 0 || !ids_have(ids_of(p->elr, p->elr_n), e->registers->id)) return -1;
-    return elect_dir_online(e->registers, image_dir(p, e->registers->id)) ? -1 : e->registers->id;
+    const struct image_broker *b = e->all_dirs;
+    bool removed =
+        b && ids_have(ids_of(p->elr, p->elr_n), b->id) && !elect_dir_online(b, image_dir(p, b->id));
+    return removed ? b->id : e->crashed;
 }
 
 /* ---- how the partition will be ---- */
@@ -172,8 +174,7 @@ static void elect_eligible(struct plan *x, int32_t min_isr)
     struct ids elr = {v, 0};
     for (int32_t i = 0; i < x->elr.n + p->isr_n; i++) {
         int32_t id = i < x->elr.n ? x->elr.v[i] : p->isr[i - x->elr.n];
-        if (id == e->crashed || id == emptied(e, p) || ids_have(x->isr, id) || ids_have(elr, id) ||
-            !ids_have(x->replicas, id))
+        if (id == crashed_in(e, p) || ids_have(x->isr, id) || ids_have(elr, id) || !ids_have(x->replicas, id))
             continue;
         v[elr.n++] = id;
     }
@@ -198,7 +199,7 @@ bool elect_reports_ends(const struct image *im, int32_t id)
 
 static log_end *end_of(const struct plan *x, int32_t id)
 {
-    if (id == x->e->crashed) return NULL; /* the report is from before the crash */
+    if (id == crashed_in(x->e, x->p)) return NULL; /* the report is from before the crash */
     return sessions_log_end(x->e->now->sessions, id, x->t, (int32_t)(x->p - x->t->parts));
 }
 
@@ -207,20 +208,26 @@ static bool is_whole(log_end *end)
     return end && end->end_offset >= 0 && !end->lacks_synced && !end->damaged;
 }
 
+/* Returns the epoch of the last record below an offset, or -1 if the report does not reach back so far. */
+static int32_t epoch_below(log_end *end, int64_t offset)
+{
+    for (int32_t i = end->epochs_n; i-- > 0;)
+        if (end->epochs[i].start_offset < offset) return end->epochs[i].epoch;
+    return -1;
+}
+
 /* A leader commits records of earlier epochs without writing one of its own. So a log that ends in a later
  * epoch may yet be on an abandoned branch. It is if it diverges from a replica that took part in every
  * commit, since that replica would otherwise have been truncated. */
 static bool is_abandoned(const struct plan *x, int32_t id)
 {
     log_end *own = end_of(x, id);
-    if (!own || own->end_offset < 0 || own->epoch_length <= 0 || ids_have(x->last_elr, id) ||
-        ids_have(x->elr, id))
-        return false;
+    if (!own || ids_have(x->last_elr, id) || ids_have(x->elr, id)) return false;
     for (int32_t i = 0; i < x->last_elr.n; i++) {
         log_end *end = end_of(x, x->last_elr.v[i]);
-        if (is_whole(end) && end->last_epoch >= 0 && end->last_epoch < own->last_epoch &&
-            end->end_offset > own->end_offset - own->epoch_length)
-            return true;
+        if (!is_whole(end) || end->last_epoch >= own->last_epoch) continue;
+        int32_t theirs = epoch_below(end, end->end_offset), ours = epoch_below(own, end->end_offset);
+        if (theirs >= 0 && ours >= 0 && ours != theirs) return true;
     }
     return false;
 }
@@ -332,7 +339,7 @@ static void elect_choose(struct plan *x)
 static void note_crash(struct plan *x)
 {
     const struct image_part *p = x->p;
-    int32_t id = x->e->crashed;
+    int32_t id = crashed_in(x->e, p);
     bool had_all = ids_have(ids_of(p->isr, p->isr_n), id) || ids_have(ids_of(p->elr, p->elr_n), id);
     if (had_all && elect_reports_ends(x->e->im, id))
         x->last_elr = ids_plus(x->e->arena, x->last_elr, ids_of(&id, 1));
@@ -533,8 +540,7 @@ void elect_all(const struct elect *e, struct ctl_records *rs)
         struct elect_wish w = {ELECT_WISH};
         bool fewer = isr_after(e, p, &w.isr);
         bool retry = p->leader < 0 && (e->back >= 0 || (e->reported && !p->isr_n));
-        if (!fewer && !retry && !ids_have(ids_of(p->elr, p->elr_n), e->crashed) && emptied(e, p) < 0)
-            continue;
+        if (!fewer && !retry && !ids_have(ids_of(p->elr, p->elr_n), crashed_in(e, p))) continue;
         w.how = elect_unclean(e->im, e->now, t) ? ELECT_UNCLEAN : ELECT_ONLINE;
         (void)elect_put(e, t, i, &w, rs, NULL);
     }

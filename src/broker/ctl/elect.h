@@ -27,7 +27,8 @@ struct elect {
     int32_t lost_of; /* has lost these log directories */
     const struct uuid *lost;
     int32_t lost_n;
-    const struct image_broker *registers; /* has only its id and its log directories from here on; or NULL */
+    const struct image_broker
+        *all_dirs; /* a starting broker with all directories that it has left; or NULL */
 };
 void elect_init(struct elect *e, const struct image *im, struct ctl_now *now, struct arena *a);
 

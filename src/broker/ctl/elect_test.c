@@ -226,13 +226,25 @@ TEST(a_running_replica_is_awaited_until_it_reports_or_is_fenced)
 
 TEST(a_later_epoch_wins_only_if_it_continues_the_logs_that_were_in_sync)
 {
-    for (int64_t start = 99; start <= 100; start++) {
+    /* Brokers 2 and 3 have epoch 1 from offset 50 to 100. Broker 1 ends in epoch 3. */
+    struct {
+        struct kp_broker_heartbeat_request_epoch v[3];
+        int32_t end_offset, leader;
+    } cases[] = {{{{0, 0}, {1, 50}, {3, 100}}, 110, 1},  {{{1, 50}, {2, 100}, {3, 105}}, 110, 1},
+                 {{{0, 0}, {1, 50}, {3, 99}}, 110, 3},   {{{0, 0}, {1, 50}, {3, 60}}, 70, 3},
+                 {{{1, 50}, {2, 99}, {3, 105}}, 110, 3}, {{{0, 0}, {2, 100}, {3, 105}}, 110, 3}};
+    for (size_t i = 0; i < NELEMS(cases); i++) {
         struct rig r;
+        struct kp_broker_heartbeat_request_epoch theirs = {1, 50};
         begin_reporting(&r, UINT64_MAX, "-1 -2 -3 *2 *3 +1");
-        report(&r, 2, 1, 100);
-        report(&r, 3, 1, 100);
-        report_end(&r, 1, (log_end){.last_epoch = 2, .end_offset = 110, .epoch_length = 110 - start});
-        CHECK_INT(rig_part(&r)->leader, start == 100 ? 1 : 3);
+        for (int32_t id = 2; id <= 3; id++)
+            report_end(&r, id,
+                       (log_end){.last_epoch = 1, .end_offset = 100, .epochs = &theirs, .epochs_n = 1});
+        report_end(
+            &r, 1,
+            (log_end){
+                .last_epoch = 3, .end_offset = cases[i].end_offset, .epochs = cases[i].v, .epochs_n = 3});
+        CHECK_INT(rig_part(&r)->leader, cases[i].leader);
         rig_fini(&r);
     }
 }

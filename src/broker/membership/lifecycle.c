@@ -167,6 +167,7 @@ static void ask_registration(struct lifecycle *l)
     q->log_dirs = arena_zalloc(&l->arena, (size_t)b->node->dirs_n, sizeof *q->log_dirs);
     for (int i = 0; i < b->node->dirs_n; i++)
         if (b->node->dirs[i].online) q->log_dirs[q->log_dirs_n++] = b->node->dirs[i].id;
+    q->all_dirs_online = q->log_dirs_n == b->node->dirs_n;
     q->previous_broker_epoch = b->node->broker_epoch;
     l->state = REGISTERING;
     send(l, KP_API_BROKER_REGISTRATION, q, &l->registered, registered_code, registered);

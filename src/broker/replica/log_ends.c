@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#define EPOCHS_MAX 16
+
 typedef struct kp_broker_heartbeat_request_log_end log_end;
 
 static bool wanted(const struct broker *b, const struct image_part *p)
@@ -45,6 +47,19 @@ static int64_t credible_end(const struct part *p)
     return end;
 }
 
+static void epochs_describe(log_end *end, const struct log *l)
+{
+    int n;
+    const struct log_epoch *v = log_epochs(l, &n);
+    while (n && v[n - 1].start_offset >= end->end_offset) n--;
+    end->epochs_n = (int32_t)min_i64(n, EPOCHS_MAX);
+    end->epochs = xcalloc((size_t)end->epochs_n + 1, sizeof *end->epochs);
+    for (int32_t i = 0; i < end->epochs_n; i++) {
+        const struct log_epoch *from = &v[n - end->epochs_n + i];
+        end->epochs[i] = (struct kp_broker_heartbeat_request_epoch){from->epoch, from->start_offset};
+    }
+}
+
 static void end_describe(log_end *end, const struct part *p)
 {
     const struct log *l = p->log;
@@ -53,10 +68,7 @@ static void end_describe(log_end *end, const struct part *p)
     end->end_offset = credible_end(p);
     end->last_epoch = log_epoch_of(l, max_i64(end->end_offset - 1, log_start_offset(l)));
     if (end->last_epoch > p->leader_epoch) end->last_epoch = -1;
-    int n;
-    const struct log_epoch *epochs = log_epochs(l, &n);
-    while (n && epochs[n - 1].epoch != end->last_epoch) n--;
-    if (n) end->epoch_length = max_i64(end->end_offset - epochs[n - 1].start_offset, 0);
+    epochs_describe(end, l);
     end->lacks_synced = part_lacks_synced(p) || p->is_blank || end->end_offset < log_end_offset(l);
 }
 
@@ -91,5 +103,6 @@ void log_ends_collect(struct log_ends *e, struct broker *zero)
 
 void log_ends_fini(struct log_ends *e)
 {
+    for (int i = 0; i < e->n; i++) free(e->v[i].epochs);
     free(e->v);
 }

@@ -367,7 +367,7 @@ static const char *credential_end(const char *p)
         if (*next != ',') continue;
         name = trimmed(next + 1, strcspn(next + 1, "="));
         const char *value = strchr(next, '=');
-        bool another = is_credential(name) || configs_is_quota(name) ||
+        bool another = strncasecmp(name, "SCRAM", 5) == 0 || configs_is_quota(name) ||
                        (value && value[1] == '[' && !strchr(name, ']')); /* a misspelled one */
         free(name);
         if (another) return end;

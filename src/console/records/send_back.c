@@ -47,17 +47,6 @@ static bool is_failure_header(struct slice name)
     return false;
 }
 
-static bool is_failure_topic_of(struct slice topic, struct slice base)
-{
-    static const char *const suffixes[] = {"-retry", "-dlt", ".DLT"};
-    if (!base.n || topic.n < base.n || memcmp(topic.p, base.p, base.n) != 0) return false;
-    for (size_t i = 0; i < NELEMS(suffixes); i++)
-        if (slice_eq_cstr(slice_of(topic.p + base.n, min_size(topic.n - base.n, strlen(suffixes[i]))),
-                          suffixes[i]))
-            return true;
-    return false;
-}
-
 /* Returns the topic of the last failure, or null. Earlier headers may be inherited from another record. A
  * retry or dead-letter topic stands for the topic before it. The page's failureOf has the same rule. */
 static struct slice origin_of(const struct record *r, int64_t *partition)
@@ -67,7 +56,8 @@ static struct slice origin_of(const struct record *r, int64_t *partition)
     struct slice rest = r->headers, topic = {0}, name, value;
     while (r->headers_n && record_header_next(&rest, &name, &value))
         for (const struct convention *c = conventions; c < conventions + NELEMS(conventions); c++) {
-            if (!value.n || !slice_eq_cstr(name, c->topic) || is_failure_topic_of(value, topic)) continue;
+            if (!value.n || !slice_eq_cstr(name, c->topic) || topic_name_is_failure_of(value, topic))
+                continue;
             if (chosen) own.headers = rest;
             chosen = c;
             topic = value;

@@ -1,4 +1,6 @@
 #include "ctl/ctl.h"
+#include "base/props.h"
+#include "base/text.h"
 #include "base/strbuf.h"
 #include "base/topic_name.h"
 #include "ctl/elect.h"
@@ -18,13 +20,17 @@ void ctl_set_config(int8_t type, struct slice resource, struct slice name, struc
     ctl_put(rs, &kp_config_record_message, 0, &r);
 }
 
-/* A partition without a leader commits nothing, so its candidates stay as good as they were. */
-static void candidates_restore(const struct image *im, const struct image_topic *t, struct ctl_records *rs)
+/* A partition that commits nothing, for want of a leader or of in-sync replicas, keeps its candidates. Its
+ * new minimum is at least the lower of the old one and `least`. */
+static void candidates_restore(const struct image *im, const struct image_topic *t, int32_t least,
+                               struct ctl_records *rs)
 {
     for (int32_t i = 0; t && i < t->parts_n; i++) {
         const struct image_part *p = &t->parts[i];
         struct kp_partition_change_record r;
-        if (p->leader >= 0 || (!p->elr_n && !p->last_elr_n)) continue;
+        if (!p->elr_n && !p->last_elr_n) continue;
+        if (p->leader >= 0 && p->isr_n >= elect_min_isr(im, t, p, (int32_t)min_i64(least, p->replicas_n)))
+            continue;
         kp_partition_change_record_init(&r);
         r.topic_id = t->id;
         r.partition_id = i;
@@ -46,8 +52,10 @@ void ctl_alter_config(const struct image *im, int8_t type, struct slice resource
     ctl_set_config(type, resource, name, value, rs);
     if (!elect_keeps_elr(im) || !slice_eq_cstr(name, "min.insync.replicas")) return;
     ctl_put(rs, &kp_clear_elr_record_message, 0, &r);
-    if (type == 2) candidates_restore(im, image_topic(im, resource), rs);
-    else MAP_FOREACH(it, const struct image_topic, t, &im->by_id) candidates_restore(im, t, rs);
+    int64_t n;
+    int32_t least = text_i64(java_trim(value), &n) && n >= 1 && n <= INT32_MAX ? (int32_t)n : 1;
+    if (type == 2) candidates_restore(im, image_topic(im, resource), least, rs);
+    else MAP_FOREACH(it, const struct image_topic, t, &im->by_id) candidates_restore(im, t, least, rs);
 }
 
 void ctl_count_dirs(const struct image *im, struct ctl_now *now)

@@ -46,6 +46,9 @@ TEST(who_was_eligible_by_another_min_isr_is_not)
     set(&r, "min.insync.replicas", "2");
     happen(&r, "-1 -2");
     CHECK_STR(rig_state(&r), "leader 3 isr 3 elr 2 replicas 1,2,3");
+    set(&r, "min.insync.replicas", "3");
+    set(&r, "min.insync.replicas", "2");
+    CHECK_STR(rig_state(&r), "leader 3 isr 3 elr 2 replicas 1,2,3");
     set(&r, "min.insync.replicas", "1"); /* from here on 3 acknowledges alone */
     CHECK_STR(rig_state(&r), "leader 3 isr 3 replicas 1,2,3");
     happen(&r, "-3 +2");

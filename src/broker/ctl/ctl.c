@@ -49,11 +49,14 @@ void ctl_alter_config(const struct image *im, int8_t type, struct slice resource
                       struct slice value, struct ctl_records *rs)
 {
     struct kp_clear_elr_record r = {.topic_name = type == 2 ? resource : KP_EMPTY};
+    bool current = type == 2 || rs->n == 0; /* otherwise the request may have lowered a topic's own value */
     ctl_set_config(type, resource, name, value, rs);
     if (!elect_keeps_elr(im) || !slice_eq_cstr(name, "min.insync.replicas")) return;
     ctl_put(rs, &kp_clear_elr_record_message, 0, &r);
     int64_t n;
-    int32_t least = text_i64(java_trim(value), &n) && n >= 1 && n <= INT32_MAX ? (int32_t)n : 1;
+    int32_t least = current && text_i64(java_trim(value), &n) && n >= 1 && n <= INT32_MAX ? (int32_t)n : 1;
+    /* An older controller would elect one candidate, and keep the others while it commits alone. */
+    if (least == 1 && imports_some_controller_is_outdated(im)) return;
     if (type == 2) candidates_restore(im, image_topic(im, resource), least, rs);
     else MAP_FOREACH(it, const struct image_topic, t, &im->by_id) candidates_restore(im, t, least, rs);
 }

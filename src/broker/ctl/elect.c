@@ -124,8 +124,10 @@ static bool leaves(const struct elect *e, const struct image_part *p, int32_t br
 static int32_t crashed_in(const struct elect *e, const struct image_part *p)
 {
     const struct image_broker *b = e->all_dirs;
-    bool removed =
-        b && ids_have(ids_of(p->elr, p->elr_n), b->id) && !elect_dir_online(b, image_dir(p, b->id));
+    if (!b || !ids_have(ids_of(p->elr, p->elr_n), b->id)) return e->crashed;
+    struct uuid dir = image_dir(p, b->id);
+    /* A lost directory may only have been full, and without a leader its replica may be needed. */
+    bool removed = uuid_eq(dir, DIR_LOST) ? p->leader >= 0 : !elect_dir_online(b, dir);
     return removed ? b->id : e->crashed;
 }
 

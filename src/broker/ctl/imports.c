@@ -194,6 +194,13 @@ bool imports_controllers_are_outdated(const struct image *im)
     return any;
 }
 
+bool imports_some_controller_is_outdated(const struct image *im)
+{
+    MAP_FOREACH(it, struct image_fact, f, &im->facts)
+    if (f->kind == IMAGE_CONTROLLER && !controller_has_level(f)) return true;
+    return false;
+}
+
 int32_t imports_outdated_node(const struct image *im)
 {
     for (int i = 0; i < im->brokers_n; i++) {

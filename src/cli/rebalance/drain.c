@@ -277,7 +277,7 @@ static void drain_conclude(struct drain *d)
     if (!d->dir && drain_is_voter(d))
         job_say(j,
                 "Node %d is also a controller. Replace or remove it with `moldau metadata-quorum` before you "
-                "stop it.",
+                "stop it. A static quorum must be made dynamic first.",
                 d->id);
 }
 

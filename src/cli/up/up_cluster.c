@@ -218,15 +218,28 @@ static void refuse_others(const struct up_cluster *c)
     if (any) cli_die("%s contains other files; choose a new directory with --dir.", c->path);
 }
 
+static void warn_of_gap(const struct up_cluster *c)
+{
+    char name[64];
+    for (int id = c->nodes_n + 2; id <= UP_NODES_MAX; id++) {
+        snprintf(name, sizeof name, "node-%d/server.properties", id);
+        if (has(c, name))
+            fprintf(stderr, "Warning: node %d is not started, because %s has no node-%d.\n", id, c->path,
+                    c->nodes_n + 1);
+    }
+}
+
 /* The same command line starts it again; another one would change nothing, which is told. */
 static void refuse_changes(const struct up_cluster *there, const struct up_cluster *asked,
                            const struct cli_option *o)
 {
     int brokers = count(there, true), controllers = count(there, false);
+    warn_of_gap(there);
     if ((cli_given(o, "brokers") && brokers != count(asked, true)) ||
         (cli_given(o, "controllers") && controllers != count(asked, false)))
         cli_die("%s already has a cluster of %d broker%s and %d dedicated controller%s; to create a "
-                "different one, choose another directory with --dir.",
+                "different one, choose another directory with --dir. To resume it, omit --brokers and "
+                "--controllers.",
                 there->path, brokers, brokers == 1 ? "" : "s", controllers, controllers == 1 ? "" : "s");
     if (cli_given(o, "tiered") && !has(there, UP_TIERS))
         cli_die("%s already has a cluster without tiered storage; to create a different one, choose another "

@@ -23,6 +23,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#define FETCH_AHEAD_MAX (1ll << 40) /* offsets; librdkafka is never so far ahead of its caller */
 #define TOPICS_REFRESH_MS "3000"
 #define IDLE_MS 2000      /* between surveys while no record arrives */
 #define RETRY_MS 500      /* while a partition waits for one */
@@ -124,7 +125,8 @@ int64_t tracked_unfinished(struct tracker *t, const struct tracked *p)
     return offset >= 0 ? offset : p->next;
 }
 
-/* librdkafka reports an offset reset only as a line of its log. */
+/* librdkafka reports an offset reset only as a line of its log. After a corrupt batch, it may take any bytes
+ * for its next offset. The reset from there says nothing about the log, and discards what was fetched. */
 static void logs_read(struct tracker *t)
 {
     const char *facility, *text;
@@ -134,7 +136,10 @@ static void logs_read(struct tracker *t)
         if (rd_kafka_event_log(e, &facility, &text, &level)) continue;
         struct tracked *p =
             rk_reset_read(facility, text, &reset) ? tracker_find(t, reset.topic, reset.partition) : NULL;
-        if (p && p->state == TRACKED_READING) i64s_add(&p->resets, reset.offset);
+        if (p && p->state == TRACKED_READING && p->next >= 0 && reset.offset > p->next &&
+            reset.offset - p->next > FETCH_AHEAD_MAX)
+            tracked_suspect(t, p);
+        else if (p && p->state == TRACKED_READING) i64s_add(&p->resets, reset.offset);
         if (level <= t->log_level) rd_kafka_log_print(t->rk, level, facility, text);
     }
 }
@@ -521,7 +526,6 @@ static void gap_check(struct tracker *t, struct tracked *p, int64_t offset)
 {
     int64_t from = offset;
     int kept = 0;
-    logs_read(t);
     for (int i = 0; i < p->resets.n; i++)
         if (p->resets.v[i] >= offset) p->resets.v[kept++] = p->resets.v[i];
         else if (p->resets.v[i] >= p->next) from = min_i64(from, p->resets.v[i]);
@@ -533,7 +537,6 @@ static void gap_check(struct tracker *t, struct tracked *p, int64_t offset)
 
 static void rewind_note(struct tracker *t, struct tracked *p, int64_t offset)
 {
-    logs_read(t);
     tracked_suspect(t, p);
     p->rewound_to = offset;
     p->out_of_range = p->resets.n > 0;
@@ -572,6 +575,8 @@ bool tracker_admit(struct tracker *t, const rd_kafka_message_t *m)
         tracker_refresh(t);
         if (p->state != TRACKED_READING || p->seeks_n != seeks_n) return false;
     }
+    if (m->offset != p->next) logs_read(t);
+    if (p->state != TRACKED_READING) return false;
     if (p->next >= 0 && m->offset > p->next) gap_check(t, p, m->offset);
     if (corrupt) {
         tracked_suspect(t, p);

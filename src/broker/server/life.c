@@ -408,8 +408,9 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     if (!sv->node.cluster_id[0] && (sv->conf.others || founding_meets_other(loops[0], &sv->conf))) {
         strbuf_printf(why,
                       "%s is not formatted, and this node is part of a multi-node cluster: format it with "
-                      "that cluster's id using `moldau storage format -t CLUSTER_ID -c FILE`",
-                      sv->node.meta_dir);
+                      "that cluster's id using `moldau storage format -t CLUSTER_ID -c FILE%s`",
+                      sv->node.meta_dir,
+                      sv->conf.is_controller && !sv->conf.voters_n ? " --no-initial-controllers" : "");
         storage_undo(sv->shards[0].os, st);
         free(images);
         return ERR_INVALID_CONFIG;

@@ -190,7 +190,6 @@ void raft_fetch_asked(struct raft *r, struct raft_asked *a)
     a->answer.fetch.diverging = a->answer.fetch.snapshot = (struct raft_point){.offset = -1, .epoch = -1};
     a->answer.fetch.has_records = false;
     bool sound = q->fetch.wait_ms >= 0 && at.offset >= 0 && at.epoch >= 0 && at.epoch <= q->epoch;
-    if (sound) raft_note_log_end(r, q->from.id, at);
     int16_t error = sound ? raft_leader_error(r, q->epoch) : KERR_INVALID_REQUEST;
     if (!error && q->from.id == r->conf.self.key.id) error = KERR_INVALID_REQUEST;
     if (error || !fits(r, at, &a->answer)) {

@@ -169,7 +169,6 @@ void raft_stand_down(struct raft *r); /* of who stands for election */
  * False: that cannot be. */
 bool raft_learn(struct raft *r, int32_t epoch, int32_t leader_id, const struct raft_endpoint *endpoints,
                 int32_t n, bool live);
-void raft_note_log_end(struct raft *r, int32_t id, struct raft_point end); /* of another node */
 void raft_vote_asked(struct raft *r, struct raft_asked *a);
 void raft_begin_asked(struct raft *r, struct raft_asked *a);
 /* For a follower. */

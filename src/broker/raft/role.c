@@ -138,16 +138,15 @@ static bool can_stand(const struct raft *r)
 /* A voter that starts with an empty log may have lost its disk, and with it records that were committed on
  * the strength of its copy. Some other voter has those, and without a leader each of them asks for votes. So
  * unless the quorum is new, it waits until all have asked, and then supports only the longest log. A restart
- * while it has only part of the log ends this caution. A fetch counts as asking, since a voter that has been
- * removed meanwhile only fetches. */
-void raft_note_log_end(struct raft *r, int32_t id, struct raft_point end)
+ * while it has only part of the log ends this caution. */
+static void note_candidate(struct raft *r, const struct raft_request *q)
 {
     struct raft_voters v = raft_voters_now(r);
-    if (!r->blank.active || !raft_voter_of(&v, id)) return;
-    if (!i64s_has(&r->blank.heard, id)) i64s_add(&r->blank.heard, id);
-    if (!raft_point_reaches(end, r->blank.longest)) return;
-    r->blank.longest = end;
-    r->blank.longest_id = id;
+    if (!r->blank.active || !raft_voter_of(&v, q->from.id)) return;
+    if (!i64s_has(&r->blank.heard, q->from.id)) i64s_add(&r->blank.heard, q->from.id);
+    if (!raft_point_reaches(q->vote.last, r->blank.longest)) return;
+    r->blank.longest = q->vote.last;
+    r->blank.longest_id = q->from.id;
 }
 static bool may_support(const struct raft *r, struct raft_point last)
 {
@@ -399,7 +398,7 @@ void raft_vote_asked(struct raft *r, struct raft_asked *a)
         raft_answer(r, a, KERR_INVALID_VOTER_KEY);
         return;
     }
-    raft_note_log_end(r, q->from.id, q->vote.last);
+    note_candidate(r, q);
     a->answer.vote_granted = can_grant(r, q);
     if (a->answer.vote_granted && !q->vote.pre_vote && r->election.voted.id < 0) {
         r->election.voted = q->from;

@@ -165,19 +165,6 @@ TEST(a_voter_with_an_empty_log_supports_only_the_longest_of_all)
         CHECK_INT(awaited, 2);
     }
 }
-TEST(a_voter_with_an_empty_log_learns_of_a_removed_voter_s_log_from_its_fetch)
-{
-    struct lone *l = lone_new(3, "", 0, no_leader, 1);
-    struct raft_request fetch = vote_of(2, 3, (struct raft_point){0, 0}, false);
-    fetch.api = RAFT_FETCH;
-    fetch.fetch.at = (struct raft_point){7, 3};
-    fetch.fetch.wait_ms = 0;
-    lone_ask(l, fetch);
-    bool shorter = lone_grants(l, 1, (struct raft_point){6, 3}),
-         longer = lone_grants(l, 1, (struct raft_point){8, 3});
-    lone_free(l);
-    CHECK(!shorter && longer);
-}
 /* Another voter with an empty log would elect it, and the two would discard the third one's metadata. */
 TEST(a_voter_with_an_empty_log_does_not_run_against_one_with_records)
 {

@@ -139,6 +139,8 @@ void api_vote(struct req *r)
     q->to = (struct raft_key){in.voter_id, p->voter_directory_id};
     q->vote.last = (struct raft_point){p->last_offset, p->last_offset_epoch};
     q->vote.pre_vote = p->pre_vote;
+    q->vote.voter_ids_n = (int32_t)min_i64(p->voter_ids_n, RAFT_VOTER_IDS_MAX);
+    for (int32_t i = 0; i < q->vote.voter_ids_n; i++) q->vote.voter_ids[i] = p->voter_ids[i];
     kraft_ask(req_broker(r), &x->a);
 }
 

@@ -54,6 +54,9 @@ static void *vote(struct kraft *k, struct arena *a, const struct raft_request *q
     p->last_offset_epoch = q->vote.last.epoch;
     p->last_offset = q->vote.last.offset;
     p->pre_vote = q->vote.pre_vote;
+    p->voter_ids_n = q->vote.voter_ids_n;
+    p->voter_ids =
+        memcpy(arena_alloc(a, sizeof q->vote.voter_ids), q->vote.voter_ids, sizeof q->vote.voter_ids);
     return o;
 }
 

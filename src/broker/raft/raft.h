@@ -105,6 +105,7 @@ enum raft_api {
     RAFT_UPGRADE, /* of the leader, by its own node: the log names the voters from now on (kraft.version 1) */
     RAFT_APIS_N,
 };
+#define RAFT_VOTER_IDS_MAX 16
 struct raft_request {
     enum raft_api api;
     int32_t epoch;        /* as the sender knows it; -1 where the request has none */
@@ -114,6 +115,7 @@ struct raft_request {
         struct {
             struct raft_point last; /* the end of the candidate's log */
             bool pre_vote;
+            int32_t voter_ids[RAFT_VOTER_IDS_MAX], voter_ids_n; /* the candidate's, in a dynamic quorum */
         } vote;
         struct {
             const struct raft_endpoint *endpoints; /* the leader's; 0: not told */

@@ -420,6 +420,9 @@ static void admin_asks(struct world *w, struct node *x)
     m.q.api = adds ? RAFT_ADD_VOTER : RAFT_REMOVE_VOTER;
     m.q.change.voter = voter_of(w, id);
     m.q.change.ack_when_committed = roll(w, 2);
+    /* A voter with an empty log cannot tell whether it has lost one, so it would wait for a removed voter. */
+    for (int i = 0; !adds && i < w->first_n; i++)
+        if (i != id && !w->nodes[i].log.end) return;
     if (w->dynamic) ask(w, x, &m);
 }
 static void snapshot_taken(struct world *w, struct node *x)

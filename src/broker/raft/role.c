@@ -138,22 +138,23 @@ static bool can_stand(const struct raft *r)
 /* A voter that starts with an empty log may have lost its disk, and with it records that were committed on
  * the strength of its copy. Some other voter has those, and without a leader each of them asks for votes. So
  * unless the quorum is new, it waits until all have asked, and then supports only the longest log. A restart
- * while it has only part of the log ends this caution. */
+ * while it has only part of the log ends this caution. The voters of a dynamic quorum may have changed since
+ * the formatting, so it waits for those that the candidate names too. */
 static void note_candidate(struct raft *r, const struct raft_request *q)
 {
     struct raft_voters v = raft_voters_now(r);
-    if (!r->blank.active || !raft_voter_of(&v, q->from.id)) return;
+    if (!r->blank.active || (!raft_voter_of(&v, q->from.id) && !q->vote.voter_ids_n)) return;
     if (!i64s_has(&r->blank.heard, q->from.id)) i64s_add(&r->blank.heard, q->from.id);
     if (!raft_point_reaches(q->vote.last, r->blank.longest)) return;
     r->blank.longest = q->vote.last;
     r->blank.longest_id = q->from.id;
 }
-static bool may_support(const struct raft *r, struct raft_point last)
+static bool may_support(const struct raft *r, struct raft_point last, const int32_t *named, int32_t named_n)
 {
     struct raft_voters v = raft_voters_now(r);
     if (!r->blank.active || !raft_is_voter(r)) return true;
-    for (int32_t i = 0; i < v.n && last.offset > FOUNDING_RECORDS(r); i++) {
-        int32_t id = v.v[i].key.id;
+    for (int32_t i = 0; i < v.n + named_n && last.offset > FOUNDING_RECORDS(r); i++) {
+        int32_t id = i < v.n ? v.v[i].key.id : named[i - v.n];
         if (id == r->conf.self.key.id || i64s_has(&r->blank.heard, id)) continue;
         r->e->awaited_id = id;
         return false;
@@ -183,6 +184,8 @@ static void ask_for_votes(struct raft *r)
         .from = r->conf.self.key,
         .vote = {.last = raft_log_end(r), .pre_vote = r->role == RAFT_PROSPECTIVE},
     };
+    for (int32_t i = 0; raft_version_now(r) > 0 && i < v.n && i < RAFT_VOTER_IDS_MAX; i++)
+        q.vote.voter_ids[q.vote.voter_ids_n++] = v.v[i].key.id;
     for (int32_t i = 0; i < v.n; i++) {
         struct replica *p = raft_replica(r, &v.v[i].key);
         struct raft_dest to = raft_dest_voter(&v.v[i]);
@@ -201,7 +204,7 @@ static bool nominee_turn(struct raft *r)
 {
     bool won, lost, late = r->now >= r->timer_ms;
     tally(r, &won, &lost);
-    won = won && may_support(r, raft_log_end(r));
+    won = won && may_support(r, raft_log_end(r), NULL, 0);
     if (won && r->role == RAFT_PROSPECTIVE) run(r);
     else if (won) lead(r);
     else if (r->role == RAFT_CANDIDATE && late) stand(r); /* a loser waits until then */
@@ -364,14 +367,15 @@ static void turn_away(struct raft *r, struct raft_asked *a)
     a->answer.leader_id = -1;
 }
 
-static bool up_to_date(const struct raft *r, struct raft_point last)
+static bool up_to_date(const struct raft *r, const struct raft_request *q)
 {
+    const struct raft_point last = q->vote.last;
     return raft_point_reaches(last, raft_log_end(r)) && raft_point_reaches(last, r->conf.commit_mark) &&
-           may_support(r, last);
+           may_support(r, last, q->vote.voter_ids, q->vote.voter_ids_n);
 }
 static bool can_grant(const struct raft *r, const struct raft_request *q)
 {
-    bool fits = up_to_date(r, q->vote.last);
+    bool fits = up_to_date(r, q);
     if (r->role == RAFT_LEADER || !r->conf.self.endpoints_n) return false;
     if (q->vote.pre_vote) return fits && !(r->role == RAFT_FOLLOWER && r->has_fetched);
     if (r->role != RAFT_UNATTACHED && r->role != RAFT_PROSPECTIVE) return false;

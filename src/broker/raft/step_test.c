@@ -165,6 +165,21 @@ TEST(a_voter_with_an_empty_log_supports_only_the_longest_of_all)
         CHECK_INT(awaited, 2);
     }
 }
+TEST(a_voter_with_an_empty_log_waits_for_one_that_was_added_since_its_formatting)
+{
+    struct lone *l = lone_new(3, "", 0, no_leader, 1);
+    struct raft_request q = vote_of(1, 4, (struct raft_point){7, 3}, true);
+    q.vote.voter_ids[q.vote.voter_ids_n++] = 5;
+    lone_grants(l, 2, (struct raft_point){6, 3});
+    bool early = lone_ask(l, q)->vote_granted;
+    int32_t awaited = l->e.awaited_id;
+    q.from.id = 5;
+    q.vote.last.offset = 8;
+    bool longest = lone_ask(l, q)->vote_granted;
+    lone_free(l);
+    CHECK(!early && longest);
+    CHECK_INT(awaited, 5);
+}
 /* Another voter with an empty log would elect it, and the two would discard the third one's metadata. */
 TEST(a_voter_with_an_empty_log_does_not_run_against_one_with_records)
 {

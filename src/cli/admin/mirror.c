@@ -1,5 +1,6 @@
 /* moldau mirror: creates, describes and ends mirrors (docs/MIRRORING.md). The brokers do the copying. */
 #include "admin/mirror_int.h"
+#include "base/backoff.h"
 #include "base/text.h"
 #include "cli/commands.h"
 #include "options/usage.h"
@@ -124,7 +125,8 @@ static void definition_read(struct tool *t, const char *source, struct kp_alter_
 static void await_leaders(struct tool *t, description *d)
 {
     int64_t until_ms = os_now_mono_ms() + SETTLE_MS;
-    for (int64_t pause_ms = 5;; pause_ms *= 2) {
+    for (int tries = 1;; tries++) {
+        int64_t pause_ms = backoff_after_ms(tries, 5, SETTLE_MS / 10);
         struct mirror_survey s;
         bool waits = mirror_survey(&t->a, d, false, &s) == 0 && s.unreported;
         mirror_survey_fini(&s);

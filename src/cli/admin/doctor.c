@@ -131,17 +131,19 @@ static void ask_broker(struct admin *a, struct exam_broker *b, struct findings *
     struct kp_describe_log_dirs_request q;
     struct kp_describe_log_dirs_response *dirs = room(a, 1, sizeof *dirs);
     strbuf_reset(&a->why);
-    if (caller_api_versions(&a->c, b->id, &b->versions, &a->why)) {
+    int rc = caller_api_versions(&a->c, b->id, &b->versions, &a->why);
+    kp_describe_log_dirs_request_init(&q);
+    q.topics_n = 0; /* only the directories themselves */
+    q.with_warnings = q.with_tiers = true;
+    bool greets = rc == 0;
+    if (greets) rc = caller_call(&a->c, b->id, KP_API_DESCRIBE_LOG_DIRS, -1, &q, dirs, &a->why);
+    /* A broker at its connection limit hangs up only when it sees that the caller is no node. */
+    if (!greets || rc == ERR_EOF) {
         b->silent = arena_strndup(&a->c.arena, strbuf_cstr(&a->why), a->why.n);
         b->versions = NULL;
         f->failed[EXAM_DISKS] = f->failed[EXAM_BROKER_SETTINGS] = true;
         return;
     }
-    kp_describe_log_dirs_request_init(&q);
-    q.topics_n = 0; /* only the directories themselves */
-    q.with_warnings = q.with_tiers = true;
-    strbuf_reset(&a->why);
-    int rc = caller_call(&a->c, b->id, KP_API_DESCRIBE_LOG_DIRS, -1, &q, dirs, &a->why);
     /* Before version 3, an empty response stands for a missing right. */
     if (rc == 0 && a->c.version < 3 && !dirs->results_n) rc = ERR_CLUSTER_AUTHORIZATION_FAILED;
     if (findings_described(f, EXAM_DISKS, rc ? rc : err_of_kafka(dirs->error_code)) == 0) b->dirs = dirs;

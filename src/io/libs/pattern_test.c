@@ -134,7 +134,8 @@ TEST(the_translation_keeps_the_meaning)
         size_t at;
         pcre2_code *code = pcre2_compile((PCRE2_SPTR)pattern.s, pattern.n, PCRE2_ANCHORED | PCRE2_ENDANCHORED,
                                          &error, &at, NULL);
-        if (code && ours != INVALID &&
+        bool negates_late = strstr(pattern.s, "\\E^") != NULL; /* only PCRE2 reads [\Q\E^ as [^ */
+        if (code && ours != INVALID && !negates_late &&
             ours != (pcre2_match(code, (PCRE2_SPTR)name, strlen(name), 0, 0, data, NULL) >= 0))
             CHECK_STR(pattern.s, "a pattern with the same result");
         pcre2_code_free(code);

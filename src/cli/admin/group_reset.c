@@ -3,7 +3,6 @@
  * difference. */
 #include "admin/group_reset.h"
 #include "base/date.h"
-#include "base/props.h"
 #include "base/grow.h"
 #include "base/hash.h"
 #include "base/text.h"
@@ -24,7 +23,8 @@
 int datetime_parse(const char *s, int64_t *ms)
 {
     struct date d;
-    struct slice text = java_trim(slice_cstr(s));
+    struct slice text = slice_cstr(s);
+    while (text.n && text.p[text.n - 1] == ' ') text.n--;
     if (!date_parse(text, &d) || (d.parts & DATE_LOCAL) != DATE_LOCAL || d.irregular || d.compact ||
         memchr(text.p, ' ', text.n))
         return ERR_FORMAT;

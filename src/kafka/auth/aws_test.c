@@ -195,7 +195,7 @@ TEST(a_file_of_keys_as_aws_tools_read_it)
                                "AWS_ACCESS_KEY_ID = AKID\r\naws_secret_access_key: a=b:c\r\n"
                                "; a comment\r\nregion=us-east-1\r\narn = arn:aws:iam::1:user/a\r\n";
     struct sasl_rules r;
-    struct aws_profiles p;
+    struct aws_profiles p = {0};
     struct strbuf why;
     char *id, *secret;
     rules_open(&r);

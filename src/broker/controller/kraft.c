@@ -326,7 +326,7 @@ static void persist_done(struct os_job *j, void *owner)
 static void persist(struct kraft *k)
 {
     const struct raft_election *e = &k->effects.election;
-    struct quorum_state st = {e->epoch, e->leader_id, e->voted.id, e->voted.dir};
+    struct quorum_state st = {e->epoch, e->leader_id, e->voted.id, e->voted.dir, e->catching_up};
     struct raft_status now;
     raft_status(k->raft, &now);
     int32_t *ids = xcalloc((size_t)now.voters.n, sizeof *ids);
@@ -500,7 +500,8 @@ void kraft_start(struct broker *zero)
     kraft_tell_records(k);
     k->heard_ms = os_mono_ms(zero->shard->os);
     struct kraft_event *e = kraft_post(k, RAFT_START);
-    e->ev.start.election = (struct raft_election){st->epoch, st->leader_id, {st->voted_id, st->voted_dir}};
+    e->ev.start.election =
+        (struct raft_election){st->epoch, st->leader_id, {st->voted_id, st->voted_dir}, st->catching_up};
     e->ev.start.synced = k->synced;
     kraft_run(k);
 }

@@ -548,13 +548,14 @@ TEST(names_of_snapshots_and_quorum_states_are_read_back)
     for (size_t i = 0; i < NELEMS(bad); i++) CHECK(!snapshot_name_parse(bad[i], &offset, &epoch));
     for (int16_t version = 0; version < 2; version++) {
         strbuf_init(&b);
-        const struct quorum_state was = {17, -1, 3, ID(5)};
+        const struct quorum_state was = {17, -1, 3, ID(5), version == 0};
         struct quorum_state st;
         quorum_state_write(&b, version, &was, (const int32_t[]){3, 4}, 2);
         CHECK_INT(quorum_state_read(strbuf_slice(&b), &st), 0);
         CHECK_INT(st.epoch, 17);
         CHECK_INT(st.leader_id, -1);
         CHECK_INT(st.voted_id, 3);
+        CHECK_INT(st.catching_up, was.catching_up);
         CHECK(uuid_eq(st.voted_dir, version ? ID(5) : (struct uuid){{0}}));
         strbuf_fini(&b);
     }

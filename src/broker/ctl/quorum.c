@@ -88,7 +88,7 @@ void quorum_found(struct quorum *q, int32_t node_id, struct uuid dir_id, const c
 }
 
 void batch_add_record(struct batch_builder *b, int64_t now_ms, int16_t type, const struct kp_message *m,
-                const void *record)
+                      const void *record)
 {
     struct kp_writer w;
     kp_writer_init(&w, 64);
@@ -133,10 +133,13 @@ static int number_of(struct slice text, const char *key, int32_t *out)
     return 0;
 }
 
+#define CATCHING_UP "\"moldauCatchingUp\""
+
 int quorum_state_read(struct slice text, struct quorum_state *out)
 {
     struct slice dir = value_of(text, "\"votedDirectoryId\"");
     *out = (struct quorum_state){.leader_id = -1, .voted_id = -1};
+    out->catching_up = value_of(text, CATCHING_UP).n;
     int rc = number_of(text, "\"leaderEpoch\"", &out->epoch);
     if (rc || out->epoch < 0) return ERR_FORMAT;
     if (value_of(text, "\"leaderId\"").n) rc = number_of(text, "\"leaderId\"", &out->leader_id);
@@ -149,17 +152,18 @@ int quorum_state_read(struct slice text, struct quorum_state *out)
 void quorum_state_write(struct strbuf *out, int16_t kraft_version, const struct quorum_state *s,
                         const int32_t *voters, int32_t voters_n)
 {
+    strbuf_printf(out, "{%s", s->catching_up ? CATCHING_UP ":true," : "");
     if (kraft_version >= 1) {
         char dir[UUID_TEXT_BYTES];
         uuid_format(s->voted_dir, dir);
         strbuf_printf(out,
-                      "{\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"votedDirectoryId\":\"%s\","
+                      "\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"votedDirectoryId\":\"%s\","
                       "\"data_version\":1}",
                       s->leader_id, s->epoch, s->voted_id, dir);
         return;
     }
     strbuf_printf(out,
-                  "{\"clusterId\":\"\",\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,"
+                  "\"clusterId\":\"\",\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,"
                   "\"appliedOffset\":0,\"currentVoters\":[",
                   s->leader_id, s->epoch, s->voted_id);
     for (int32_t i = 0; i < voters_n; i++) strbuf_printf(out, "%s{\"voterId\":%d}", i ? "," : "", voters[i]);

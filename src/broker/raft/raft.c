@@ -271,7 +271,7 @@ static int64_t deadline(const struct raft *r)
 static bool election_same(const struct raft_election *a, const struct raft_election *b)
 {
     return a->epoch == b->epoch && a->leader_id == b->leader_id && a->voted.id == b->voted.id &&
-           uuid_eq(a->voted.dir, b->voted.dir);
+           uuid_eq(a->voted.dir, b->voted.dir) && a->catching_up == b->catching_up;
 }
 /* What must be true between steps. */
 #ifdef MOLDAU_VERIFY
@@ -303,6 +303,7 @@ void raft_step(struct raft *r, const struct raft_event *ev, struct raft_effects 
     while (r->started && raft_role_turn(r)) ASSERT(++turns < TURNS_MAX);
     if (!r->started) return;
     raft_check(r);
+    r->election.catching_up = r->blank.active && r->election.epoch > 0 && r->conf.self.endpoints_n;
     e->persists = !election_same(&r->election, &r->stored);
     if (e->persists) ASSERT(r->election.epoch >= r->stored.epoch || !r->conf.self.endpoints_n);
     e->election = r->stored = r->election;

@@ -62,6 +62,7 @@ struct raft_election {
     int32_t epoch;
     int32_t leader_id;     /* -1: not known */
     struct raft_key voted; /* id -1: nobody */
+    bool catching_up;      /* the log began empty, and has not reached a leader's high watermark yet */
 };
 
 struct raft_conf {

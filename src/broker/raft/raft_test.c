@@ -146,7 +146,7 @@ static void step(struct world *w, struct node *x, struct raft_event *ev);
 static void disk_replaced(const struct world *w, struct node *x)
 {
     x->log.start = x->log.end = x->durable = 0;
-    x->election = (struct raft_election){0, -1, {.id = -1}};
+    x->election = (struct raft_election){0, -1, {.id = -1}, false};
     x->hw = -1;
     x->owes = w->committed_n;
     x->deadline = w->now + 5000;
@@ -422,7 +422,7 @@ static void admin_asks(struct world *w, struct node *x)
     m.q.change.ack_when_committed = roll(w, 2);
     /* A voter with an empty log cannot tell whether it has lost one, so it would wait for a removed voter. */
     for (int i = 0; !adds && i < w->first_n; i++)
-        if (i != id && !w->nodes[i].log.end) return;
+        if (i != id && (!w->nodes[i].log.end || w->nodes[i].election.catching_up)) return;
     if (w->dynamic) ask(w, x, &m);
 }
 static void snapshot_taken(struct world *w, struct node *x)
@@ -488,7 +488,7 @@ static void nodes_start(struct world *w)
         x->id = i;
         x->member = w->dynamic || i < w->first_n;
         x->version_max = 1;
-        x->election = (struct raft_election){0, -1, {.id = -1}};
+        x->election = (struct raft_election){0, -1, {.id = -1}, false};
         if (i < w->first_n) w->first[i] = voter_of(w, i);
     }
     for (int i = 0; i < w->n; i++) node_start(w, &w->nodes[i]);
@@ -583,7 +583,8 @@ TEST(quorums_agree_whatever_happens)
         check_calm(w);
         world_fini(w);
         if (w->wrong)
-            printf("  RAFT_SEED=%llu: %s, at %lld ms\n", (unsigned long long)seed, w->wrong, (long long)w->now);
+            printf("  RAFT_SEED=%llu: %s, at %lld ms\n", (unsigned long long)seed, w->wrong,
+                   (long long)w->now);
         sum.elections += w->elections, sum.changes += w->changes, sum.installs += w->installs,
             sum.cuts += w->cuts, sum.lost_disks += w->lost_disks;
     }

@@ -51,14 +51,14 @@ void raft_unattached(struct raft *r, int32_t epoch)
      * standing. */
     if (r->role == RAFT_FOLLOWER || r->role == RAFT_LEADER || r->role == RAFT_RESIGNED)
         r->timer_ms = election_timeout(r);
-    if (epoch > r->election.epoch) r->election = (struct raft_election){epoch, -1, nobody};
+    if (epoch > r->election.epoch) r->election = (struct raft_election){epoch, -1, nobody, false};
     enter(r, RAFT_UNATTACHED);
 }
 static void follow(struct raft *r, int32_t epoch, int32_t leader_id, const struct raft_endpoint *at,
                    int32_t n)
 {
     ASSERT(n > 0 && leader_id != r->conf.self.key.id);
-    if (epoch > r->election.epoch) r->election = (struct raft_election){epoch, -1, nobody};
+    if (epoch > r->election.epoch) r->election = (struct raft_election){epoch, -1, nobody, false};
     if (r->election.leader_id != leader_id) r->leader_resigned = false;
     r->election.leader_id = leader_id;
     if (at != r->leader_endpoints) {
@@ -81,7 +81,7 @@ static void stand(struct raft *r)
 }
 static void run(struct raft *r)
 {
-    r->election = (struct raft_election){r->election.epoch + 1, -1, r->conf.self.key};
+    r->election = (struct raft_election){r->election.epoch + 1, -1, r->conf.self.key, false};
     enter(r, RAFT_CANDIDATE);
     r->timer_ms = election_timeout(r);
 }
@@ -118,7 +118,7 @@ static void lead(struct raft *r)
         struct raft_voter *mine = (struct raft_voter *)raft_voter_of(&e->control.voters, me->key.id);
         *mine = raft_voter_copy(&e->arena, &r->conf.self);
     }
-    r->election = (struct raft_election){r->election.epoch, r->conf.self.key.id, nobody};
+    r->election = (struct raft_election){r->election.epoch, r->conf.self.key.id, nobody, false};
     r->epoch_start = raft_log_end(r).offset;
     enter(r, RAFT_LEADER);
     r->stands_n = 0;
@@ -137,13 +137,14 @@ static bool can_stand(const struct raft *r)
 }
 /* A voter that starts with an empty log may have lost its disk, and with it records that were committed on
  * the strength of its copy. Some other voter has those, and without a leader each of them asks for votes. So
- * unless the quorum is new, it waits until all have asked, and then supports only the longest log. A restart
- * while it has only part of the log ends this caution. The voters of a dynamic quorum may have changed since
- * the formatting, so it waits for those that the candidate names too. */
+ * unless the quorum is new, it waits until all have asked, and then supports only the longest log. The voters
+ * of a dynamic quorum may have changed since the formatting, so it waits for those that the candidate names
+ * too. Earlier releases name none. */
 static void note_candidate(struct raft *r, const struct raft_request *q)
 {
     struct raft_voters v = raft_voters_now(r);
-    if (!r->blank.active || (!raft_voter_of(&v, q->from.id) && !q->vote.voter_ids_n)) return;
+    bool may_be_voter = raft_voter_of(&v, q->from.id) || q->vote.voter_ids_n || raft_version_now(r) >= 1;
+    if (!r->blank.active || !may_be_voter) return;
     if (!i64s_has(&r->blank.heard, q->from.id)) i64s_add(&r->blank.heard, q->from.id);
     if (!raft_point_reaches(q->vote.last, r->blank.longest)) return;
     r->blank.longest = q->vote.last;
@@ -268,7 +269,7 @@ static bool forget_epoch(struct raft *r)
     int32_t epoch = raft_log_end(r).epoch;
     if (r->conf.self.endpoints_n || r->election.epoch <= epoch || r->installing.offset >= 0) return false;
     if (r->role == RAFT_FOLLOWER) r->e->disbelief = "named a leader that does not respond as the leader";
-    r->election = (struct raft_election){epoch, -1, nobody};
+    r->election = (struct raft_election){epoch, -1, nobody, false};
     r->timer_ms = election_timeout(r);
     enter(r, RAFT_UNATTACHED);
     return true;
@@ -471,14 +472,14 @@ void raft_start(struct raft *r, const struct raft_election *stored)
     int32_t leader_id = stored->leader_id;
     r->election = r->stored = *stored;
     /* A commit mark says what a log has lost. A new disk may have been given the former directory ID. */
-    r->blank.active = end.offset == 0 && r->conf.commit_mark.offset <= 0;
+    r->blank.active = stored->catching_up || (end.offset == 0 && r->conf.commit_mark.offset <= 0);
     struct raft_point marked = r->log.end_of_epoch(r->log.arg, r->conf.commit_mark.epoch);
     if (marked.epoch == r->conf.commit_mark.epoch && marked.offset >= r->conf.commit_mark.offset)
         r->once_committed = r->conf.commit_mark.offset;
     r->timer_ms = election_timeout(r);
     enter(r, RAFT_UNATTACHED);
     if (stored->epoch < end.epoch) { /* the file was lost */
-        r->election = (struct raft_election){end.epoch, -1, nobody};
+        r->election = (struct raft_election){end.epoch, -1, nobody, false};
     } else if (leader_id == r->conf.self.key.id && leader_id >= 0) {
         enter(r, RAFT_RESIGNED); /* what it wrote in this epoch may be gone, and must not be written twice */
     } else if (leader_id >= 0) {

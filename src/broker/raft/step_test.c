@@ -91,7 +91,8 @@ static void lone_told(struct lone *l, int32_t id, struct raft_answer a)
     lone_step(l, (struct raft_event){.type = RAFT_ANSWERED, .answered = {call, a}});
 }
 
-static const struct raft_election no_leader = {3, -1, {.id = -1}}, led_by_1 = {6, 1, {.id = -1}};
+static const struct raft_election no_leader = {3, -1, {.id = -1}, false},
+                                  led_by_1 = {6, 1, {.id = -1}, false};
 
 static struct raft_request vote_of(int id, int32_t epoch, struct raft_point last, bool pre_vote)
 {
@@ -131,7 +132,7 @@ TEST(a_vote_needs_a_log_that_is_no_shorter)
 }
 TEST(an_epoch_has_one_vote_also_after_a_restart)
 {
-    struct lone *l = lone_new(3, "11223", 0, (struct raft_election){4, -1, {.id = -1}}, 0);
+    struct lone *l = lone_new(3, "11223", 0, (struct raft_election){4, -1, {.id = -1}, false}, 0);
     lone_ask(l, vote_of(1, 4, (struct raft_point){5, 3}, false));
     struct raft_election stored = l->e.election;
     bool stores = l->e.persists;
@@ -165,6 +166,21 @@ TEST(a_voter_with_an_empty_log_supports_only_the_longest_of_all)
         CHECK_INT(awaited, 2);
     }
 }
+TEST(a_voter_that_restarts_while_it_fills_an_empty_log_still_waits_for_all)
+{
+    struct lone *l = lone_new(3, "", 0, led_by_1, 0);
+    const struct raft_election stored = l->e.election;
+    bool persists = l->e.persists;
+    lone_free(l);
+
+    l = lone_new(3, "1122", 0, stored, 0);
+    bool early = lone_ask(l, vote_of(2, 6, (struct raft_point){5, 3}, true))->vote_granted;
+    int32_t awaited = l->e.awaited_id;
+    bool longest = lone_ask(l, vote_of(1, 6, (struct raft_point){8, 6}, true))->vote_granted;
+    lone_free(l);
+    CHECK(persists && !early && longest);
+    CHECK_INT(awaited, 1);
+}
 TEST(a_voter_with_an_empty_log_waits_for_one_that_was_added_since_its_formatting)
 {
     struct lone *l = lone_new(3, "", 0, no_leader, 1);
@@ -174,6 +190,7 @@ TEST(a_voter_with_an_empty_log_waits_for_one_that_was_added_since_its_formatting
     bool early = lone_ask(l, q)->vote_granted;
     int32_t awaited = l->e.awaited_id;
     q.from.id = 5;
+    q.vote.voter_ids_n = 0; /* as in earlier releases */
     q.vote.last.offset = 8;
     bool longest = lone_ask(l, q)->vote_granted;
     lone_free(l);
@@ -194,7 +211,7 @@ TEST(a_voter_with_an_empty_log_does_not_run_against_one_with_records)
 /* Else it would write its epoch twice, or vote for a second leader of it. */
 TEST(a_leader_that_comes_back_has_resigned)
 {
-    struct lone *l = lone_new(3, "11223", 0, (struct raft_election){4, 0, {.id = -1}}, 0);
+    struct lone *l = lone_new(3, "11223", 0, (struct raft_election){4, 0, {.id = -1}, false}, 0);
     enum raft_role role = l->s.role;
     bool granted = lone_ask(l, vote_of(1, 4, (struct raft_point){9, 3}, false))->vote_granted;
     lone_tick(l, 2000);
@@ -361,7 +378,7 @@ TEST(a_log_is_not_cut_below_the_commit_mark_that_it_contains)
 TEST(the_founder_of_a_second_quorum_hides_its_epoch_from_the_first)
 {
     for (int32_t epoch = 1; epoch <= 9; epoch += 4) {
-        struct lone *l = lone_new(1, "11223", 0, (struct raft_election){4, -1, {.id = -1}}, 1);
+        struct lone *l = lone_new(1, "11223", 0, (struct raft_election){4, -1, {.id = -1}, false}, 1);
         struct raft_request q = vote_of(1, epoch, (struct raft_point){0}, false);
         q.to.dir = key_of(7).dir;
         const struct raft_answer a = *lone_ask(l, q);
@@ -567,7 +584,7 @@ TEST(changes_of_voters_are_refused_as_kafka_does)
 TEST(a_broker_gives_up_what_it_cannot_use_and_asks_for_it_again)
 {
     struct lone *l = lone_as((struct raft_voter){.key = key_of(7)}, 1, "3333", 0,
-                             (struct raft_election){3, 0, {.id = -1}}, 0, 0);
+                             (struct raft_election){3, 0, {.id = -1}, false}, 0, 0);
     struct raft_answer ok = {.epoch = 3, .leader_id = 0};
     ok.fetch.high_watermark = 4;
     ok.fetch.diverging.offset = ok.fetch.snapshot.offset = -1;
@@ -591,7 +608,7 @@ TEST(a_broker_gives_up_what_it_cannot_use_and_asks_for_it_again)
 TEST(a_broker_forgets_an_epoch_in_which_nobody_leads)
 {
     struct lone *l = lone_as((struct raft_voter){.key = key_of(7)}, 1, "33", 0,
-                             (struct raft_election){900, 0, {.id = -1}}, 0, 0);
+                             (struct raft_election){900, 0, {.id = -1}, false}, 0, 0);
     struct raft_answer real = {.epoch = 3, .leader_id = 0, .error = KERR_UNKNOWN_LEADER_EPOCH};
     int32_t followed = l->s.epoch, tries = 0;
     for (; l->s.epoch == 900 && tries < 1000; tries++) {

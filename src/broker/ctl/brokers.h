@@ -43,7 +43,8 @@ void sessions_forget(struct sessions *s, int32_t id);
  * lives as long as it decides. */
 int64_t sessions_next_ms(const struct sessions *s, const struct image *im, int32_t except);
 
-/* A broker that registers with this feature reports log ends in its heartbeats. It is never finalized. */
+/* A broker that registers with this feature reports log ends in its heartbeats. A controller that does so
+ * ends the other replicas' eligibility when it elects a leader that commits alone. It is never finalized. */
 #define CTL_LOG_ENDS_FEATURE "moldau.log.ends"
 /* The log end that a broker has reported in the partition's current leader epoch, or NULL. */
 const struct kp_broker_heartbeat_request_log_end *

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "base/strbuf.h"
 #include "base/topic_name.h"
+#include "ctl/brokers.h"
 #include "ctl/elect.h"
 #include "ctl/imports.h"
 #include "ctl/placement.h"
@@ -56,7 +57,7 @@ void ctl_alter_config(const struct image *im, int8_t type, struct slice resource
     int64_t n;
     int32_t least = current && text_i64(java_trim(value), &n) && n >= 1 && n <= INT32_MAX ? (int32_t)n : 1;
     /* An older controller would elect one candidate, and keep the others while it commits alone. */
-    if (least == 1 && imports_some_controller_is_outdated(im)) return;
+    if (least == 1 && imports_some_controller_lacks(im, CTL_LOG_ENDS_FEATURE)) return;
     if (type == 2) candidates_restore(im, image_topic(im, resource), least, rs);
     else MAP_FOREACH(it, const struct image_topic, t, &im->by_id) candidates_restore(im, t, least, rs);
 }

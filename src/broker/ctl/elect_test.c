@@ -1,5 +1,7 @@
 #include "ctl/elect.h"
+#include "ctl/imports.h"
 #include "ctl/rig.h"
+#include "kp/register_controller_record.h"
 
 TEST_MAIN
 
@@ -72,6 +74,28 @@ TEST(eligibility_ends_when_a_leader_returns_under_a_lower_min_isr)
     happen(&r, "-1 +2");
     CHECK_STR(rig_state(&r), "leader -1 elr 1 last 1 replicas 1,2");
     rig_fini(&r);
+}
+
+TEST(a_minimum_of_one_leaves_no_candidates_for_a_controller_of_an_earlier_release)
+{
+    for (int32_t features_n = 1; features_n <= 2; features_n++) {
+        struct kp_register_controller_record_controller_feature features[] = {
+            {slice_cstr(CTL_IMPORT_FEATURE), 0, CTL_IMPORT_LEVEL}, {slice_cstr(CTL_LOG_ENDS_FEATURE), 0, 1}};
+        const struct kp_register_controller_record controller = {
+            .controller_id = 9, .features = features, .features_n = features_n};
+        struct rig r;
+        int32_t ids[2] = {1, 2};
+        rig_init(&r, 1, true);
+        rig_brokers(&r, 3);
+        rig_create(&r, ids, 2);
+        ctl_put(&r.rs, &kp_register_controller_record_message, 0, &controller);
+        set(&r, "min.insync.replicas", "2");
+        happen(&r, "-2 -1");
+        set(&r, "min.insync.replicas", "1");
+        CHECK_STR(rig_state(&r),
+                  features_n == 1 ? "leader -1 replicas 1,2" : "leader -1 elr 2,1 last 1 replicas 1,2");
+        rig_fini(&r);
+    }
 }
 
 TEST(leaders_and_isr_follow_what_happens_to_brokers)

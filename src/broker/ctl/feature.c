@@ -80,7 +80,7 @@ int feature_check(struct slice name, int16_t level, char why[160])
     return ERR_UNSUPPORTED_VERSION;
 }
 
-int32_t features_offered(bool broker, struct feature out[FEATURES_OFFERED_MAX])
+int32_t features_offered(struct feature out[FEATURES_OFFERED_MAX])
 {
     size_t known_n;
     const struct feature *known = features_known(&known_n);
@@ -88,7 +88,7 @@ int32_t features_offered(bool broker, struct feature out[FEATURES_OFFERED_MAX])
     ASSERT(known_n + 3 <= FEATURES_OFFERED_MAX);
     out[n++] = (struct feature){.name = "metadata.version", .min = MV_FIRST, .max = MV_LATEST};
     for (size_t i = 0; i < known_n; i++) out[n++] = known[i];
-    if (broker) out[n++] = (struct feature){.name = CTL_LOG_ENDS_FEATURE, .max = 1};
+    out[n++] = (struct feature){.name = CTL_LOG_ENDS_FEATURE, .max = 1};
     out[n++] = (struct feature){.name = CTL_IMPORT_FEATURE, .max = CTL_IMPORT_LEVEL};
     return n;
 }

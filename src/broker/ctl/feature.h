@@ -27,7 +27,7 @@ const struct feature *features_known(size_t *n);
 
 #define FEATURES_OFFERED_MAX 16
 /* Fills in the names and ranges with which a broker or a controller registers, and returns their number. */
-int32_t features_offered(bool broker, struct feature out[FEATURES_OFFERED_MAX]);
+int32_t features_offered(struct feature out[FEATURES_OFFERED_MAX]);
 
 /* What a feature begins with at a metadata.version. */
 int16_t feature_default(const struct feature *f, int16_t mv);

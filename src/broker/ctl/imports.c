@@ -167,7 +167,7 @@ static bool is_level(struct slice feature, int16_t max)
     return slice_eq_cstr(feature, CTL_IMPORT_FEATURE) && max >= CTL_IMPORT_LEVEL;
 }
 
-static bool controller_has_level(const struct image_fact *f)
+static bool controller_offers(const struct image_fact *f, const char *feature, int16_t level)
 {
     struct kp_reader in = kp_reader_of(image_fact_record(f));
     struct kp_register_controller_record r;
@@ -177,9 +177,14 @@ static bool controller_has_level(const struct image_fact *f)
     (void)kp_read_uvarint(&in); /* the type */
     int rc = kp_register_controller_record_read(&in, &a, (int16_t)kp_read_uvarint(&in), &r);
     for (int32_t k = 0; rc == 0 && k < r.features_n; k++)
-        able |= is_level(r.features[k].name, r.features[k].max_supported_version);
+        able |= slice_eq_cstr(r.features[k].name, feature) && r.features[k].max_supported_version >= level;
     arena_fini(&a);
     return able;
+}
+
+static bool controller_has_level(const struct image_fact *f)
+{
+    return controller_offers(f, CTL_IMPORT_FEATURE, CTL_IMPORT_LEVEL);
 }
 
 bool imports_controllers_are_outdated(const struct image *im)
@@ -194,10 +199,10 @@ bool imports_controllers_are_outdated(const struct image *im)
     return any;
 }
 
-bool imports_some_controller_is_outdated(const struct image *im)
+bool imports_some_controller_lacks(const struct image *im, const char *feature)
 {
     MAP_FOREACH(it, struct image_fact, f, &im->facts)
-    if (f->kind == IMAGE_CONTROLLER && !controller_has_level(f)) return true;
+    if (f->kind == IMAGE_CONTROLLER && !controller_offers(f, feature, 1)) return true;
     return false;
 }
 

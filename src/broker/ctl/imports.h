@@ -52,7 +52,7 @@ const struct image_topic *imports_running(const struct image *im);
 int imports_check_brokers(const struct image *im, int32_t self, struct strbuf *why) MUST_USE;
 /* Whether controllers have registered, and all of them lack CTL_IMPORT_LEVEL, as Apache Kafka does. */
 bool imports_controllers_are_outdated(const struct image *im);
-bool imports_some_controller_is_outdated(const struct image *im);
+bool imports_some_controller_lacks(const struct image *im, const char *feature);
 /* Returns a registered broker or controller that lacks CTL_IMPORT_LEVEL, or -1. */
 int32_t imports_outdated_node(const struct image *im);
 /* Returns the time up to which a log that ends at end_offset has all of its source's records, or 0. */

@@ -94,7 +94,7 @@ void ctl_register_broker(const struct image *im, const struct ctl_now *now, stru
             slice_cstr(l->name), slice_cstr(l->host), (uint16_t)l->port, (int16_t)l->security};
     }
     struct feature f[FEATURES_OFFERED_MAX];
-    r.features_n = features_offered(true, f);
+    r.features_n = features_offered(f);
     r.features = xcalloc((size_t)r.features_n, sizeof *r.features);
     for (int32_t i = 0; i < r.features_n; i++)
         r.features[i] =
@@ -127,7 +127,7 @@ void ctl_register_controller(const struct image *im, const struct ctl_now *now, 
             slice_cstr(e.name), slice_cstr(e.host), (uint16_t)e.port, (int16_t)e.security};
     }
     struct feature f[FEATURES_OFFERED_MAX];
-    r.features_n = features_offered(false, f);
+    r.features_n = features_offered(f);
     r.features = xcalloc((size_t)r.features_n, sizeof *r.features);
     for (int32_t i = 0; i < r.features_n; i++)
         r.features[i] = (struct kp_register_controller_record_controller_feature){slice_cstr(f[i].name),

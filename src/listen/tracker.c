@@ -23,7 +23,6 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#define FETCH_AHEAD_MAX (1ll << 40) /* offsets; librdkafka is never so far ahead of its caller */
 #define TOPICS_REFRESH_MS "3000"
 #define IDLE_MS 2000      /* between surveys while no record arrives */
 #define RETRY_MS 500      /* while a partition waits for one */
@@ -126,7 +125,8 @@ int64_t tracked_unfinished(struct tracker *t, const struct tracked *p)
 }
 
 /* librdkafka reports an offset reset only as a line of its log. After a corrupt batch, it may take any bytes
- * for its next offset. The reset from there says nothing about the log, and discards what was fetched. */
+ * for its next offset. A reset from ahead of the caller therefore says nothing about the log. It discards
+ * what was fetched, and a real loss shows again when that is fetched anew. */
 static void logs_read(struct tracker *t)
 {
     const char *facility, *text;
@@ -136,9 +136,7 @@ static void logs_read(struct tracker *t)
         if (rd_kafka_event_log(e, &facility, &text, &level)) continue;
         struct tracked *p =
             rk_reset_read(facility, text, &reset) ? tracker_find(t, reset.topic, reset.partition) : NULL;
-        if (p && p->state == TRACKED_READING && p->next >= 0 && reset.offset > p->next &&
-            reset.offset - p->next > FETCH_AHEAD_MAX)
-            tracked_suspect(t, p);
+        if (p && p->state == TRACKED_READING && p->next >= 0 && reset.offset > p->next) tracked_suspect(t, p);
         else if (p && p->state == TRACKED_READING) i64s_add(&p->resets, reset.offset);
         if (level <= t->log_level) rd_kafka_log_print(t->rk, level, facility, text);
     }

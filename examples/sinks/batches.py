@@ -155,7 +155,7 @@ def run(store: Callable[[list[Record]], None]) -> None:
             deliver(store, batch)
 
 
-def post(url: str, path: str, content_type: str, body: str) -> tuple[int, str]:
+def post(url: str, path: str, content_type: str, body: str, method: str = "POST") -> tuple[int, str]:
     """Returns the response's status and text. Unlike urllib, it follows no redirect, which would drop the body and report success."""
     u = urllib.parse.urlsplit(url)
     headers = {"Content-Type": content_type}
@@ -164,6 +164,6 @@ def post(url: str, path: str, content_type: str, body: str) -> tuple[int, str]:
         headers["Authorization"] = "Basic " + base64.b64encode(login).decode()
     connect = {"http": http.client.HTTPConnection, "https": http.client.HTTPSConnection}[u.scheme]
     with closing(connect(u.netloc.rpartition("@")[2], timeout=TIMEOUT_S)) as connection:
-        connection.request("POST", u.path.rstrip("/") + path, body.encode(), headers)
+        connection.request(method, u.path.rstrip("/") + path, body.encode(), headers)
         response = connection.getresponse()
         return response.status, response.read().decode(errors="replace")

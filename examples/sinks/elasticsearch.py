@@ -3,6 +3,9 @@ from __future__ import annotations
 
 import json
 import re
+import sys
+import urllib.parse
+from collections.abc import Iterator
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -11,8 +14,10 @@ from batches import Record, Rejected, Rounded, post, run, settings
 BAD_DOCUMENT = {"document_parsing_exception", "mapper_parsing_exception", "strict_dynamic_mapping_exception", "illegal_argument_exception"}
 # These are illegal arguments too, but no document is to blame.
 BAD_INDEX = re.compile(r"no write index is defined|pipeline with id \[.*\] does not exist|Validation Failed")
+WHOLE_TYPES = {"byte", "short", "integer", "long", "unsigned_long"}
 
 URL, INDEX = settings()
+checked_fields: set[str] = set()
 
 
 def iso_time(ms: int) -> str:
@@ -55,6 +60,31 @@ def create(named: list[tuple[str, Record]]) -> list[Record]:
     return [r for (_, r), item in zip(named, items) if item["status"] == 409]
 
 
+def fields_with_fractions(name: str, value: object) -> Iterator[str]:
+    if isinstance(value, dict):
+        for part, item in value.items():
+            yield from fields_with_fractions(f"{name}.{part}", item)
+    elif isinstance(value, list):
+        for item in value:
+            yield from fields_with_fractions(name, item)
+    elif isinstance(value, float) and not value.is_integer():
+        yield name
+
+
+def warn_of_dropped_fractions(batch: list[Record]) -> None:
+    """The server indexes 4.5 as 4 without an error if the field's first value was a whole number."""
+    for name in sorted({name for r in batch for name in fields_with_fractions("value", r.value)} - checked_fields):
+        path = "/{}/_mapping/field/{}".format(*(urllib.parse.quote(part, safe="") for part in (INDEX, name)))
+        status, text = post(URL, path, "application/json", "", "GET")
+        checked_fields.add(name)
+        if status != 200:
+            print(f"Cannot check whether searches keep the fractions of {name!r}: status {status}.", file=sys.stderr)
+        elif any(leaf.get("type") in WHOLE_TYPES for index in json.loads(text).values()
+                 for leaf in index["mappings"].get(name, {}).get("mapping", {}).values()):
+            print(f"Searches and sums drop the fractions of {name!r}, because {INDEX} maps it as an integer. "
+                  "Reindex into an index that maps it as a double.", file=sys.stderr)
+
+
 def store(batch: list[Record]) -> None:
     if taken := create([(r.place, r) for r in batch]):
         stored = request("/_mget", [{"docs": [{"_index": INDEX, "_id": r.place} for r in taken]}])["docs"]
@@ -62,6 +92,7 @@ def store(batch: list[Record]) -> None:
             raise OSError(errors[0])
         if others := [r for r, d in zip(taken, stored) if any(d.get("_source", {}).get(k) != v for k, v in document(r).items())]:
             create([(f"{r.place}:{r.fingerprint}", r) for r in others])
+    warn_of_dropped_fractions(batch)
 
 
 run(store)

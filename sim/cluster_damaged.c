@@ -345,6 +345,7 @@ static bool file_harm(const struct peer *n, const char *folder, const char *suff
                                           "replaced by an older copy"};
     struct damage d;
     enum harm how = (enum harm)world_below(HARMS_N);
+    if (strcmp(suffix, ".txnindex") == 0 && world_below(2)) how = HARM_FLIP; /* the hardest to notice */
     files_check(n, n == unjudged);
     if (!disk_harm(n->machine->disk, older, folder, suffix, last_too, how, &d)) return false;
     logline(LOG_INFO, "sim", "node %d: %s is %s (position %lld)", n->id, d.path, results[how],

@@ -3,9 +3,12 @@
 #include "disk_int.h"
 #include "kp/batch_head.h"
 #include "log/inventory.h"
+#include "log/txn_index.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+
+#define PRODUCER_ID_LAST_BYTE 9 /* in an entry of a transaction index */
 
 struct found {
     struct inode *dir, *file;
@@ -115,10 +118,15 @@ bool disk_lose_file(struct disk *d, const char *folder, const char *suffix, bool
 
 /* Batch headers are a small part of a segment, but all that its checksums leave out. Nothing shows that the
  * base offset of a log's last batch is too high, so that one is spared. */
-static int64_t position_draw(const struct inode *f, bool is_log)
+static int64_t position_draw(const struct inode *f, const char *suffix)
 {
     int behind;
-    int64_t pos = (int64_t)world_below((uint64_t)f->size), at = is_log ? batch_of(f, pos, &behind) : -1;
+    int64_t pos = (int64_t)world_below((uint64_t)f->size);
+    /* Only the checksum of a transaction index shows that a producer ID has changed. */
+    if (strcmp(suffix, ".txnindex") == 0 && world_below(2))
+        return min_i64(pos - pos % TXN_INDEX_ENTRY_BYTES + PRODUCER_ID_LAST_BYTE, f->size - 1);
+
+    int64_t at = strcmp(suffix, ".log") == 0 ? batch_of(f, pos, &behind) : -1;
     if (at >= 0 && world_below(2)) pos = at + (int64_t)world_below(BATCH_AT_MAGIC);
     return at >= 0 && !behind && pos - at < BATCH_AT_LENGTH ? at + BATCH_AT_CRC : pos;
 }
@@ -144,7 +152,7 @@ bool disk_harm(struct disk *d, const struct disk *older, const char *folder, con
     }
 
     if (!f->size) return false;
-    out->pos = position_draw(f, strcmp(suffix, ".log") == 0);
+    out->pos = position_draw(f, suffix);
     out->bit = (int)world_below(world_below(2) ? 8 : 3); /* a low bit turns a digit into another */
     if (how == HARM_FLIP) disk_flip_back(out);
     if (how != HARM_SHORTEN) return true;

@@ -124,9 +124,18 @@ int64_t tracked_unfinished(struct tracker *t, const struct tracked *p)
     return offset >= 0 ? offset : p->next;
 }
 
-/* librdkafka reports an offset reset only as a line of its log. After a corrupt batch, it may take any bytes
- * for its next offset. A reset from ahead of the caller therefore says nothing about the log. It discards
- * what was fetched, and a real loss shows again when that is fetched anew. */
+/* After a corrupt batch, librdkafka may take any bytes for its next offset, and the reset from there says
+ * nothing about the log. Fetching anew shows the truth, but discards the queued records, which may be the
+ * last copies if the log's start has passed them. */
+static bool reset_is_doubtful(struct tracker *t, const struct tracked *p, int64_t offset)
+{
+    int64_t low, high;
+    return p->next >= 0 && offset > p->next &&
+           (rd_kafka_query_watermark_offsets(t->rk, p->topic, p->index, &low, &high, IDLE_MS) ||
+            low <= offset);
+}
+
+/* librdkafka reports an offset reset only as a line of its log. */
 static void logs_read(struct tracker *t)
 {
     const char *facility, *text;
@@ -136,7 +145,7 @@ static void logs_read(struct tracker *t)
         if (rd_kafka_event_log(e, &facility, &text, &level)) continue;
         struct tracked *p =
             rk_reset_read(facility, text, &reset) ? tracker_find(t, reset.topic, reset.partition) : NULL;
-        if (p && p->state == TRACKED_READING && p->next >= 0 && reset.offset > p->next) tracked_suspect(t, p);
+        if (p && p->state == TRACKED_READING && reset_is_doubtful(t, p, reset.offset)) tracked_suspect(t, p);
         else if (p && p->state == TRACKED_READING) i64s_add(&p->resets, reset.offset);
         if (level <= t->log_level) rd_kafka_log_print(t->rk, level, facility, text);
     }

@@ -10,5 +10,5 @@ if [[ ${2-} = "" || $2 = "$(dpkg --print-architecture)" ]]; then
     ln -s / "$1"
 else
     apt-get -qq install --no-install-recommends ca-certificates busybox binutils
-    bash "${0%/*}/sysroot.sh" "$2" "$1" bash libpcre2-8-0 "${packages[@]}"
+    bash "${0%/*}/sysroot.sh" "$2" "$1" bash libc-bin libpcre2-8-0 "${packages[@]}"
 fi

@@ -14,6 +14,7 @@ from batches import Record, Rejected, Rounded, post, run, settings
 BAD_DOCUMENT = {"document_parsing_exception", "mapper_parsing_exception", "strict_dynamic_mapping_exception", "illegal_argument_exception"}
 # These are illegal arguments too, but no document is to blame.
 BAD_INDEX = re.compile(r"no write index is defined|pipeline with id \[.*\] does not exist|Validation Failed")
+FIELDS_MAX = 1000  # an index maps no more by default
 WHOLE_TYPES = {"byte", "short", "integer", "long", "unsigned_long"}
 
 URL, INDEX = settings()
@@ -71,18 +72,27 @@ def fields_with_fractions(name: str, value: object) -> Iterator[str]:
         yield name
 
 
+def is_mapped_as_integer(name: str) -> bool:
+    path = "/{}/_mapping/field/{}".format(*(urllib.parse.quote(part, safe="") for part in (INDEX, name)))
+    status, text = post(URL, path, "application/json", "", "GET")
+    if status != 200:
+        raise OSError(f"status {status}")
+    return any(leaf.get("type") in WHOLE_TYPES for index in json.loads(text).values()
+               for leaf in index["mappings"].get(name, {}).get("mapping", {}).values())
+
+
 def warn_of_dropped_fractions(batch: list[Record]) -> None:
     """The server indexes 4.5 as 4 without an error if the field's first value was a whole number."""
-    for name in sorted({name for r in batch for name in fields_with_fractions("value", r.value)} - checked_fields):
-        path = "/{}/_mapping/field/{}".format(*(urllib.parse.quote(part, safe="") for part in (INDEX, name)))
-        status, text = post(URL, path, "application/json", "", "GET")
+    new = sorted({name for r in batch for name in fields_with_fractions("value", r.value)} - checked_fields)
+    for name in new[:FIELDS_MAX - len(checked_fields)]:
         checked_fields.add(name)
-        if status != 200:
-            print(f"Cannot check whether searches keep the fractions of {name!r}: status {status}.", file=sys.stderr)
-        elif any(leaf.get("type") in WHOLE_TYPES for index in json.loads(text).values()
-                 for leaf in index["mappings"].get(name, {}).get("mapping", {}).values()):
-            print(f"Searches and sums drop the fractions of {name!r}, because {INDEX} maps it as an integer. "
-                  "Reindex into an index that maps it as a double.", file=sys.stderr)
+        try:
+            if is_mapped_as_integer(name):
+                print(f"Searches and sums drop the fractions of {name!r}, because {INDEX} maps it as an integer. "
+                      "Reindex into an index that maps it as a double.", file=sys.stderr)
+        except Exception as e:  # the batch is stored, and must not be tried again
+            print(f"Cannot check whether searches keep the fractions of {name!r}: {e}", file=sys.stderr)
+            return
 
 
 def store(batch: list[Record]) -> None:

@@ -11,8 +11,7 @@
  * 1. An epoch never goes back, and in each this node votes once, whatever happens to it in between.
  * 2. Who stands has its whole log on the disk: after a crash it may be voted for again without a second look.
  * 3. Where a leader is known, so are endpoints to reach it.
- * 4. A static voter that starts with an empty log supports only the longest log, until it has caught up or
- * restarts with part of one. */
+ * 4. A voter that starts with an empty log supports only the longest log, until it has caught up. */
 #include "raft/raft_int.h"
 
 /* So short a log has only the first records of leaders, and no metadata. A dynamic quorum's first leader also

@@ -127,12 +127,16 @@ int64_t tracked_unfinished(struct tracker *t, const struct tracked *p)
 /* After a corrupt batch, librdkafka may take any bytes for its next offset, and the reset from there says
  * nothing about the log. Fetching anew shows the truth, but discards the queued records, which may be the
  * last copies if the log's start has passed them. */
-static bool reset_is_doubtful(struct tracker *t, const struct tracked *p, int64_t offset)
+static void resets_check(struct tracker *t, rd_kafka_topic_partition_list_t *starts)
 {
-    int64_t low, high;
-    return p->next >= 0 && offset > p->next &&
-           (rd_kafka_query_watermark_offsets(t->rk, p->topic, p->index, &low, &high, IDLE_MS) ||
-            low <= offset);
+    rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(t->rk, starts, IDLE_MS);
+    for (int i = 0; i < starts->cnt; i++) {
+        const rd_kafka_topic_partition_t *start = &starts->elems[i];
+        struct tracked *p = tracker_entry(t, start->topic, start->partition);
+        bool overtaken = !err && !start->err;
+        for (int k = 0; k < p->resets.n; k++) overtaken &= p->resets.v[k] < start->offset;
+        if (!overtaken) tracked_suspect(t, p);
+    }
 }
 
 /* librdkafka reports an offset reset only as a line of its log. */
@@ -141,14 +145,22 @@ static void logs_read(struct tracker *t)
     const char *facility, *text;
     int level;
     struct rk_reset reset;
+    rd_kafka_topic_partition_list_t *ahead = NULL;
     for (rd_kafka_event_t *e; (e = rd_kafka_queue_poll(t->logs, 0)) != NULL; rd_kafka_event_destroy(e)) {
         if (rd_kafka_event_log(e, &facility, &text, &level)) continue;
         struct tracked *p =
             rk_reset_read(facility, text, &reset) ? tracker_find(t, reset.topic, reset.partition) : NULL;
-        if (p && p->state == TRACKED_READING && reset_is_doubtful(t, p, reset.offset)) tracked_suspect(t, p);
-        else if (p && p->state == TRACKED_READING) i64s_add(&p->resets, reset.offset);
         if (level <= t->log_level) rd_kafka_log_print(t->rk, level, facility, text);
+        if (!p || p->state != TRACKED_READING) continue;
+        i64s_add(&p->resets, reset.offset);
+        if (p->next < 0 || reset.offset <= p->next) continue;
+        if (!ahead) ahead = rd_kafka_topic_partition_list_new(1);
+        if (!rd_kafka_topic_partition_list_find(ahead, p->topic, p->index))
+            rd_kafka_topic_partition_list_add(ahead, p->topic, p->index)->offset = RD_KAFKA_OFFSET_BEGINNING;
     }
+    if (!ahead) return;
+    resets_check(t, ahead);
+    rd_kafka_topic_partition_list_destroy(ahead);
 }
 
 /* A waiting partition's records would be discarded. A pause would outlive the assignment. */
@@ -311,7 +323,8 @@ static void watermarks_apply(struct tracker *t)
         struct survey_partition *now = &r.v[r.n++];
         *now = (struct survey_partition){p->topic, p->index, .leader = -1, .stamp = STAMP_NONE};
         now->answered =
-            rd_kafka_query_watermark_offsets(t->rk, p->topic, p->index, &now->low, &now->end, IDLE_MS) == 0;
+            position_look_up(t->rk, p->topic, p->index, RD_KAFKA_OFFSET_BEGINNING, IDLE_MS, &now->low) == 0 &&
+            position_look_up(t->rk, p->topic, p->index, RD_KAFKA_OFFSET_END, IDLE_MS, &now->end) == 0;
     }
     result_apply(t, &r);
     free(r.v);

@@ -238,12 +238,12 @@ static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t 
                                     *begin = rd_kafka_topic_partition_list_new(parts->cnt);
     rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, known, MEMBER_CALL_MS);
     for (int i = 0; !err && i < known->cnt; i++) {
-        int64_t high = 0;
+        int64_t low, high = 0;
         const rd_kafka_topic_partition_t *p = &known->elems[i];
         if (!p->err && p->offset >= 0) continue;
         rd_kafka_resp_err_t unknown = p->err ? p->err
-                                             : position_look_up(m->rk, p->topic, p->partition,
-                                                                RD_KAFKA_OFFSET_END, MEMBER_CALL_MS, &high);
+                                             : rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition,
+                                                                                &low, &high, MEMBER_CALL_MS);
         if (unknown) {
             member_log(m, "WARN", "%s-%d: cannot commit its start: %s", p->topic, p->partition,
                        rd_kafka_err2str(unknown));

@@ -4,19 +4,6 @@
 
 #define ASK_AGAIN_MS 10
 
-/* rd_kafka_query_watermark_offsets can wait far beyond its timeout for a silent leader. */
-rd_kafka_resp_err_t position_look_up(rd_kafka_t *rk, const char *topic, int32_t partition, int64_t time,
-                                     int wait_ms, int64_t *out)
-{
-    rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(1);
-    rd_kafka_topic_partition_list_add(l, topic, partition)->offset = time;
-    rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(rk, l, wait_ms);
-    if (!err) err = l->elems[0].err;
-    if (!err) *out = l->elems[0].offset;
-    rd_kafka_topic_partition_list_destroy(l);
-    return err;
-}
-
 rd_kafka_resp_err_t position_of(rd_kafka_t *rk, const char *topic, int32_t partition,
                                 enum moldau_start_at start, int64_t value, int64_t *out)
 {
@@ -35,14 +22,18 @@ rd_kafka_resp_err_t position_of(rd_kafka_t *rk, const char *topic, int32_t parti
     case MOLDAU_START_OFFSET:
         *out = value;
         if (value >= 0) break;
-        err = position_look_up(rk, topic, partition, RD_KAFKA_OFFSET_END, POSITION_WAIT_MS, &high);
-        if (!err)
-            err = position_look_up(rk, topic, partition, RD_KAFKA_OFFSET_BEGINNING, POSITION_WAIT_MS, &low);
+        err = rd_kafka_query_watermark_offsets(rk, topic, partition, &low, &high, POSITION_WAIT_MS);
         if (!err) *out = max_i64(low, high + value);
         break;
-    case MOLDAU_START_TIME:
-        err = position_look_up(rk, topic, partition, value, POSITION_WAIT_MS, out);
+    case MOLDAU_START_TIME: {
+        rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(1);
+        rd_kafka_topic_partition_list_add(l, topic, partition)->offset = value;
+        err = rd_kafka_offsets_for_times(rk, l, POSITION_WAIT_MS);
+        if (!err) err = l->elems[0].err;
+        if (!err) *out = l->elems[0].offset;
+        rd_kafka_topic_partition_list_destroy(l);
         break;
+    }
     }
     return err;
 }
@@ -60,8 +51,10 @@ rd_kafka_error_t *position_seek(rd_kafka_t *rk, const char *topic, int32_t parti
                                 int64_t wait_ms)
 {
     /* librdkafka would look a logical offset up in the background, and go there even after a later seek. */
-    if (offset == RD_KAFKA_OFFSET_BEGINNING || offset == RD_KAFKA_OFFSET_END)
-        position_look_up(rk, topic, partition, offset, (int)wait_ms, &offset);
+    int64_t low, high;
+    if ((offset == RD_KAFKA_OFFSET_BEGINNING || offset == RD_KAFKA_OFFSET_END) &&
+        rd_kafka_query_watermark_offsets(rk, topic, partition, &low, &high, (int)wait_ms) == 0)
+        offset = offset == RD_KAFKA_OFFSET_END ? high : low;
     int64_t end = os_now_mono_ms() + wait_ms;
     for (;;) {
         rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(1);

@@ -7,10 +7,6 @@
 #include <librdkafka/rdkafka.h>
 
 #define POSITION_WAIT_MS 10000
-/* Asks the leader for the offset of a time, of RD_KAFKA_OFFSET_BEGINNING or of RD_KAFKA_OFFSET_END. On an
- * error, out is unchanged. */
-rd_kafka_resp_err_t position_look_up(rd_kafka_t *rk, const char *topic, int32_t partition, int64_t time,
-                                     int wait_ms, int64_t *out);
 /* 0, or librdkafka's error; asks the brokers where it must. MOLDAU_START_COMMITTED is RD_KAFKA_OFFSET_STORED.
  */
 rd_kafka_resp_err_t position_of(rd_kafka_t *rk, const char *topic, int32_t partition,

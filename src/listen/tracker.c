@@ -129,7 +129,8 @@ int64_t tracked_unfinished(struct tracker *t, const struct tracked *p)
  * last copies if the log's start has passed them. */
 static void resets_check(struct tracker *t, rd_kafka_topic_partition_list_t *starts)
 {
-    rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(t->rk, starts, IDLE_MS);
+    /* Unlike the query for watermarks, this obeys its timeout. It can wait behind a fetch. */
+    rd_kafka_resp_err_t err = rd_kafka_offsets_for_times(t->rk, starts, SURVEY_CALL_MS);
     for (int i = 0; i < starts->cnt; i++) {
         const rd_kafka_topic_partition_t *start = &starts->elems[i];
         struct tracked *p = tracker_entry(t, start->topic, start->partition);
@@ -323,8 +324,7 @@ static void watermarks_apply(struct tracker *t)
         struct survey_partition *now = &r.v[r.n++];
         *now = (struct survey_partition){p->topic, p->index, .leader = -1, .stamp = STAMP_NONE};
         now->answered =
-            position_look_up(t->rk, p->topic, p->index, RD_KAFKA_OFFSET_BEGINNING, IDLE_MS, &now->low) == 0 &&
-            position_look_up(t->rk, p->topic, p->index, RD_KAFKA_OFFSET_END, IDLE_MS, &now->end) == 0;
+            rd_kafka_query_watermark_offsets(t->rk, p->topic, p->index, &now->low, &now->end, IDLE_MS) == 0;
     }
     result_apply(t, &r);
     free(r.v);

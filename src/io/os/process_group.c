@@ -10,9 +10,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define STAGES_MAX 16 /* of a pipeline */
+#define TARGET_BYTES 40
+
 struct members {
     struct member {
         int pid, parent;
+        bool is_fed; /* see member_is_fed */
     } *v;
     int n, cap;
     int zombies; /* not in v: a container's first process may never reap them */
@@ -31,7 +35,7 @@ static void members_add(struct members *m, int pid)
     m->zombies += rest[2] == 'Z';
     if (rest[2] == 'Z') return;
     m->v = grown(m->v, m->n, &m->cap, sizeof *m->v);
-    m->v[m->n++] = (struct member){pid, (int)strtol(rest + 4, NULL, 10)};
+    m->v[m->n++] = (struct member){pid, (int)strtol(rest + 4, NULL, 10), false};
 }
 static void members_list(struct members *m, int group)
 {
@@ -47,6 +51,42 @@ static bool members_have(const struct members *m, int pid)
 {
     for (int i = 0; i < m->n; i++)
         if (m->v[i].pid == pid) return true;
+    return false;
+}
+
+/* Returns whether the descriptor is of that kind, such as "pipe:". Equal targets mean the same pipe. */
+static bool descriptor_is(int pid, long fd, const char *kind, char target[static TARGET_BYTES])
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%d/fd/%ld", pid, fd);
+    ssize_t n = readlink(path, target, TARGET_BYTES - 1);
+    target[n > 0 ? n : 0] = 0;
+    return strncmp(target, kind, strlen(kind)) == 0;
+}
+static bool process_has_socket(int pid)
+{
+    char path[40], target[TARGET_BYTES];
+    bool has = false;
+    snprintf(path, sizeof path, "/proc/%d/fd", pid);
+    DIR *fds = opendir(path);
+    if (!fds) return false;
+    for (const struct dirent *e; !has && (e = readdir(fds)) != NULL;) {
+        long fd = strtol(e->d_name, NULL, 10);
+        has = fd > STDERR_FILENO && descriptor_is(pid, fd, "socket:", target);
+    }
+    closedir(fds);
+    return has;
+}
+/* Returns whether the process is a later stage of a pipeline in which a network client writes. Its input may
+ * be committed already. Behind `yes` or `sleep`, it would be the consumer itself. */
+static bool member_is_fed(const struct members *m, int pid, int stages)
+{
+    char input[TARGET_BYTES], output[TARGET_BYTES];
+    if (stages == STAGES_MAX || !descriptor_is(pid, STDIN_FILENO, "pipe:", input)) return false;
+    for (const struct member *x = m->v; x < m->v + m->n; x++)
+        if (x->pid != pid && descriptor_is(x->pid, STDOUT_FILENO, input, output) &&
+            (process_has_socket(x->pid) || member_is_fed(m, x->pid, stages + 1)))
+            return true;
     return false;
 }
 
@@ -69,6 +109,8 @@ static void process_signal(struct os_process_group *g, const struct members *m, 
         if (g->signaled[i] == pid || g->signaled[i] == -g->id) return;
     g->signaled = grown(g->signaled, g->signaled_n, &g->signaled_cap, sizeof *g->signaled);
     g->signaled[g->signaled_n++] = pid;
+    for (int i = 0; i < m->n; i++)
+        if (m->v[i].pid == pid && m->v[i].is_fed) return;
     bool shell = process_is_shell(pid);
     kill(pid, SIGTERM);
     for (int i = 0; shell && i < m->n; i++)
@@ -81,6 +123,7 @@ bool os_process_group_stop(struct os_process_group *g)
     ASSERT(g->id > 1);
     if (kill(-g->id, 0) < 0 && errno == ESRCH) return true;
     members_list(&m, g->id);
+    for (int i = 0; i < m.n; i++) m.v[i].is_fed = member_is_fed(&m, m.v[i].pid, 0); /* before a writer ends */
     if (!m.n && !m.zombies && !g->signaled_n) process_signal(g, &m, -g->id);
     for (int i = 0; i < m.n; i++)
         if (!members_have(&m, m.v[i].parent)) process_signal(g, &m, m.v[i].pid);

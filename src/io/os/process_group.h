@@ -1,7 +1,8 @@
 /* Asks the processes of a group to finish, without interrupting the work that they have delegated.
  *
  * SIGTERM goes to each process whose parent is not in the group: the leader, and any that is orphaned. A
- * shell passes no signal on, so its children get the signal with it. No process gets it twice. */
+ * shell passes no signal on, so its children get the signal with it. No process gets it twice.
+ * The stages of a pipeline behind a network client get none, and end with their input. */
 #ifndef MOLDAU_PROCESS_GROUP_H
 #define MOLDAU_PROCESS_GROUP_H
 

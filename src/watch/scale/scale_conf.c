@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 struct reading {
     struct scale_conf *c;
@@ -276,7 +277,7 @@ static const struct pattern *pattern(struct reading *r, const struct toml *t)
 static const struct rule_conf *alarm_named(struct reading *r, const struct toml *t)
 {
     for (int i = 0; i < r->c->rules_n && t->type == TOML_TEXT; i++)
-        if (strcmp(r->c->rules[i].name, (const char *)t->u.text.p) == 0) return &r->c->rules[i];
+        if (strcasecmp(r->c->rules[i].name, (const char *)t->u.text.p) == 0) return &r->c->rules[i];
     refuse(r, t, "%s must name an alarm defined in an [alarm.NAME] section", t->key);
     return NULL;
 }

@@ -42,6 +42,7 @@
 #define FRESH_MS 2000  /* a response that shows no lag is believed for so long */
 #define FETCH_WITH_IDS 13
 #define COMMITS_MAX 10000
+#define DROPPED_MINUTES_MAX 10 /* of records that a copy drops to follow its source */
 
 struct copy_key {
     struct uuid topic_id;
@@ -438,15 +439,14 @@ static void stop_rewritten(struct link *l, struct copy *c, int64_t end)
               (long long)end - 1);
 }
 
-/* The log's last batch has been written or read lately, so this rarely waits for the disk. */
-static int last_head(struct part *p, struct batch_head *h)
+/* Returns PART_PENDING if the batch must be read from the disk first. */
+static int head_read(struct part *p, int64_t offset, struct batch_head *h)
 {
-    const struct part_read last = {
-        .offset = log_end_offset(p->log) - 1, .isolation = PART_READ_REPLICA, .at_least_one = true};
+    const struct part_read read = {.offset = offset, .isolation = PART_READ_REPLICA, .at_least_one = true};
     struct log_range range;
     uint8_t bytes[BATCH_HEAD_BYTES];
     part_read_begin(p, true);
-    int rc = part_read(p, &last, &range);
+    int rc = part_read(p, &read, &range);
     if (rc == 0 && (!range.seg || log_pread(range.seg, "log", range.seg->fd, bytes, sizeof bytes,
                                             range.pos) != sizeof bytes))
         rc = ERR_IO;
@@ -465,7 +465,7 @@ static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, stru
         c->rechecks = !rp->malformed && rp->high_watermark >= c->asked_end && !p->cfg.cleanup_compact;
         return 0;
     }
-    int rc = last_head(p, &here);
+    int rc = head_read(p, log_end_offset(p->log) - 1, &here);
     if (rc) {
         if (rc != PART_PENDING) copy_fail(l, c, "its last batch cannot be read here");
         return 0;
@@ -489,6 +489,29 @@ static bool erases_copy(const struct link *l, const struct copy *c, const struct
     return has_records(p) && offset >= 0 && offset <= log_start_offset(p->log) && !fails_back(l, c, p);
 }
 
+/* A source whose disk was put back from a snapshot begins a new leader epoch, as after an unclean election.
+ * Returns true if the copy must not be truncated to this offset, or not yet. */
+static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, int64_t offset)
+{
+    struct batch_head first, last;
+    int64_t end = log_end_offset(p->log);
+    if (offset < log_start_offset(p->log) || offset >= end || fails_back(l, c, p)) return false;
+    int rc = head_read(p, offset, &first);
+    if (rc == 0) rc = head_read(p, end - 1, &last);
+    if (rc) return rc == PART_PENDING; /* the truncation reports the other errors */
+    if (first.max_time_ms < 0 || last.max_time_ms <= first.max_time_ms ||
+        last.max_time_ms - first.max_time_ms <= DROPPED_MINUTES_MAX * 60000)
+        return false;
+
+    c->fatal = true;
+    copy_fail(
+        l, c,
+        "the source has lost over %d minutes of partition %d, from offset %lld on, so this may be their "
+        "last copy. Keep them with --failover, or delete the topic here to copy it anew",
+        DROPPED_MINUTES_MAX, p->index, (long long)offset);
+    return true;
+}
+
 static void take_divergence(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
 {
     int64_t end = log_end_offset(p->log);
@@ -509,6 +532,7 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
                   p->index);
         return;
     }
+    if (keeps_long_loss(l, c, p, rp->diverging_offset)) return;
     copy_check(c, p, rp);
     note_truncation(l, c, p, end, align_truncate(p, rp->diverging_epoch, rp->diverging_offset));
 }

@@ -398,6 +398,7 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     sv->iam = NULL;
     last_run_note_stop(sv, loops[0]);
     int rc = controller_open(&sv->brokers[0], images, sv->shards_n, sv->node.meta_dir, why);
+    if (rc == 0) rc = tiers_check_starts(&sv->tiers, &sv->brokers[0], &sv->node, why);
     if (rc) {
         storage_undo(sv->shards[0].os, st);
         free(images);

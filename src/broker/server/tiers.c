@@ -2,6 +2,7 @@
 #include "base/grow.h"
 #include "base/percent.h"
 #include "conf/conf_tiers.h"
+#include "host/checkpoint.h"
 #include "libs/jansson.h"
 #include "server/storage.h"
 #include "tiered/ledger.h"
@@ -103,9 +104,8 @@ static const char *evidence_find(struct os *os, const struct node *n, struct are
     return found;
 }
 
-static int evidence_refuse(struct tiers_setup *t, struct os *os, const struct node *n, struct strbuf *why)
+static int evidence_refuse(const char *evidence, struct strbuf *why)
 {
-    const char *evidence = evidence_find(os, n, &t->arena);
     if (evidence) {
         strbuf_printf(why,
                       "%s refers to segments in tiered storage, but no store is configured; set "
@@ -119,7 +119,7 @@ static int evidence_refuse(struct tiers_setup *t, struct os *os, const struct no
 static int without_store(struct tiers_setup *t, struct os *os, const struct conf *c, const struct node *n,
                          struct strbuf *why)
 {
-    int rc = evidence_refuse(t, os, n, why);
+    int rc = evidence_refuse(evidence_find(os, n, &t->arena), why);
     if (rc) return rc;
     if (conf_store_lack(c)) logline(LOG_ERROR, "config", "%s", conf_store_lack(c));
     else if (conf_has(c, CONF_MOLDAU_REMOTE_STORAGE_URL))
@@ -253,7 +253,12 @@ static int store_probe(struct tiers_setup *t, struct store *s, int32_t node_id, 
         strbuf_reset(why);
         rc = store_put(s, key, slice_cstr("probe"), why);
     }
+    strbuf_reset(&bytes);
     if (rc == 0) rc = store_get(s, key, 16, &bytes, why);
+    if (rc == 0 && !slice_eq_cstr(strbuf_slice(&bytes), "probe")) {
+        strbuf_printf(why, "%s does not return what was written to it; is the endpoint right?", store_url(s));
+        rc = ERR_INVALID_CONFIG;
+    }
     if (rc == ERR_NOENT) rc = 0; /* a node of another cluster has deleted it */
     if (rc == 0) rc = store_delete(s, key, why);
     strbuf_fini(&bytes);
@@ -353,6 +358,48 @@ int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struc
     return rc;
 }
 
+struct start_search {
+    struct broker *zero;
+    struct names found; /* partition directories */
+};
+
+static bool start_is_local(void *arg, const char *topic, int32_t index, int64_t offset)
+{
+    struct start_search *x = arg;
+    struct conf_topic conf;
+    const struct image_topic *t = image_topic(&x->zero->image, slice_cstr(topic));
+    if (t) broker_topic_conf(x->zero, t, &conf);
+    if (!t || !conf.remote_storage_enable) return true;
+
+    const char *name = arena_printf(&x->found.arena, "%s-%d", topic, index);
+    struct names files = {.dir = arena_printf(&x->found.arena, "%s/%s", x->found.dir, name)};
+    if (os_list_dir(x->zero->shard->os, files.dir, segment_file_cb, &files) == 0 && files.n) {
+        qsort(files.v, files.n, sizeof *files.v, name_order);
+        if (strtoll(strrchr(files.v[0], '/') + 1, NULL, 10) > offset) names_add(&x->found, name);
+    }
+    names_fini(&files);
+    return !x->found.n;
+}
+
+int tiers_check_starts(struct tiers_setup *t, struct broker *zero, const struct node *n, struct strbuf *why)
+{
+    struct os *os = zero->shard->os;
+    struct start_search x = {.zero = zero};
+    if (!zero->conf.is_broker || n->tiers || *identity_read(t, os, n)) return 0;
+    for (int i = 0; i < n->dirs_n; i++) {
+        struct checkpoints c;
+        checkpoints_init(&c);
+        x.found.dir = n->dirs[i].path;
+        const char *path = arena_printf(&t->arena, "%s/log-start-offset-checkpoint", x.found.dir);
+        if (n->dirs[i].online) (void)!checkpoint_read(os, path, &c.start); /* the start reports errors */
+        checkpoint_all(&c.start, start_is_local, &x);
+        checkpoints_fini(&c);
+    }
+    int rc = evidence_refuse(x.found.n ? x.found.v[0] : NULL, why);
+    names_fini(&x.found);
+    return rc;
+}
+
 /* ---- predicting the start ---- */
 static void store_inspect(struct tiers_setup *t, struct os *os, const struct node *n, bool node_is_here,
                           const struct inspection *out)
@@ -380,7 +427,8 @@ void tiers_inspect(struct os *os, const struct conf *c, const struct node *n, bo
     struct store *s = NULL;
     const char *cache = conf_str(c, CONF_MOLDAU_REMOTE_CACHE_DIR);
     if (!c->is_broker) return;
-    if (conf_has_store(c) ? place_open(&t, os, c, &s, &why) : evidence_refuse(&t, os, n, &why))
+    if (conf_has_store(c) ? place_open(&t, os, c, &s, &why)
+                          : evidence_refuse(evidence_find(os, n, &t.arena), &why))
         strbuf_printf(out->problems, "%s\n", strbuf_cstr(&why));
     else if (s) store_inspect(&t, os, n, node_is_here, out);
     if (s && cache && storage_path_is_blocked(os, cache))

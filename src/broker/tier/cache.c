@@ -16,6 +16,7 @@ struct tier_cache {
     struct list lru[2]; /* of notes and of windows */
     int n[2];
     struct list closing;
+    const char *dir; /* for new windows */
 };
 
 static bool is_window(const struct tier_entry *e)
@@ -147,6 +148,15 @@ struct tier_entry *tier_cache_find(struct tier_cache *c, const struct tier_key *
     return e;
 }
 
+/* Without moldau.remote.cache.dir, a failed disk must not stop the remote reads of the other disks. */
+static void dir_replace(struct tier_cache *c, const char *failed)
+{
+    const struct node *n = c->tiers->b->node;
+    for (int i = 0; i < n->dirs_n; i++)
+        for (int k = n->dirs_n - 1; n->dirs[i].path == failed && k > 0; k--)
+            if (n->dirs[(i + k) % n->dirs_n].online) c->dir = n->dirs[(i + k) % n->dirs_n].path;
+}
+
 static void loaded(struct tier_job *j)
 {
     struct tier_entry *e = CONTAINER_OF(j, struct tier_entry, job);
@@ -155,6 +165,7 @@ static void loaded(struct tier_job *j)
     if (e->outlined) e->outlined->users--;
     e->outlined = NULL;
     e->used_ns = e->loaded_ns = tier_now_ns(t);
+    if (e->dir_failed) dir_replace(e->cache, e->dir);
     t->counts.fetches++;
     t->counts.fetch_errors += j->rc != 0;
     if (is_window(e)) t->counts.fetch_bytes += e->window.file.size;
@@ -180,7 +191,7 @@ bool tier_cache_load(struct tier_cache *c, const struct tier_entry *model)
                                .run = tier_entry_run,
                                .done = loaded};
     e->cache = c;
-    e->dir = b->node->tier_cache_dir;
+    e->dir = c->dir ? c->dir : b->node->tier_cache_dir;
     e->used_ns = tier_now_ns(c->tiers);
     e->window.file = (struct log_seg){.base_offset = -1,
                                       .fd = -1,

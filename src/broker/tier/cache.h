@@ -50,6 +50,7 @@ struct tier_entry {
     int64_t start_offset, end_offset; /* of the segment */
     int64_t bytes;                    /* of an outline: the segment's; of a window: its own */
     const char *dir;                  /* for a window's file */
+    bool dir_failed;                  /* that file could not be written */
     struct tier_entry *outlined;      /* the outline of the other kinds, while they load */
     struct tier_outline outline;
     struct tier_window window; /* after damage, it has the batches before that */

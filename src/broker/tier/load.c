@@ -131,6 +131,7 @@ static int fill_batch(struct tier_scan *s, const uint8_t *batch, const struct ba
 static int cache_failure(struct tier_entry *e, int rc)
 {
     if (rc == 0) return 0;
+    e->dir_failed = true;
     strbuf_reset(&e->job.why);
     strbuf_printf(&e->job.why, "cannot write to the cache of remote reads in %s: %s", e->dir, os_why());
     return ERR_IO;

@@ -49,7 +49,7 @@ bool tier_sighting_step(struct tier_part *tp, const struct tier_segment *s)
     int failures = 0;
     if (x && x->job.busy) return false;
     if (x && uuid_eq(x->segment, s->id)) {
-        bool missing = x->job.rc == ERR_NOENT;
+        bool missing = x->job.rc == ERR_NOENT || x->job.rc == ERR_FORMAT;
         if (x->job.rc == 0 || (s->uploaded && !missing)) return true;
         tp->local_delete = (struct tier_block){
             "store_error",

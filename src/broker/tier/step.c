@@ -225,13 +225,13 @@ static void drop_check(struct tier_part *tp, const struct part *p, int64_t end)
     ASSERT(a->job.rc == 0 || a->job.rc == ERR_NOSPACE);
 }
 
-/* A single node has made all uploads itself, and a full disk cannot wait for requests to fail. */
+/* A full disk cannot wait for requests to fail. */
 static bool is_in_store(struct tier_part *tp, const struct part *p, const struct tier_view *v, int64_t end)
 {
     if (p->full && tp->tiers->workers.store_away) return true;
     int64_t usable;
     const struct tier_segment *s = tier_segment_at(v, end - 1, &usable);
-    return conf_alone(&tp->tiers->b->conf) || !s || tier_sighting_step(tp, s);
+    return !s || tier_sighting_step(tp, s);
 }
 
 static void drop_uploaded(struct tier_part *tp, struct part *p)

@@ -303,7 +303,8 @@ static int orphans_report(struct audit *t, struct findings *f)
                   store_url(t->store), text_of_count((int64_t)n, "orphaned object").text,
                   text_of_bytes(bytes).text);
     for (size_t i = 0; i < n; i++) list_add(&f->text, i, n, t->objects[i].entry->key);
-    strbuf_add_cstr(&f->text, ". Remove them, unless another cluster uses that store.\n");
+    strbuf_add_cstr(&f->text, ". Remove them, unless another cluster uses that store, or " TIERED_TOPIC
+                              " has lost records: then they may be the only copy.\n");
     f->counts[PROBLEM_TIER_OBJECTS]++;
     return 0;
 }

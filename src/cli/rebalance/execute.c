@@ -21,6 +21,7 @@
 #define POLL_MS_MAX 500
 #define ACTIVE_MAX 500 /* keeps a topic's list of throttled replicas within the limit of a setting's value   \
                         */
+#define REQUESTS_MAX 5
 #define TERMINAL_PROGRESS_MS 500
 #define LOG_PROGRESS_MS 5000
 
@@ -30,6 +31,7 @@ struct copy {
     bool new_broker;
     int32_t dir, future_dir; /* as last seen; -1: none */
     int64_t bytes;           /* so far */
+    int requests;            /* to move it between directories; a broker gives up a copy that fails */
 };
 struct task {
     struct balance_move move;
@@ -92,7 +94,7 @@ static const struct balance_partition *task_partition(const struct run *r, const
 
 static void task_add_copy(struct run *r, struct task *t, struct balance_replica to, bool new_broker)
 {
-    t->copies[t->copies_n++] = (struct copy){to, new_broker, -1, -1, 0};
+    t->copies[t->copies_n++] = (struct copy){to, new_broker, -1, -1, 0, 0};
     r->bytes += task_partition(r, t)->bytes;
 }
 
@@ -296,6 +298,10 @@ static bool task_is_stalled(const struct run *r, const struct task *t, char why[
         if (c->dir < 0 && r->survey->cluster.brokers[c->to.broker].dirs_n)
             return snprintf(why, 120, "broker %d cannot store it; see its log",
                             r->survey->cluster.brokers[c->to.broker].id);
+    for (const struct copy *c = t->copies; c < t->copies + t->copies_n; c++)
+        if (c->requests >= REQUESTS_MAX && c->future_dir < 0 && c->dir != c->to.dir)
+            return snprintf(why, 120, "broker %d cannot copy it to another directory; see its log",
+                            r->survey->cluster.brokers[c->to.broker].id);
     return false;
 }
 
@@ -316,10 +322,12 @@ static int task_review(struct run *r, struct task *t)
         task_end(r, t, false);
         return 0;
     }
-    for (const struct copy *c = t->copies; t->state == RUNNING && c < t->copies + t->copies_n; c++) {
+    for (struct copy *c = t->copies; t->state == RUNNING && c < t->copies + t->copies_n; c++) {
         if (c->to.dir < 0 || (c->future_dir < 0 && c->dir >= 0 && (c->dir == c->to.dir || !r->own))) continue;
         placed = false;
-        bool request = r->own && r->live[c->to.broker] && c->future_dir != c->to.dir;
+        bool request =
+            r->own && r->live[c->to.broker] && c->future_dir != c->to.dir && c->requests < REQUESTS_MAX;
+        c->requests += request && c->dir >= 0;
         int rc = request ? request_dir(r->job, t->move.partition, &c->to) : 0;
         if (rc) return rc;
     }

@@ -59,7 +59,8 @@ static void print_verb(unsigned how, struct strbuf *b, const char *spec, char ve
         snprintf(fmt, sizeof fmt, "%%%s%c", spec, verb);
         strbuf_printf(b, fmt, x);
     } else if (one_of(verb, "svqt")) {
-        if (verb == 'q') tv_print_json(NULL, &text, v->type == TV_TEXT ? v : &(struct tv){0});
+        if (verb == 'q')
+            tv_print_json(NULL, &text, v->type == TV_TEXT || v->type == TV_STATUS ? v : &(struct tv){0});
         else tv_print_escaped(how, &text, v, true);
         /* + and # ask Go for more names, 0 for zeros: no text has any of them. */
         snprintf(fmt, sizeof fmt, "%%%ss", spec + strspn(spec, "+#0 "));

@@ -31,6 +31,7 @@ struct look {
     struct lag_name *group, *topic;
     int32_t partition, leader;
     int64_t offset, end;
+    int64_t from;    /* behind the markers that an earlier look has found at offset */
     int64_t last_ms; /* when this group's position was last looked at */
     int slot;        /* among its fetch's partitions */
 };
@@ -71,10 +72,10 @@ static void looks_fetch_free(struct looks_fetch *f)
 
 static void look_told(struct looks *l, const struct look *x, struct tail t)
 {
-    if (t.time_ms < 0 && t.markers_end < x->end) { /* the answer ends too early to say */
-        l->has_more = true;
-        return;
-    }
+    bool is_short = t.time_ms < 0 && t.markers_end < x->end; /* the next look goes on behind the markers */
+    l->has_more |= is_short;
+    if (is_short && !t.markers_end) return;
+    if (!t.markers_end && x->from > x->offset) t.markers_end = x->from;
     l->has_told = true;
     lag_store_looked(l->w->store, l->w->cluster, lag_name_slice(x->group), lag_name_slice(x->topic),
                      x->partition, x->offset, t.time_ms, t.markers_end,
@@ -122,7 +123,7 @@ static void looks_fetch_send(struct looks *l, int32_t node, const struct look *l
     for (const struct look *x = looks; x < looks + n; x++) {
         if (x->leader != node) continue;
         if (x == looks || x->topic != x[-1].topic || x->partition != x[-1].partition)
-            reader_add(&f->reader, lag_name_slice(x->topic), x->partition, x->offset);
+            reader_add(&f->reader, lag_name_slice(x->topic), x->partition, x->from);
         f->looks[f->looks_n] = *x;
         f->looks[f->looks_n++].slot = f->reader.partitions_n - 1;
         lag_name_hold(x->group);
@@ -168,14 +169,12 @@ static int group_looks(struct looks *l, const struct lag_group *g, struct look *
             if (!p->unread || !p->commits_n || p->gap) continue;
             int64_t offset = p->commits[p->commits_n - 1].offset;
             if (offset < t->partitions[k].start || offset >= t->partitions[k].end) continue;
+            int64_t from = p->unread->looked_at == offset && !p->unread->presumed
+                               ? max_i64(offset, p->unread->markers_end)
+                               : offset;
             if (worth_a_look(p, offset, t->partitions[k].end, now))
-                out[n++] = (struct look){g->name,
-                                         g->topics[i].name,
-                                         k,
-                                         t->partitions[k].leader,
-                                         offset,
-                                         t->partitions[k].end,
-                                         p->unread->look_ms,
+                out[n++] = (struct look){g->name, g->topics[i].name,    k,    t->partitions[k].leader,
+                                         offset,  t->partitions[k].end, from, p->unread->look_ms,
                                          0};
         }
     }

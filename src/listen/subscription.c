@@ -86,13 +86,18 @@ static void matches_mark(const struct rd_kafka_metadata *m, const char *name, bo
     subscription_entry_fini(&e);
 }
 
+#define SLOW_METADATA_MS 30000
+
 bool subscription_is_too_wide(rd_kafka_t *rk, int timeout_ms, struct strbuf *why)
 {
     rd_kafka_topic_partition_list_t *names;
-    const struct rd_kafka_metadata *m;
+    const struct rd_kafka_metadata *m = NULL;
     int n = 0;
     if (rd_kafka_subscription(rk, &names)) return false;
-    if (names->cnt && rd_kafka_metadata(rk, 1, NULL, &m, timeout_ms) == RD_KAFKA_RESP_ERR_NO_ERROR) {
+    rd_kafka_resp_err_t err = names->cnt ? rd_kafka_metadata(rk, 1, NULL, &m, timeout_ms) : 0;
+    /* An unreachable cluster gives another error. A slow response is likely with so many topics. */
+    if (err == RD_KAFKA_RESP_ERR__TIMED_OUT) err = rd_kafka_metadata(rk, 1, NULL, &m, SLOW_METADATA_MS);
+    if (names->cnt && !err) {
         bool *fits = xcalloc((size_t)m->topic_cnt + 1, sizeof *fits);
         for (int i = 0; i < names->cnt; i++) matches_mark(m, names->elems[i].topic, fits);
         for (int i = 0; i < m->topic_cnt; i++) n += fits[i];

@@ -28,7 +28,7 @@ void subscription_entry_fini(struct subscription_entry *e);
 enum pattern_result subscription_entry_match(const struct subscription_entry *e, const char *topic) MUST_USE;
 
 /* For a consumer that was given no partition: whether its subscription matches too many topics, with a
- * sentence in why. Asks the cluster, and waits timeout_ms at most. */
+ * sentence in why. Asks the cluster, and waits timeout_ms at most unless a broker is connected. */
 bool subscription_is_too_wide(rd_kafka_t *rk, int timeout_ms, struct strbuf *why);
 
 #endif

@@ -162,14 +162,15 @@ static void unrestricted_note(const struct exam_broker *b, struct findings *out)
             b->id);
 }
 
-static void minimum_note(const struct exam_broker *b, struct findings *out)
+static void minimum_note(const struct exam *x, const struct exam_broker *b, struct findings *out)
 {
     if (b->dirs->ignored_min_isr > 0)
         strbuf_printf(
             &out->notes,
             "Broker %d has min.insync.replicas=%d in its file, but the cluster's lower value overrides "
-            "it: run `moldau configs --alter --broker-defaults --add-config min.insync.replicas=%d`.\n",
-            b->id, b->dirs->ignored_min_isr, b->dirs->ignored_min_isr);
+            "it: run `moldau configs --bootstrap-server %s --alter --broker-defaults --add-config "
+            "min.insync.replicas=%d`.\n",
+            b->id, b->dirs->ignored_min_isr, x->bootstrap, b->dirs->ignored_min_isr);
 }
 
 void doctor_replicas(const struct exam *x, struct findings *out)
@@ -186,6 +187,6 @@ void doctor_replicas(const struct exam *x, struct findings *out)
         broker_files_report(x, &x->brokers[i], out);
         reload_report("Broker", x->brokers[i].id, x->brokers[i].dirs->reload_failures, out);
         unrestricted_note(&x->brokers[i], out);
-        minimum_note(&x->brokers[i], out);
+        minimum_note(x, &x->brokers[i], out);
     }
 }

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #define STAGES_MAX 16 /* of a pipeline */
@@ -77,16 +78,42 @@ static bool process_has_socket(int pid)
     closedir(fds);
     return has;
 }
-/* Returns whether the process is a later stage of a pipeline in which a network client writes. Its input may
- * be committed already. Behind `yes` or `sleep`, it would be the consumer itself. */
-static bool member_is_fed(const struct members *m, int pid, int stages)
+static bool process_feeds(int writer, int reader)
 {
     char input[TARGET_BYTES], output[TARGET_BYTES];
-    if (stages == STAGES_MAX || !descriptor_is(pid, STDIN_FILENO, "pipe:", input)) return false;
-    for (const struct member *x = m->v; x < m->v + m->n; x++)
-        if (x->pid != pid && descriptor_is(x->pid, STDOUT_FILENO, input, output) &&
-            (process_has_socket(x->pid) || member_is_fed(m, x->pid, stages + 1)))
-            return true;
+    return writer != reader && descriptor_is(reader, STDIN_FILENO, "pipe:", input) &&
+           descriptor_is(writer, STDOUT_FILENO, input, output);
+}
+static bool pipe_has_input(int pid)
+{
+    char path[40];
+    int bytes = 0;
+    snprintf(path, sizeof path, "/proc/%d/fd/0", pid);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) return false;
+    bool has = ioctl(fd, FIONREAD, &bytes) == 0 && bytes > 0;
+    close(fd);
+    return has;
+}
+/* Returns whether the process is a later stage of a pipeline whose records may be committed already: a
+ * network client writes them, or their writer has ended. Behind `yes` or `sleep`, it would be the consumer
+ * itself. */
+static bool member_is_fed(const struct members *m, const struct member *reader, int stages)
+{
+    char input[TARGET_BYTES];
+    bool has_writer = false;
+    if (stages == STAGES_MAX || !descriptor_is(reader->pid, STDIN_FILENO, "pipe:", input)) return false;
+    for (const struct member *x = m->v; x < m->v + m->n; x++) {
+        if (!process_feeds(x->pid, reader->pid)) continue;
+        if (process_has_socket(x->pid) || member_is_fed(m, x, stages + 1)) return true;
+        has_writer = true;
+    }
+    return !has_writer && members_have(m, reader->parent) && pipe_has_input(reader->pid);
+}
+static bool members_spare(const struct members *m, int pid)
+{
+    for (int i = 0; i < m->n; i++)
+        if (m->v[i].pid == pid) return m->v[i].is_fed;
     return false;
 }
 
@@ -109,8 +136,11 @@ static void process_signal(struct os_process_group *g, const struct members *m, 
         if (g->signaled[i] == pid || g->signaled[i] == -g->id) return;
     g->signaled = grown(g->signaled, g->signaled_n, &g->signaled_cap, sizeof *g->signaled);
     g->signaled[g->signaled_n++] = pid;
-    for (int i = 0; i < m->n; i++)
-        if (m->v[i].pid == pid && m->v[i].is_fed) return;
+    if (members_spare(m, pid)) { /* its writer can be its own child, as in `worker < <(consumer)` */
+        for (const struct member *x = m->v; x < m->v + m->n; x++)
+            if (process_feeds(x->pid, pid) && !process_feeds(x->parent, pid)) process_signal(g, m, x->pid);
+        return;
+    }
     bool shell = process_is_shell(pid);
     kill(pid, SIGTERM);
     for (int i = 0; shell && i < m->n; i++)
@@ -123,7 +153,7 @@ bool os_process_group_stop(struct os_process_group *g)
     ASSERT(g->id > 1);
     if (kill(-g->id, 0) < 0 && errno == ESRCH) return true;
     members_list(&m, g->id);
-    for (int i = 0; i < m.n; i++) m.v[i].is_fed = member_is_fed(&m, m.v[i].pid, 0); /* before a writer ends */
+    for (int i = 0; i < m.n; i++) m.v[i].is_fed = member_is_fed(&m, &m.v[i], 0); /* before a writer ends */
     if (!m.n && !m.zombies && !g->signaled_n) process_signal(g, &m, -g->id);
     for (int i = 0; i < m.n; i++)
         if (!members_have(&m, m.v[i].parent)) process_signal(g, &m, m.v[i].pid);

@@ -439,7 +439,7 @@ static void stop_rewritten(struct link *l, struct copy *c, int64_t end)
               (long long)end - 1);
 }
 
-/* Returns PART_PENDING if the batch must be read from the disk first. */
+/* Returns PART_PENDING if the batch must be read from tiered storage first. */
 static int head_read(struct part *p, int64_t offset, struct batch_head *h)
 {
     const struct part_read read = {.offset = offset, .isolation = PART_READ_REPLICA, .at_least_one = true};
@@ -490,15 +490,20 @@ static bool erases_copy(const struct link *l, const struct copy *c, const struct
 }
 
 /* A source whose disk was put back from a snapshot begins a new leader epoch, as after an unclean election.
- * Returns true if the copy must not be truncated to this offset, or not yet. */
-static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, int64_t offset)
+ * Returns true if the copy must not be truncated, or not yet. */
+static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
 {
     struct batch_head first, last;
-    int64_t end = log_end_offset(p->log);
+    int32_t own;
+    int64_t end = log_end_offset(p->log),
+            offset = align_shared_end(p, rp->diverging_epoch, rp->diverging_offset, &own);
     if (offset < log_start_offset(p->log) || offset >= end || fails_back(l, c, p)) return false;
-    int rc = head_read(p, offset, &first);
+    int rc = part_settle(p);
+    if (rc == 0) rc = head_read(p, offset, &first);
     if (rc == 0) rc = head_read(p, end - 1, &last);
-    if (rc) return rc == PART_PENDING; /* the truncation reports the other errors */
+    if (rc == PART_PENDING) c->rests_until_ms = now_ms(l) + BACKOFF_MS;
+    else if (rc) copy_fail(l, c, "the records that the source has lost cannot be read here, so they stay");
+    if (rc) return true;
     if (first.max_time_ms < 0 || last.max_time_ms <= first.max_time_ms ||
         last.max_time_ms - first.max_time_ms <= DROPPED_MINUTES_MAX * 60000)
         return false;
@@ -532,7 +537,7 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
                   p->index);
         return;
     }
-    if (keeps_long_loss(l, c, p, rp->diverging_offset)) return;
+    if (keeps_long_loss(l, c, p, rp)) return;
     copy_check(c, p, rp);
     note_truncation(l, c, p, end, align_truncate(p, rp->diverging_epoch, rp->diverging_offset));
 }

@@ -20,12 +20,17 @@ enum align_step align_step(int16_t error, int32_t diverging_epoch)
     }
 }
 
+int64_t align_shared_end(const struct part *p, int32_t epoch, int64_t end, int32_t *own)
+{
+    int64_t offset;
+    log_end_of_epoch(p->log, epoch, own, &offset);
+    return *own == epoch ? min_i64(end, offset) : offset;
+}
+
 int align_truncate(struct part *p, int32_t epoch, int64_t end)
 {
     int32_t own;
-    int64_t offset;
-    log_end_of_epoch(p->log, epoch, &own, &offset);
-    if (own == epoch) offset = min_i64(end, offset);
+    int64_t offset = align_shared_end(p, epoch, end, &own);
     /* A follower that shares no epoch starts over. A mirror may hold the only copy, and refuses. */
     if (part_leads(p)) return part_import_truncate(p, offset);
     /* Not `offset`: that is also lower if compaction has removed an epoch from one of the logs. */

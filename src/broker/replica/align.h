@@ -14,6 +14,9 @@ enum align_step {
 };
 /* Classifies one partition of a response. */
 enum align_step align_step(int16_t error, int32_t diverging_epoch);
+/* Returns the offset above which p shares nothing with a log whose `epoch` ends at `end`. own is set to p's
+ * last epoch up to that one, or to -1. */
+int64_t align_shared_end(const struct part *p, int32_t epoch, int64_t end, int32_t *own);
 /* Truncates p to what it shares with a log whose `epoch` ends at `end` (KIP-279, KIP-595). Returns an error
  * of part_truncate, or for a leader of part_import_truncate. */
 int align_truncate(struct part *p, int32_t epoch, int64_t end) MUST_USE;

@@ -360,6 +360,7 @@ int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struc
 
 struct start_search {
     struct broker *zero;
+    bool clean;         /* the log directory was closed in order, so its checkpoint is current */
     struct names found; /* partition directories */
 };
 
@@ -369,7 +370,9 @@ static bool start_is_local(void *arg, const char *topic, int32_t index, int64_t 
     struct conf_topic conf;
     const struct image_topic *t = image_topic(&x->zero->image, slice_cstr(topic));
     if (t) broker_topic_conf(x->zero, t, &conf);
-    if (!t || !conf.remote_storage_enable) return true;
+    /* A member of a cluster knows only its last snapshot yet, so a topic can be tiered although it says no.
+     */
+    if (!x->clean && !(t && conf.remote_storage_enable)) return true;
 
     const char *name = arena_printf(&x->found.arena, "%s-%d", topic, index);
     struct names files = {.dir = arena_printf(&x->found.arena, "%s/%s", x->found.dir, name)};
@@ -390,6 +393,7 @@ int tiers_check_starts(struct tiers_setup *t, struct broker *zero, const struct 
         struct checkpoints c;
         checkpoints_init(&c);
         x.found.dir = n->dirs[i].path;
+        x.clean = n->dirs[i].clean;
         const char *path = arena_printf(&t->arena, "%s/log-start-offset-checkpoint", x.found.dir);
         if (n->dirs[i].online) (void)!checkpoint_read(os, path, &c.start); /* the start reports errors */
         checkpoint_all(&c.start, start_is_local, &x);

@@ -94,10 +94,12 @@ bool subscription_is_too_wide(rd_kafka_t *rk, int timeout_ms, struct strbuf *why
     const struct rd_kafka_metadata *m = NULL;
     int n = 0;
     if (rd_kafka_subscription(rk, &names)) return false;
-    rd_kafka_resp_err_t err = names->cnt ? rd_kafka_metadata(rk, 1, NULL, &m, timeout_ms) : 0;
+    bool may_be_wide = names->cnt > SUBSCRIPTION_TOPICS_MAX;
+    for (int i = 0; i < names->cnt; i++) may_be_wide |= names->elems[i].topic[0] == '^';
+    rd_kafka_resp_err_t err = may_be_wide ? rd_kafka_metadata(rk, 1, NULL, &m, timeout_ms) : 0;
     /* An unreachable cluster gives another error. A slow response is likely with so many topics. */
     if (err == RD_KAFKA_RESP_ERR__TIMED_OUT) err = rd_kafka_metadata(rk, 1, NULL, &m, SLOW_METADATA_MS);
-    if (names->cnt && !err) {
+    if (may_be_wide && !err) {
         bool *fits = xcalloc((size_t)m->topic_cnt + 1, sizeof *fits);
         for (int i = 0; i < names->cnt; i++) matches_mark(m, names->elems[i].topic, fits);
         for (int i = 0; i < m->topic_cnt; i++) n += fits[i];

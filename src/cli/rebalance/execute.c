@@ -327,9 +327,9 @@ static int task_review(struct run *r, struct task *t)
         placed = false;
         bool request =
             r->own && r->live[c->to.broker] && c->future_dir != c->to.dir && c->requests < REQUESTS_MAX;
-        c->requests += request && c->dir >= 0;
         int rc = request ? request_dir(r->job, t->move.partition, &c->to) : 0;
         if (rc) return rc;
+        c->requests += request && c->dir >= 0;
     }
     if (t->state == RUNNING && placed && !t->listed &&
         (task_sees(r, t, t->move.replicas, t->move.replicas_n) || (!r->own && t->stalled_ms))) {

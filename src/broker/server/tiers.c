@@ -360,7 +360,7 @@ int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struc
 
 struct start_search {
     struct broker *zero;
-    bool clean;         /* the log directory was closed in order, so its checkpoint is current */
+    bool clean;         /* Kafka closed the log directory in order, so its checkpoint is current */
     struct names found; /* partition directories */
 };
 
@@ -393,7 +393,8 @@ int tiers_check_starts(struct tiers_setup *t, struct broker *zero, const struct 
         struct checkpoints c;
         checkpoints_init(&c);
         x.found.dir = n->dirs[i].path;
-        x.clean = n->dirs[i].clean;
+        const char *ids = arena_printf(&t->arena, "%s/topic-id-checkpoint", x.found.dir); /* only moldau's */
+        x.clean = n->dirs[i].clean && os_stat(os, ids, &(struct os_stat){0}) == ERR_NOENT;
         const char *path = arena_printf(&t->arena, "%s/log-start-offset-checkpoint", x.found.dir);
         if (n->dirs[i].online) (void)!checkpoint_read(os, path, &c.start); /* the start reports errors */
         checkpoint_all(&c.start, start_is_local, &x);

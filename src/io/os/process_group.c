@@ -78,6 +78,12 @@ static bool process_has_socket(int pid)
     closedir(fds);
     return has;
 }
+static bool members_have_socket(const struct members *m)
+{
+    for (int i = 0; i < m->n; i++)
+        if (process_has_socket(m->v[i].pid)) return true;
+    return false;
+}
 static bool process_feeds(int writer, int reader)
 {
     char input[TARGET_BYTES], output[TARGET_BYTES];
@@ -96,8 +102,7 @@ static bool pipe_has_input(int pid)
     return has;
 }
 /* Returns whether the process is a later stage of a pipeline whose records may be committed already: a
- * network client writes them, or their writer has ended. Behind `yes` or `sleep`, it would be the consumer
- * itself. */
+ * network client writes them, or did so and has ended. Behind `yes` or `echo`, it is the consumer itself. */
 static bool member_is_fed(const struct members *m, const struct member *reader, int stages)
 {
     char input[TARGET_BYTES];
@@ -108,7 +113,8 @@ static bool member_is_fed(const struct members *m, const struct member *reader, 
         if (process_has_socket(x->pid) || member_is_fed(m, x, stages + 1)) return true;
         has_writer = true;
     }
-    return !has_writer && members_have(m, reader->parent) && pipe_has_input(reader->pid);
+    return !has_writer && members_have(m, reader->parent) && pipe_has_input(reader->pid) &&
+           !members_have_socket(m);
 }
 static bool members_spare(const struct members *m, int pid)
 {

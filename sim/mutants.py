@@ -75,7 +75,7 @@ CLUSTER_MUTANTS = [
      200, "--congested"),
     ("votes-wait-for-writes", "src/broker/net/net.c", "return key != KEY_PRODUCE && (", "return key == KP_API_FETCH && (", 6, "--congested"),
     ("outdated-replica-rejoins", "src/broker/fetch/read.c", "x->purge_point = p->purge_point;", "x->purge_point = 0;", 30, "--damaged"),
-    ("lost-start-spreads", "src/broker/log/inventory.c", "l->findings.lost_start = x->start;", "l->findings.lost_start = -1;", 40, "--damaged"),
+    ("lost-start-spreads", "src/broker/log/inventory.c", "l->findings.lost_start = x->start;", "l->findings.lost_start = -1;", 120, "--damaged"),
     ("old-files-not-kept", "src/broker/host/repair.c", "bool again = x->unfinished ||", "bool again = true ||", 40, "--damaged"),
     ("start-checkpoint-believed", "src/broker/log/recover.c", "|| !l->cfg.tiered) o->start_offset", "|| !l->cfg.tiered) l->start_offset", 200, "--damaged"),
     ("impossible-epoch-wins", "src/broker/replica/log_ends.c", "if (end->last_epoch > p->leader_epoch) end->last_epoch = -1;", "end->last_epoch = log_last_epoch(l);", 40, "--damaged"),

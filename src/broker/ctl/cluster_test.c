@@ -14,6 +14,7 @@ struct life {
     struct elect e;
     bool elr, unclean;
     int64_t acked, has[BROKERS + 1]; /* records */
+    int restarts[BROKERS + 1];       /* a repeated incarnation ID would hide a crash */
     int32_t leader, leader_epoch, partition_epoch;
 };
 
@@ -55,7 +56,7 @@ static void restart(struct life *x, int32_t id, bool crash)
     int64_t epoch = image_broker(&x->r.im, id)->epoch;
     pass(x, id);
     if (crash) x->has[id] = any(x, (int32_t)x->has[id] + 1);
-    int rc = rig_register(&x->r, id, (int)(x->r.now.offset & 127), NULL, crash ? -1 : epoch);
+    int rc = rig_register(&x->r, id, 2 + x->restarts[id]++ % 100, NULL, crash ? -1 : epoch);
     ASSERT(rc == 0);
 }
 

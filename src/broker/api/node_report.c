@@ -112,7 +112,8 @@ static void faults_visit(struct spread_part *part, struct broker *there)
             fault_add(to, p->topic, p->missing_are_lost ? "records_lost" : "records_missing", x);
         x.missing_from = p->dropped_from;
         x.missing_to = p->dropped_to;
-        if (x.missing_from < x.missing_to) fault_add(to, p->topic, "records_discarded", x);
+        if (x.missing_from < x.missing_to)
+            fault_add(to, p->topic, p->dropped_are_saved ? "records_set_aside" : "records_discarded", x);
     }
     LIST_FOREACH(l, &there->unopened)
     {

@@ -187,14 +187,15 @@ static void path_of(const char *dir, int64_t base, const char *suffix, char out[
     snprintf(out, LOG_PATH_MAX, "%s/%020lld.%s", dir, (long long)base, suffix);
 }
 
-static int copy_bytes(struct os *os, int from, int to, int64_t pos, int64_t n)
+static int copy_bytes(struct os *os, int from, int64_t pos, int to, int64_t to_pos, int64_t n)
 {
     uint8_t *b = xmalloc(BLOCK_BYTES);
     int rc = 0;
     while (rc == 0 && n > 0) {
         ssize_t got = os_pread(os, from, b, (size_t)min_i64(n, (int64_t)BLOCK_BYTES), pos);
-        rc = got < 0 ? (int)got : got == 0 ? ERR_IO : os_pwrite(os, to, b, (size_t)got, pos);
+        rc = got < 0 ? (int)got : got == 0 ? ERR_IO : os_pwrite(os, to, b, (size_t)got, to_pos);
         pos += got;
+        to_pos += got;
         n -= got;
     }
     free(b);
@@ -210,7 +211,7 @@ static int copy_file(struct os *os, const char *from, const char *to)
     if (in < 0) return in;
     int out = os_open(os, to, OS_WRITE | OS_CREATE | OS_TRUNCATE);
     int rc = out < 0 ? out : os_fstat(os, in, &st);
-    if (rc == 0) rc = copy_bytes(os, in, out, 0, st.size);
+    if (rc == 0) rc = copy_bytes(os, in, 0, out, 0, st.size);
     if (rc == 0) rc = os_fdatasync(os, out);
     if (out >= 0) os_close(os, out);
     os_close(os, in);
@@ -231,21 +232,39 @@ static int copy_records(struct log_copy *c)
         c->to_fd = os_open(c->os, path, OS_WRITE | OS_CREATE | OS_TRUNCATE);
         if (c->to_fd < 0) rc = c->to_fd;
     }
-    if (rc == 0 && c->n > 0) rc = copy_bytes(c->os, c->seg->fd, c->to_fd, c->pos, c->n);
+    if (rc == 0 && c->n > 0) rc = copy_bytes(c->os, c->seg->fd, c->pos, c->to_fd, c->pos, c->n);
     /* Appends wait for the last sync, so little may be left for it. */
     if (rc == 0 && c->n == SLICE_BYTES) rc = os_fdatasync(c->os, c->to_fd);
     return rc;
 }
 
-static int sync_names(struct log_copy *c)
+static int sync_names(struct os *os, const char *dir)
 {
     char root[LOG_PATH_MAX];
-    int rc = os_fsync_dir(c->os, c->to);
-    snprintf(root, sizeof root, "%s", c->to);
+    int rc = os_fsync_dir(os, dir);
+    snprintf(root, sizeof root, "%s", dir);
     *strrchr(root, '/') = 0;
-    if (rc == 0) rc = os_fsync_dir(c->os, root);
-    if (rc) os_mark_unsettled(c->os, root); /* names of others may be lost with these */
+    if (rc == 0) rc = os_fsync_dir(os, root);
+    if (rc) os_mark_unsettled(os, root); /* names of others may be lost with these */
     return rc;
+}
+
+int log_copy_range(struct os *os, const struct log_range *r, const char *dir)
+{
+    char path[LOG_PATH_MAX];
+    uint8_t base[8];
+    if (os_pread(os, r->seg->fd, base, sizeof base, r->pos) != sizeof base) return ERR_IO;
+    int rc = os_mkdir(os, dir);
+    if (rc && rc != ERR_EXISTS) return rc;
+    path_of(dir, (int64_t)load_be64(base), "log", path);
+    int fd = os_open(os, path, OS_WRITE | OS_CREATE | OS_TRUNCATE);
+    if (fd < 0) return fd;
+
+    rc = copy_bytes(os, r->seg->fd, r->pos, fd, 0, r->bytes);
+    if (rc == 0 && os_fdatasync(os, fd)) rc = ERR_IO;
+    os_close(os, fd);
+    if (rc) (void)!os_unlink(os, path); /* the disk may be full */
+    return rc ? rc : sync_names(os, dir) ? ERR_IO : 0;
 }
 
 static int add_pending(struct log_copy *c, int index)
@@ -282,7 +301,7 @@ static int copy_beside(struct log_copy *c)
     }
     snprintf(to, sizeof to, "%s/" LOG_EPOCHS_FILE, c->to);
     if (rc == 0) rc = os_write_file_atomic(c->os, to, c->epochs.s, c->epochs.n);
-    return rc ? rc : sync_names(c);
+    return rc ? rc : sync_names(c->os, c->to);
 }
 
 void log_copy_run(struct log_copy *c)

@@ -1,7 +1,7 @@
 /* The leaders of mirrored partitions fetch from the source, as read_uncommitted consumers.
  *
  *   unrouted --lookup (Metadata)--> the pull of its source leader: Fetch -> part_import
- *       ^                               |   \-> diverging epoch -> align_truncate
+ *       ^                               |   \-> diverging epoch -> part_import_truncate
  *       +--------- any error -----------+    \-> out of range -> ListOffsets -> Fetch at the source's start
  *
  * A copy holds no pointer to its partition, and no position: the log's end is where it goes on.
@@ -15,18 +15,21 @@
  *    that loses records and goes on in the same epoch stops the copy. The last batch is compared again after
  *    each broken connection to find that out.
  * 5. The log has all that the source had at current.time_ms. A new leader takes that time from the metadata.
- * 6. A batch is appended only after its producer id has been reserved. */
+ * 6. A batch is appended only after its producer id has been reserved.
+ * 7. Except in a failback, records that the source has lost are dropped only after they were saved. */
 #include "mirror/mirror_int.h"
 #include "base/hash.h"
 #include "client/connection.h"
 #include "client/reader.h"
 #include "host/checkpoint_write.h"
+#include "mirror/dropped.h"
 #include "part/import.h"
 #include "part/remote.h"
 #include "replica/align.h"
 #include "state/mark.h"
 
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define WAIT_MS 500
@@ -80,6 +83,7 @@ struct copy {
     int64_t missed;   /* see missed_of */
     bool gone, fatal; /* the source's topic no longer exists; nothing more may be copied */
     char *problem;
+    struct dropped *dropped;
 };
 
 /* The requests to one broker of the source. */
@@ -196,6 +200,7 @@ static void copy_new(struct link *l, const struct part *p, const struct import *
 static void copy_free(struct copy *c)
 {
     copy_detach(c);
+    dropped_free(c->dropped);
     free(c->problem);
     free(c);
 }
@@ -482,25 +487,24 @@ static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, stru
     return h->bytes;
 }
 
-/* A source that has none of the copy's records has probably lost a disk, so the copy is the last one. But a
- * failback is meant to drop what the source never received. */
-static bool erases_copy(const struct link *l, const struct copy *c, const struct part *p, int64_t offset)
+static void stop_last_copy(struct link *l, struct copy *c, const char *loss)
 {
-    return has_records(p) && offset >= 0 && offset <= log_start_offset(p->log) && !fails_back(l, c, p);
+    c->fatal = true;
+    copy_fail(l, c,
+              "the source has lost %s, so this may be their last copy. Keep them with --failover, or delete "
+              "the topic here to copy it anew",
+              loss);
 }
 
 /* A source whose disk was put back from a snapshot begins a new leader epoch, as after an unclean election.
  * Returns true if the copy must not be truncated, or not yet. */
-static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
+static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, int64_t offset)
 {
     struct batch_head first, last;
-    int32_t own;
-    int64_t end = log_end_offset(p->log),
-            offset = align_shared_end(p, rp->diverging_epoch, rp->diverging_offset, &own);
-    if (offset < log_start_offset(p->log) || offset >= end || fails_back(l, c, p)) return false;
+    char loss[120];
     int rc = part_settle(p);
     if (rc == 0) rc = head_read(p, offset, &first);
-    if (rc == 0) rc = head_read(p, end - 1, &last);
+    if (rc == 0) rc = head_read(p, log_end_offset(p->log) - 1, &last);
     if (rc == PART_PENDING) c->rests_until_ms = now_ms(l) + BACKOFF_MS;
     else if (rc) copy_fail(l, c, "the records that the source has lost cannot be read here, so they stay");
     if (rc) return true;
@@ -508,38 +512,58 @@ static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, cons
         last.max_time_ms - first.max_time_ms <= DROPPED_MINUTES_MAX * 60000)
         return false;
 
-    c->fatal = true;
-    copy_fail(
-        l, c,
-        "the source has lost over %d minutes of partition %d, from offset %lld on, so this may be their "
-        "last copy. Keep them with --failover, or delete the topic here to copy it anew",
-        DROPPED_MINUTES_MAX, p->index, (long long)offset);
+    snprintf(loss, sizeof loss, "over %d minutes of partition %d, from offset %lld on", DROPPED_MINUTES_MAX,
+             p->index, (long long)offset);
+    stop_last_copy(l, c, loss);
     return true;
+}
+
+static bool tail_is_saved(struct link *l, struct copy *c, struct part *p, int64_t offset)
+{
+    int rc = dropped_save(&c->dropped, p, offset, &l->b->mirrors->saving);
+    c->fatal = rc == ERR_IO;
+    if (rc == ERR_BUSY) c->rests_until_ms = now_ms(l) + BUSY_MS;
+    else if (rc)
+        copy_fail(l, c, "the records that the source has lost cannot be set aside (%s), so they stay",
+                  dropped_why(c->dropped));
+    return rc == 0;
+}
+
+/* Follows a source that has lost the copy's records from this offset on (invariant 7). */
+static void take_loss(struct link *l, struct copy *c, struct part *p, int64_t offset)
+{
+    int64_t end = log_end_offset(p->log);
+    if (keeps_long_loss(l, c, p, offset)) return;
+    if (!part_is_remote(p, offset) && !tail_is_saved(l, c, p, offset)) return;
+    int rc = part_import_truncate(p, offset);
+    note_truncation(l, c, p, end, rc);
+    if (rc) return;
+
+    logline(LOG_WARN, log_directory(p->log), "those records are now in %s", dropped_directory(c->dropped));
+    part_note_dropped(p, offset, end);
+    dropped_free(c->dropped);
+    c->dropped = NULL;
 }
 
 static void take_divergence(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
 {
-    int64_t end = log_end_offset(p->log);
-    if (rp->diverging_epoch == c->source_epoch) { /* 4 */
-        stop_rewritten(l, c, end);
-        return;
-    }
-    /* An empty log keeps the epoch of its deleted records, which the source need not have seen. */
-    if (!has_records(p) && rp->diverging_offset == end) {
-        c->epochless = true;
-        return;
-    }
-    if (erases_copy(l, c, p, rp->diverging_offset)) {
-        c->fatal = true;
-        copy_fail(l, c,
-                  "the source has lost all records of partition %d, so this may be their last copy. Keep "
-                  "them with --failover, or delete the topic here to copy it anew",
-                  p->index);
-        return;
-    }
-    if (keeps_long_loss(l, c, p, rp)) return;
+    char loss[120];
+    int32_t own;
+    int64_t start = log_start_offset(p->log), end = log_end_offset(p->log),
+            shared = align_shared_end(p, rp->diverging_epoch, rp->diverging_offset, &own);
     copy_check(c, p, rp);
-    note_truncation(l, c, p, end, align_truncate(p, rp->diverging_epoch, rp->diverging_offset));
+    if (rp->diverging_epoch == c->source_epoch) stop_rewritten(l, c, end); /* 4 */
+    /* An empty log keeps the epoch of its deleted records, which the source need not have seen. */
+    else if (!has_records(p) && rp->diverging_offset == end) c->epochless = true;
+    /* Nothing would be lost, or a failback is meant to drop what the source never received. */
+    else if (!has_records(p) || fails_back(l, c, p))
+        note_truncation(l, c, p, end, part_import_truncate(p, shared));
+    else if ((rp->diverging_offset >= 0 && rp->diverging_offset <= start) ||
+             (shared >= 0 && shared <= start)) {
+        snprintf(loss, sizeof loss, "all records of partition %d", p->index);
+        stop_last_copy(l, c, loss);
+    } else if (shared < 0 || shared >= end) note_truncation(l, c, p, end, ERR_FORMAT);
+    else take_loss(l, c, p, shared);
 }
 
 static void take_start(struct link *l, struct copy *c, const struct part *p, int64_t start)

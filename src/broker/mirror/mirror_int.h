@@ -15,6 +15,7 @@ struct mirrors {
     struct broker *b;
     struct list links;
     struct timer reconcile;
+    int saving; /* jobs of dropped_save */
     bool stopped;
 };
 

@@ -143,6 +143,7 @@ struct part {
     bool missing_are_lost;              /* this replica became the leader without them */
     bool is_blank;                      /* it found no files, and the partition has had no leader since */
     int64_t dropped_from, dropped_to;   /* span the committed offsets that it discarded for a leader */
+    bool dropped_are_saved;             /* they were a mirror's, which has set them aside */
     const char *full;                   /* what the last write lacked, likewise; the next one may find it */
     bool full_told;                     /* and the log says so */
     bool read_found;                    /* the read under way has found batches (part/read.h) */
@@ -338,6 +339,8 @@ bool part_lacks_synced(const struct part *p);
 /* The leader has other records from offset on. Below the high watermark, that shows a loss which the leader
  * may not know of. */
 void part_note_divergence(struct part *p, int64_t offset);
+/* Records for reports that these committed offsets were cut. */
+void part_note_dropped(struct part *p, int64_t from, int64_t to);
 /* Asks for another set of in-sync replicas if there should be one: parts.isr_wanted. */
 void part_look_at_replicas(struct part *p);
 /* Where the leader's high watermark may be by now; releases those who wait for it. */

@@ -425,12 +425,18 @@ bool part_reopen(struct part *p)
     return rc == 0;
 }
 
+void part_note_dropped(struct part *p, int64_t from, int64_t to)
+{
+    p->dropped_from = p->dropped_to ? min_i64(p->dropped_from, from) : from;
+    p->dropped_to = max_i64(p->dropped_to, to);
+    p->dropped_are_saved = p->cfg.importing;
+}
+
 void part_note_divergence(struct part *p, int64_t offset)
 {
     int64_t from = max_i64(offset, log_start_offset(p->log)), to = p->high_watermark;
     if (p->cfg.importing || from >= to || (from >= p->dropped_from && to <= p->dropped_to)) return;
-    p->dropped_from = p->dropped_to ? min_i64(p->dropped_from, from) : from;
-    p->dropped_to = max_i64(p->dropped_to, to);
+    part_note_dropped(p, from, to);
     logline(LOG_WARN, log_directory(p->log),
             "discarding the committed records at offsets %lld to %lld, which the leader lacks",
             (long long)from, (long long)to - 1);

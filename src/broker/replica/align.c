@@ -1,5 +1,4 @@
 #include "replica/align.h"
-#include "part/import.h"
 
 enum align_step align_step(int16_t error, int32_t diverging_epoch)
 {
@@ -31,10 +30,9 @@ int align_truncate(struct part *p, int32_t epoch, int64_t end)
 {
     int32_t own;
     int64_t offset = align_shared_end(p, epoch, end, &own);
-    /* A follower that shares no epoch starts over. A mirror may hold the only copy, and refuses. */
-    if (part_leads(p)) return part_import_truncate(p, offset);
     /* Not `offset`: that is also lower if compaction has removed an epoch from one of the logs. */
     if (end >= 0) part_note_divergence(p, end);
+    /* A follower that shares no epoch starts over. */
     offset = own < 0 ? log_start_offset(p->log) : min_i64(offset, log_end_offset(p->log));
     /* If this cut empties the log, no epoch is left for a further comparison. */
     return part_truncate(p, end < 0 ? offset : min_i64(offset, end));

@@ -7,7 +7,7 @@
 
 enum align_step {
     ALIGN_APPEND,   /* the response continues the log */
-    ALIGN_TRUNCATE, /* call align_truncate */
+    ALIGN_TRUNCATE, /* cut the log at align_shared_end */
     ALIGN_SEEK,     /* ask for the other log's start offset, and call align_restarts */
     ALIGN_RETRY,    /* one side has not heard of the newest leader yet */
     ALIGN_FAIL,
@@ -17,8 +17,8 @@ enum align_step align_step(int16_t error, int32_t diverging_epoch);
 /* Returns the offset above which p shares nothing with a log whose `epoch` ends at `end`. own is set to p's
  * last epoch up to that one, or to -1. */
 int64_t align_shared_end(const struct part *p, int32_t epoch, int64_t end, int32_t *own);
-/* Truncates p to what it shares with a log whose `epoch` ends at `end` (KIP-279, KIP-595). Returns an error
- * of part_truncate, or for a leader of part_import_truncate. */
+/* Truncates a follower to what it shares with a log whose `epoch` ends at `end` (KIP-279, KIP-595). Returns
+ * an error of part_truncate. */
 int align_truncate(struct part *p, int32_t epoch, int64_t end) MUST_USE;
 /* Whether p must begin anew at the other log's start offset. */
 bool align_restarts(const struct part *p, int64_t start);

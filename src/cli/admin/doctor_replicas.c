@@ -2,7 +2,6 @@
  * stays in sync while it is needed, and the only one stays the leader. */
 #include "admin/doctor_int.h"
 #include "base/text.h"
-#include "base/text.h"
 
 #define NAMES_MAX 3 /* of partitions in a sentence */
 #define SEE_INCIDENTS "see \"A disk has failed\" in INCIDENTS.md"
@@ -20,6 +19,7 @@ enum fault_kind {
     FAULT_LOST,
     FAULT_ELECTED,
     FAULT_DISCARDED,
+    FAULT_SET_ASIDE,
     FAULT_SHORT,
     FAULT_REFUSED
 };
@@ -44,6 +44,9 @@ static const struct {
     [FAULT_ELECTED] = {PROBLEM_RECORDS_MISSING, "became the leader without synced records of", AFTER_LOSS},
     [FAULT_DISCARDED] = {PROBLEM_RECORDS_MISSING, "discarded committed records, which the leader lacks, of",
                          AFTER_LOSS},
+    [FAULT_SET_ASIDE] = {PROBLEM_RECORDS_MISSING, "dropped records that a mirror's source has lost from",
+                         "they may exist only in its directories named *-stray, so read them with moldau "
+                         "dump-log, remove those directories, and restart the broker to end this report"},
     [FAULT_SHORT] =
         {PROBLEMS_N, "started without synced records of",
          "it copies those that the leader has, and any others are lost; check what removed its files"},
@@ -71,6 +74,7 @@ static enum fault_kind fault_kind_of(const struct exam *x, const replica_fault *
     if (slice_eq_cstr(r->reason, "records_missing")) return is_only_replica(x, r) ? FAULT_LOST : FAULT_SHORT;
     if (slice_eq_cstr(r->reason, "records_lost")) return is_only_replica(x, r) ? FAULT_LOST : FAULT_ELECTED;
     if (slice_eq_cstr(r->reason, "records_discarded")) return FAULT_DISCARDED;
+    if (slice_eq_cstr(r->reason, "records_set_aside")) return FAULT_SET_ASIDE;
     if (slice_eq_cstr(r->reason, "disk_full") || slice_eq_cstr(r->reason, "no_files")) return FAULT_REFUSED;
     return FAULT_FAILED;
 }

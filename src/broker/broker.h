@@ -82,6 +82,7 @@ struct broker {
     struct mover mover;
     struct scrub scrub;
     int32_t orphans_n, strays_n; /* shard 0 only; see strays_set_aside */
+    bool needs_store;            /* a log cannot be opened without tiered storage, so the start fails */
     struct net net;
     struct controller *ctl; /* shard 0 only */
     struct healer *healer;  /* shard 0 of a controller; NULL until moldau.balance.enable is first set */

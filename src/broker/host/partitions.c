@@ -147,6 +147,15 @@ static void stays_unopened(struct broker *b, struct unopened *u, const struct un
                 : state == LOG_FAILED     ? "open_error"
                 : e->error == ERR_NOFILES ? "no_files"
                                           : "disk_full";
+    if (e->error == ERR_INVALID_CONFIG) {
+        logline(LOG_ERROR, u->topic,
+                "%s/%s-%d refers to segments in tiered storage, but no store is configured; set "
+                "remote.log.storage.system.enable=true and moldau.remote.storage.url",
+                b->node->dirs[u->dir].path, u->topic, u->index);
+        b->needs_store = true;
+        unopened_put(&b->unopened, u);
+        return;
+    }
     if (state == LOG_MISSING && !before)
         logline(LOG_ERROR, u->topic,
                 "partition %d is in a missing log directory; it stays offline until the directory is "
@@ -262,6 +271,7 @@ static int log_load(struct broker *b, const struct image_topic *t, const struct 
                                 .recovery_point = u->recovery_point,
                                 .start_offset = u->start_offset,
                                 .inventory = ip->replicas_n > 1,
+                                .lacks_store = cfg->remote_storage_enable && !b->parts.remote,
                                 .txns = &u->txns};
     judge_gaps(b, t, u->index, u, o);
     int rc = part_open(&b->parts, b->node->dirs[u->dir].path, u->dir, t->id, t->name, u->index, cfg,

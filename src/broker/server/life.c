@@ -239,6 +239,8 @@ static void shard_opened(struct os_msg *m, void *owner)
     atomic_store(&sv->recovering, false);
     checkpoints_release(sv);
     if (sv->failed_parts == 0) journal_fini(&sv->journal);
+    for (int i = 0; i < sv->shards_n; i++) sv->failed |= sv->boots[i].needs_store;
+    if (sv->failed && !sv->stop_asked) server_stop(&sv->stop, &sv->shards[0]);
     if (sv->stop_asked) return;
     if (sv->lifecycle) lifecycle_opened(sv->lifecycle);
     else serve_alone(sv);
@@ -252,6 +254,7 @@ static void open_shard(struct boot *k)
     static const struct journal empty;
     if (!k->failed) k->shard->broker->journal = &empty; /* shard 0 may free the real one from now on */
     k->open = true;
+    k->needs_store = k->shard->broker->needs_store;
     struct parts *ps = &k->shard->broker->parts;
     MAP_FOREACH(it, const struct part, p, &ps->map)
     k->reuses_offsets |= p->missing_are_lost && !sv->lifecycle;
@@ -398,7 +401,6 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     sv->iam = NULL;
     last_run_note_stop(sv, loops[0]);
     int rc = controller_open(&sv->brokers[0], images, sv->shards_n, sv->node.meta_dir, why);
-    if (rc == 0) rc = tiers_check_starts(&sv->tiers, &sv->brokers[0], &sv->node, why);
     if (rc) {
         storage_undo(sv->shards[0].os, st);
         free(images);

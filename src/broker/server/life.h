@@ -26,6 +26,7 @@ struct boot {
     struct server *server;
     struct shard *shard;
     int failed;
+    bool needs_store;
     bool open; /* its partitions are: nothing is known of them before */
     bool reuses_offsets; /* a lone node leads a log that has lost its end, and the epoch has yet to rise */
 };

@@ -2,7 +2,6 @@
 #include "base/grow.h"
 #include "base/percent.h"
 #include "conf/conf_tiers.h"
-#include "host/checkpoint.h"
 #include "libs/jansson.h"
 #include "server/storage.h"
 #include "tiered/ledger.h"
@@ -355,53 +354,6 @@ int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struc
     int rc = n->tiers ? 0 : store_try(t, os, c, n, why);
     if (rc == 0) rc = cache_find(t, os, c, n, why);
     if (rc == 0) cache_sweep(os, n->tier_cache_dir);
-    return rc;
-}
-
-struct start_search {
-    struct broker *zero;
-    bool clean;         /* Kafka closed the log directory in order, so its checkpoint is current */
-    struct names found; /* partition directories */
-};
-
-static bool start_is_local(void *arg, const char *topic, int32_t index, int64_t offset)
-{
-    struct start_search *x = arg;
-    struct conf_topic conf;
-    const struct image_topic *t = image_topic(&x->zero->image, slice_cstr(topic));
-    if (t) broker_topic_conf(x->zero, t, &conf);
-    /* A member of a cluster knows only its last snapshot yet, so a topic can be tiered although it says no.
-     */
-    if (!x->clean && !(t && conf.remote_storage_enable)) return true;
-
-    const char *name = arena_printf(&x->found.arena, "%s-%d", topic, index);
-    struct names files = {.dir = arena_printf(&x->found.arena, "%s/%s", x->found.dir, name)};
-    if (os_list_dir(x->zero->shard->os, files.dir, segment_file_cb, &files) == 0 && files.n) {
-        qsort(files.v, files.n, sizeof *files.v, name_order);
-        if (strtoll(strrchr(files.v[0], '/') + 1, NULL, 10) > offset) names_add(&x->found, name);
-    }
-    names_fini(&files);
-    return !x->found.n;
-}
-
-int tiers_check_starts(struct tiers_setup *t, struct broker *zero, const struct node *n, struct strbuf *why)
-{
-    struct os *os = zero->shard->os;
-    struct start_search x = {.zero = zero};
-    if (!zero->conf.is_broker || n->tiers || *identity_read(t, os, n)) return 0;
-    for (int i = 0; i < n->dirs_n; i++) {
-        struct checkpoints c;
-        checkpoints_init(&c);
-        x.found.dir = n->dirs[i].path;
-        const char *ids = arena_printf(&t->arena, "%s/topic-id-checkpoint", x.found.dir); /* only moldau's */
-        x.clean = n->dirs[i].clean && os_stat(os, ids, &(struct os_stat){0}) == ERR_NOENT;
-        const char *path = arena_printf(&t->arena, "%s/log-start-offset-checkpoint", x.found.dir);
-        if (n->dirs[i].online) (void)!checkpoint_read(os, path, &c.start); /* the start reports errors */
-        checkpoint_all(&c.start, start_is_local, &x);
-        checkpoints_fini(&c);
-    }
-    int rc = evidence_refuse(x.found.n ? x.found.v[0] : NULL, why);
-    names_fini(&x.found);
     return rc;
 }
 

@@ -20,11 +20,6 @@ void tiers_inspect(struct os *os, const struct conf *c, const struct node *n, bo
  * in why. */
 int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struct node *n,
                struct strbuf *why) MUST_USE;
-/* Refuses directories from Apache Kafka that have a partly remote log, if there is no store. The broker would
- * raise that log's start offset, and the next leader would delete the remote segments. Call it once the
- * metadata is read, before anything in the log directories changes. */
-int tiers_check_starts(struct tiers_setup *t, struct broker *zero, const struct node *n,
-                       struct strbuf *why) MUST_USE;
 /* Records the store, or that there is none, once the start has succeeded. No failure of that store keeps the
  * next start from succeeding. */
 void tiers_record(struct tiers_setup *t, struct os *os, const struct node *n);

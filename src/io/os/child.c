@@ -119,6 +119,19 @@ int os_child_start(struct os_child *c, char *const argv[], char *const env[], bo
     return child_start(c, argv, env, answers, -1);
 }
 
+int os_child_start_unfed(struct os_child *c, char *const argv[], char *const env[])
+{
+    int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (in < 0) return ERR_IO;
+    c->in_fd = c->out_fd = -1;
+    int rc = spawn(&c->pid, in, -1, -1, argv, env);
+    if (rc == 0) rc = watch(c);
+    int e = errno;
+    close(in);
+    errno = e;
+    return rc;
+}
+
 /* Finishes a start whose result is rc. */
 static int errors_hand_over(int rc, const int ends[2], int *errors)
 {

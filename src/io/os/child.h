@@ -18,7 +18,10 @@ struct os_child {
 /* argv[0] is looked for in the search path; env is the whole environment. answers: its standard output comes
  * to out_fd. ERR_IO, and os_why. */
 int os_child_start(struct os_child *c, char *const argv[], char *const env[], bool answers) MUST_USE;
-/* The same with all three streams on pipes. *errors is the non-blocking end, which the caller closes. */
+/* The same with /dev/null as its input, and our output. */
+int os_child_start_unfed(struct os_child *c, char *const argv[], char *const env[]) MUST_USE;
+/* Like os_child_start, with all three streams on pipes. *errors is the non-blocking end, which the caller
+ * closes. */
 int os_child_start_piped(struct os_child *c, char *const argv[], char *const env[], int *errors) MUST_USE;
 /* Like os_child_start_piped, but its standard output is ours, and its whole input is in place before it
  * starts, so that our death cannot shorten it. */

@@ -8,21 +8,26 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
-
-#define STAGES_MAX 16 /* of a pipeline */
-#define TARGET_BYTES 40
 
 struct members {
     struct member {
         int pid, parent;
-        bool is_fed; /* see member_is_fed */
+        int64_t input, output; /* the inodes of its standard streams; 0: not a pipe */
+        char name[16];
     } *v;
     int n, cap;
     int zombies; /* not in v: a container's first process may never reap them */
 };
 
+static int64_t pipe_of(int pid, int fd)
+{
+    char path[40];
+    struct stat st;
+    snprintf(path, sizeof path, "/proc/%d/fd/%d", pid, fd);
+    return stat(path, &st) == 0 && S_ISFIFO(st.st_mode) ? (int64_t)st.st_ino : 0;
+}
 static void members_add(struct members *m, int pid)
 {
     char path[40], line[256] = "";
@@ -36,7 +41,12 @@ static void members_add(struct members *m, int pid)
     m->zombies += rest[2] == 'Z';
     if (rest[2] == 'Z') return;
     m->v = grown(m->v, m->n, &m->cap, sizeof *m->v);
-    m->v[m->n++] = (struct member){pid, (int)strtol(rest + 4, NULL, 10), false};
+    struct member *x = &m->v[m->n++];
+    *x = (struct member){.pid = pid,
+                         .parent = (int)strtol(rest + 4, NULL, 10),
+                         .input = pipe_of(pid, STDIN_FILENO),
+                         .output = pipe_of(pid, STDOUT_FILENO)};
+    (void)sscanf(line, "%*s (%15[^)]", x->name);
 }
 static void members_list(struct members *m, int group)
 {
@@ -48,79 +58,32 @@ static void members_list(struct members *m, int group)
     }
     closedir(proc);
 }
-static bool members_have(const struct members *m, int pid)
+static const struct member *members_find(const struct members *m, int pid)
 {
     for (int i = 0; i < m->n; i++)
-        if (m->v[i].pid == pid) return true;
-    return false;
+        if (m->v[i].pid == pid) return &m->v[i];
+    return NULL;
 }
 
-/* Returns whether the descriptor is of that kind, such as "pipe:". Equal targets mean the same pipe. */
-static bool descriptor_is(int pid, long fd, const char *kind, char target[static TARGET_BYTES])
+static bool member_feeds(const struct member *writer, const struct member *reader)
 {
-    char path[64];
-    snprintf(path, sizeof path, "/proc/%d/fd/%ld", pid, fd);
-    ssize_t n = readlink(path, target, TARGET_BYTES - 1);
-    target[n > 0 ? n : 0] = 0;
-    return strncmp(target, kind, strlen(kind)) == 0;
+    return writer && writer != reader && reader->input && writer->output == reader->input;
 }
-static bool process_has_socket(int pid)
+static bool member_is_fed(const struct os_process_group *g, const struct member *x)
 {
-    char path[40], target[TARGET_BYTES];
-    bool has = false;
-    snprintf(path, sizeof path, "/proc/%d/fd", pid);
-    DIR *fds = opendir(path);
-    if (!fds) return false;
-    for (const struct dirent *e; !has && (e = readdir(fds)) != NULL;) {
-        long fd = strtol(e->d_name, NULL, 10);
-        has = fd > STDERR_FILENO && descriptor_is(pid, fd, "socket:", target);
-    }
-    closedir(fds);
-    return has;
+    return x->input && !i64s_has(&g->idle_pipes, x->input);
 }
-static bool members_have_socket(const struct members *m)
+/* Returns true if the pipe only keeps the input open, as in `yes | consumer`. */
+static bool input_is_idle(const struct os_process_group *g, const struct members *m,
+                          const struct member *reader)
 {
-    for (int i = 0; i < m->n; i++)
-        if (process_has_socket(m->v[i].pid)) return true;
-    return false;
-}
-static bool process_feeds(int writer, int reader)
-{
-    char input[TARGET_BYTES], output[TARGET_BYTES];
-    return writer != reader && descriptor_is(reader, STDIN_FILENO, "pipe:", input) &&
-           descriptor_is(writer, STDOUT_FILENO, input, output);
-}
-static bool pipe_has_input(int pid)
-{
-    char path[40];
-    int bytes = 0;
-    snprintf(path, sizeof path, "/proc/%d/fd/0", pid);
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) return false;
-    bool has = ioctl(fd, FIONREAD, &bytes) == 0 && bytes > 0;
-    close(fd);
-    return has;
-}
-/* Returns whether the process is a later stage of a pipeline whose records may be committed already: a
- * network client writes them, or did so and has ended. Behind `yes` or `echo`, it is the consumer itself. */
-static bool member_is_fed(const struct members *m, const struct member *reader, int stages)
-{
-    char input[TARGET_BYTES];
-    bool has_writer = false;
-    if (stages == STAGES_MAX || !descriptor_is(reader->pid, STDIN_FILENO, "pipe:", input)) return false;
+    bool idle = false;
     for (const struct member *x = m->v; x < m->v + m->n; x++) {
-        if (!process_feeds(x->pid, reader->pid)) continue;
-        if (process_has_socket(x->pid) || member_is_fed(m, x, stages + 1)) return true;
-        has_writer = true;
+        if (!member_feeds(x, reader)) continue;
+        idle = !strcmp(x->name, "yes") || !strcmp(x->name, "sleep") || !strcmp(x->name, "tail");
+        if (!idle || member_is_fed(g, x)) return false;
     }
-    return !has_writer && members_have(m, reader->parent) && pipe_has_input(reader->pid) &&
-           !members_have_socket(m);
-}
-static bool members_spare(const struct members *m, int pid)
-{
-    for (int i = 0; i < m->n; i++)
-        if (m->v[i].pid == pid) return m->v[i].is_fed;
-    return false;
+    return idle;
 }
 
 static bool process_is_shell(int pid)
@@ -136,21 +99,20 @@ static bool process_is_shell(int pid)
         if (strcmp(name + 1, shells[i]) == 0) return true;
     return false;
 }
-static void process_signal(struct os_process_group *g, const struct members *m, int pid)
+static void member_signal(struct os_process_group *g, const struct members *m, const struct member *to)
 {
-    for (int i = 0; i < g->signaled_n; i++)
-        if (g->signaled[i] == pid || g->signaled[i] == -g->id) return;
-    g->signaled = grown(g->signaled, g->signaled_n, &g->signaled_cap, sizeof *g->signaled);
-    g->signaled[g->signaled_n++] = pid;
-    if (members_spare(m, pid)) { /* its writer can be its own child, as in `worker < <(consumer)` */
+    if (i64s_has(&g->signaled, to->pid) || i64s_has(&g->signaled, -g->id)) return;
+    i64s_add(&g->signaled, to->pid);
+    if (member_is_fed(g, to)) { /* its writer can be its own child, as in `worker < <(consumer)` */
+        g->awaits_stage = true;
         for (const struct member *x = m->v; x < m->v + m->n; x++)
-            if (process_feeds(x->pid, pid) && !process_feeds(x->parent, pid)) process_signal(g, m, x->pid);
+            if (member_feeds(x, to) && !member_feeds(members_find(m, x->parent), to)) member_signal(g, m, x);
         return;
     }
-    bool shell = process_is_shell(pid);
-    kill(pid, SIGTERM);
-    for (int i = 0; shell && i < m->n; i++)
-        if (m->v[i].parent == pid) process_signal(g, m, m->v[i].pid);
+    bool shell = process_is_shell(to->pid);
+    kill(to->pid, SIGTERM);
+    for (const struct member *x = m->v; shell && x < m->v + m->n; x++)
+        if (x->parent == to->pid) member_signal(g, m, x);
 }
 
 bool os_process_group_stop(struct os_process_group *g)
@@ -159,15 +121,21 @@ bool os_process_group_stop(struct os_process_group *g)
     ASSERT(g->id > 1);
     if (kill(-g->id, 0) < 0 && errno == ESRCH) return true;
     members_list(&m, g->id);
-    for (int i = 0; i < m.n; i++) m.v[i].is_fed = member_is_fed(&m, &m.v[i], 0); /* before a writer ends */
-    if (!m.n && !m.zombies && !g->signaled_n) process_signal(g, &m, -g->id);
     for (int i = 0; i < m.n; i++)
-        if (!members_have(&m, m.v[i].parent)) process_signal(g, &m, m.v[i].pid);
+        if (member_is_fed(g, &m.v[i]) && input_is_idle(g, &m, &m.v[i]))
+            i64s_add(&g->idle_pipes, m.v[i].input);
+    if (!m.n && !m.zombies && !g->signaled.n) {
+        i64s_add(&g->signaled, -g->id);
+        kill(-g->id, SIGTERM);
+    }
+    for (int i = 0; i < m.n; i++)
+        if (!members_find(&m, m.v[i].parent)) member_signal(g, &m, &m.v[i]);
     free(m.v);
     return !m.n && m.zombies;
 }
 void os_process_group_fini(struct os_process_group *g)
 {
-    free(g->signaled);
+    i64s_fini(&g->signaled);
+    i64s_fini(&g->idle_pipes);
     *g = (struct os_process_group){0};
 }

@@ -99,9 +99,8 @@ static char **environment(char *one, char *two)
 static int process_start(struct os *os, struct os_child *p, struct os_sock *ended, char *const *argv,
                          char **env)
 {
-    int rc = os_child_start(p, argv, env, false);
+    int rc = os_child_start_unfed(p, argv, env);
     if (rc) return rc;
-    os_child_close_input(p);
     rc = os_sock_attach(os, ended, p->pid_fd, OS_READABLE);
     ASSERT(rc == 0);
     return 0;
@@ -137,9 +136,13 @@ static void run_remind(struct timer *t, struct shard *s)
 {
     const struct run *r = CONTAINER_OF(t, struct run, reminder);
     logline(LOG_WARN, SUBJECT,
-            "consumer %d was asked to finish %lld s ago and is still running (process %s%d)%s",
+            "consumer %d was asked to finish %lld s ago and is still running (process %s%d)%s%s",
             r->child->number, (long long)(os_mono_ns(s->os) - r->asked_ns) / 1000000000,
-            r->code < 0 ? "" : "group ", r->process.pid, r->child->target->stopping ? WAITS : "");
+            r->code < 0 ? "" : "group ", r->process.pid,
+            r->group.awaits_stage
+                ? "; a program that reads from a pipe gets no signal, and must exit at its end"
+                : "",
+            r->child->target->stopping ? WAITS : "");
     timer_set_ms(s, t, PATIENCE_MS);
 }
 static void run_free(struct run *r)

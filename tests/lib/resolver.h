@@ -1,4 +1,5 @@
-/* Preloaded by resolver.py: a getaddrinfo that resolves every name in .test to 127.0.0.1, without a network. */
+/* Preloaded by resolver.py: a getaddrinfo that resolves every name in .test to 127.0.0.1, without a network.
+ * For both.test, 127.0.0.2 comes first. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <netdb.h>
@@ -16,5 +17,9 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
 
     fprintf(stderr, "resolver: looking up %s\n", name);
     sleep((unsigned)atoi(getenv("RESOLVER_SECONDS")));
+    if (strcmp(name, "both.test") == 0) {
+        if (real("127.0.0.2", service, hints, out)) return EAI_FAIL;
+        while (*out) out = &(*out)->ai_next;
+    }
     return real("127.0.0.1", service, hints, out);
 }

@@ -20,6 +20,7 @@
 #define FULL_MS 1000
 #define STALLED_MS 30000
 #define LEADERLESS_MS 15000
+#define REDIAL_MS 1000
 #define FETCH_HALVINGS_MAX 6 /* 16 KiB by default */
 /* Ids under which the client knows controller.quorum.bootstrap.servers, whose own ids nobody has told. */
 #define BOOTSTRAP_NODES (INT32_MAX - 1000)
@@ -184,6 +185,15 @@ static void fetch_size_adapt(struct kraft *k, const struct kraft_call *x, int rc
     else if (has_data && left_ms > x->call.timeout_ms * 7 / 8) k->fetch_halvings -= k->fetch_halvings > 0;
 }
 
+/* A bootstrap server's name may stand for several controllers, even for this one. */
+static void redial_if_leaderless(struct kraft *k, int32_t node, const struct raft_answer *a)
+{
+    int64_t now = os_mono_ms(k->c->zero->shard->os);
+    if (node < BOOTSTRAP_NODES || a->leader_id >= 0 || now < k->redial_ms) return;
+    k->redial_ms = now + REDIAL_MS;
+    client_redial(k->client, node);
+}
+
 static void answered(struct client_call *call, int rc)
 {
     struct kraft_call *x = CONTAINER_OF(call, struct kraft_call, call);
@@ -194,7 +204,9 @@ static void answered(struct client_call *call, int rc)
     e->ev.answered.id = x->id;
     kraft_answer_read(x, rc, &e->arena, &e->ev.answered.answer);
     kraft_announce_answered(k, x, &e->ev.answered.answer);
+    kraft_founder_answered(k, x, &e->ev.answered.answer);
     fetch_size_adapt(k, x, rc, &e->ev.answered.answer);
+    if (rc == 0) redial_if_leaderless(k, call->node, &e->ev.answered.answer);
     if (e->ev.answered.answer.error != KERR_INCONSISTENT_CLUSTER_ID)
         listen_to(k, x, rc, &e->ev.answered.answer);
     else if (tells(k, "another cluster"))
@@ -503,6 +515,7 @@ void kraft_start(struct broker *zero)
     e->ev.start.election =
         (struct raft_election){st->epoch, st->leader_id, {st->voted_id, st->voted_dir}, st->catching_up};
     e->ev.start.synced = k->synced;
+    kraft_founder_start(k);
     kraft_run(k);
 }
 
@@ -562,6 +575,7 @@ void kraft_skip_time(struct broker *zero, int64_t ms)
 void kraft_hang_up(struct kraft *k)
 {
     timer_cancel(k->c->zero->shard, &k->announce);
+    timer_cancel(k->c->zero->shard, &k->founder);
     while (!list_empty(&k->calls)) kraft_call_free(LIST_ENTRY(k->calls.next, struct kraft_call, link));
     if (k->client) client_free(k->client);
     if (k->asks) client_free(k->asks);

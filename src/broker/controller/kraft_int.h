@@ -57,7 +57,7 @@ struct kraft {
     struct raft_effects effects; /* of it */
     bool started;
     bool running;
-    struct timer tick, announce;
+    struct timer tick, announce, founder;
     struct os_job persist; /* of the quorum-state file */
     struct timer persist_again;
     struct strbuf state;
@@ -69,6 +69,8 @@ struct kraft {
     int failing_reloads_n;
     int fetch_halvings;  /* of the configured size of fetches, for a slow network */
     int64_t heard_ms;    /* when the leader last answered what it should */
+    int64_t redial_ms;   /* no bootstrap server is dialed anew before */
+    int own_answers;     /* to kraft_founder.c */
     bool syncing, rests; /* rests: the effects wait for the sync that runs, or for the shards */
     int64_t synced;      /* everything below is on the disk */
     int64_t full_ms;     /* since then, fetched records have found no room; 0: they do */
@@ -100,6 +102,11 @@ void kraft_send(struct kraft *k, const struct raft_send *s);
 void kraft_announce(struct kraft *k);
 /* Ignores the answers to other calls. */
 void kraft_announce_answered(struct kraft *k, const struct kraft_call *x, const struct raft_answer *a);
+
+/* ---- kraft_founder.c ---- */
+void kraft_founder_start(struct kraft *k);
+/* Ignores the answers to other calls. */
+void kraft_founder_answered(struct kraft *k, const struct kraft_call *x, const struct raft_answer *a);
 
 /* ---- kraft_log.c ---- */
 void kraft_log_init(struct kraft *k, struct raft_log *out);

@@ -1,7 +1,9 @@
 #include "server/founding.h"
 #include "base/logline.h"
+#include "controller/kraft.h"
 #include "os/blocking.h"
 
+#include <stdio.h>
 #include <strings.h>
 
 #define PATIENCE_MS 10000 /* for a controller that starts together with this node */
@@ -36,7 +38,7 @@ static bool answers(const char *host, uint16_t port)
            responds(host, port, slice_of(empty_tls_hello, sizeof empty_tls_hello));
 }
 
-bool founding_meets_other(struct os *os, const struct conf *c)
+bool founding_meets_other(struct os *os, const struct conf *c, bool *doubts)
 {
     const struct conf_listener *l = conf_controller_listener(c);
     if (c->bootstrap_n != 1 || !l) return false;
@@ -49,8 +51,17 @@ bool founding_meets_other(struct os *os, const struct conf *c)
         if (answers(host, port)) return true;
     logline(LOG_WARN, "storage",
             "this node is not formatted, and nothing answers at %s:%d, so it founds a new cluster. If that "
-            "address is another controller, stop this node, move its directories aside, and format new ones "
-            "with that cluster's id",
+            "address is another controller, this node will exit as soon as it answers",
             host, port);
+    *doubts = true;
     return false;
+}
+
+int founding_mark(struct os *os, const char *meta_dir, struct strbuf *why)
+{
+    char path[4200];
+    snprintf(path, sizeof path, "%s/" KRAFT_DOUBT_FILE, meta_dir);
+    int rc = os_write_file_atomic(os, path, "", 0);
+    if (rc) strbuf_printf(why, "cannot write %s: %s", path, os_why());
+    return rc;
 }

@@ -7,7 +7,11 @@
 #include "os/os.h"
 
 /* Returns true if another server answers at the address. Call it before the node listens. If the address
- * is not recognizably the node's own and nothing answers, it blocks for ten seconds and logs a warning. */
-bool founding_meets_other(struct os *os, const struct conf *c);
+ * is not recognizably the node's own and nothing answers, it blocks for ten seconds, logs a warning, and sets
+ * *doubts. */
+bool founding_meets_other(struct os *os, const struct conf *c, bool *doubts);
+/* Records that doubt, so that the running node goes on watching the address. The container's start-up script
+ * does the same. */
+int founding_mark(struct os *os, const char *meta_dir, struct strbuf *why) MUST_USE;
 
 #endif

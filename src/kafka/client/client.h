@@ -109,6 +109,8 @@ struct kp_metadata_response;
 void client_learn(struct client *c, const struct kp_metadata_response *m);
 /* Where a node is now. Calls to one that is not known yet wait for this. */
 void client_teach(struct client *c, int32_t node, struct slice host, uint16_t port);
+/* Makes the next call to a node use a new connection, to the next of its name's addresses. */
+void client_redial(struct client *c, int32_t node);
 /* Which of the nodes is the controller now; -1: none, and calls to it wait. */
 void client_teach_controller(struct client *c, int32_t node);
 /* Why no server can be reached, as one sentence, long before a patient call gives up; "": some connection

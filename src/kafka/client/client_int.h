@@ -45,6 +45,8 @@ struct client_peer {
     struct os_sock sock;
     char addresses[ADDRESSES_MAX][OS_ADDRESS_BYTES];
     int addresses_n, address;
+    unsigned redials;                    /* by which the addresses are rotated */
+    bool hangs_up;                       /* before the next call, if none is in flight */
     struct resolving *resolving;         /* a job on the pool, which may outlive the peer */
     struct credentials_job *credentials; /* likewise */
     struct tls_context *context;         /* for the connection that is being made */

@@ -195,7 +195,7 @@ static void close_peer(struct client_peer *p)
     p->context = NULL;
     os_sock_close(s->os, &p->sock);
     p->state = PEER_CLOSED;
-    p->told_metadata = p->near = false;
+    p->told_metadata = p->near = p->hangs_up = false;
     p->head_n = 0;
     p->body = NULL;
     p->out_at = 0;
@@ -497,7 +497,9 @@ static void resolve_done(struct os_job *j, void *owner)
         p->resolving = NULL;
         p->addresses_n = r->n < 0 ? 0 : r->n;
         p->address = 0;
-        memcpy(p->addresses, r->addresses, sizeof p->addresses);
+        for (int i = 0; i < r->n; i++)
+            memcpy(p->addresses[i], r->addresses[((unsigned)i + p->redials) % (unsigned)r->n],
+                   OS_ADDRESS_BYTES);
         connect_next(p, "its name cannot be resolved");
     }
     free(r->host);
@@ -747,6 +749,10 @@ static void hedge(struct timer *t, struct shard *s)
 
 void peer_take(struct client_peer *p, struct client_call *call)
 {
+    if (p->hangs_up && p->state == PEER_READY && !p->flights_n) {
+        close_peer(p);
+        p->redials++;
+    }
     call->peer = p;
     list_remove(&call->link);
     list_push_back(&p->queue, &call->link);

@@ -75,6 +75,11 @@ void client_teach(struct client *c, int32_t node, struct slice host, uint16_t po
     node_learn(c, node, host, port);
     client_replace(c);
 }
+void client_redial(struct client *c, int32_t node)
+{
+    struct client_peer *p = peer_of(c, node);
+    if (p) p->hangs_up = true;
+}
 static bool is_asked_as_controller(const struct client_peer *p)
 {
     for (int i = 0; i < p->flights_n; i++) {

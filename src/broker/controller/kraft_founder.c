@@ -1,0 +1,77 @@
+/* A node that has founded a cluster because its bootstrap server was silent leaves a mark
+ * (server/founding.h). While that exists, it keeps asking that address who leads. If the answer is not this
+ * node, it was meant to join another, and it exits instead of serving a second cluster. */
+#include "controller/kraft_int.h"
+
+#include <stdio.h>
+
+#define ASK_MS 1000
+#define OWN_ANSWERS 5 /* end the doubt. One would not, since several nodes can share the name */
+#define FOUNDER_CALL (UINT64_MAX - 1)
+
+static void mark_path(const struct kraft *k, char out[static 4200])
+{
+    snprintf(out, 4200, "%s/" KRAFT_DOUBT_FILE, k->c->zero->node->meta_dir);
+}
+
+static void doubt_end(struct kraft *k)
+{
+    char path[4200];
+    mark_path(k, path);
+    if (os_unlink(k->c->zero->shard->os, path)) logline(LOG_WARN, path, "cannot remove it: %s", os_why());
+}
+
+static bool has_other_voters(const struct kraft *k)
+{
+    struct raft_status st;
+    raft_status(k->raft, &st);
+    return st.voters.n != 1 || st.voters.v[0].key.id != k->c->zero->node->id;
+}
+
+/* A vote in epoch 0 changes nothing, and its refusal names the leader. The core ignores the answer. */
+static void ask(struct timer *t, struct shard *s)
+{
+    const struct raft_send vote = {
+        .id = FOUNDER_CALL,
+        .timeout_ms = 5 * ASK_MS,
+        .request = {.api = RAFT_VOTE, .from.id = s->broker->node->id, .to.id = -1}};
+    kraft_send(CONTAINER_OF(t, struct kraft, founder), &vote);
+}
+
+void kraft_founder_answered(struct kraft *k, const struct kraft_call *x, const struct raft_answer *a)
+{
+    char what[400], path[4200], advice[4600];
+    const struct broker *b = k->c->zero;
+    if (x->id != FOUNDER_CALL) return;
+    bool is_own = a->leader_id == b->node->id;
+    k->own_answers += is_own;
+    if (k->own_answers == OWN_ANSWERS || has_other_voters(k)) {
+        doubt_end(k);
+        return;
+    }
+    if (is_own || (a->leader_id < 0 && a->error != KERR_INCONSISTENT_CLUSTER_ID)) {
+        client_redial(k->client, x->call.node);
+        timer_set_ms(b->shard, &k->founder, ASK_MS);
+        return;
+    }
+
+    mark_path(k, path);
+    snprintf(what, sizeof what, "this node has founded its own cluster, but another controller runs at %s:%d",
+             b->conf.bootstrap->host, b->conf.bootstrap->port);
+    snprintf(advice, sizeof advice,
+             "to join it, move this node's directories aside, and format new ones with that cluster's id and "
+             "--no-initial-controllers (in a container, set KAFKA_INITIAL_CONTROLLERS=none). To go on alone, "
+             "or to read what was written here, remove %s",
+             path);
+    controller_die(what, advice);
+}
+
+void kraft_founder_start(struct kraft *k)
+{
+    char path[4200];
+    struct shard *s = k->c->zero->shard;
+    if (k->c->zero->conf.bootstrap_n != 1) return;
+    mark_path(k, path);
+    k->founder.fire = ask;
+    if (os_stat(s->os, path, &(struct os_stat){0}) == 0) timer_set_ms(s, &k->founder, 0);
+}

@@ -30,6 +30,7 @@
 #include "host/preferred_dirs.h"
 #include "part/dir.h"
 #include "part/purge.h"
+#include "tiered/event.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -262,6 +263,12 @@ static const struct checkpoints *checkpoints_of(const struct broker *b, const st
     return &all[u->dir];
 }
 
+/* Without the metadata topic, no broker of the cluster has ever had a store. */
+static bool lacks_store(const struct broker *b, const struct conf_topic *cfg)
+{
+    return cfg->remote_storage_enable && !b->parts.remote && image_topic(&b->image, slice_cstr(TIERED_TOPIC));
+}
+
 /* Opens the log with what u knows of it, and restores its end from the journal. */
 static int log_load(struct broker *b, const struct image_topic *t, const struct conf_topic *cfg,
                     bool restores, struct unopened *u, struct log_open_opts *o, struct part **out)
@@ -271,7 +278,7 @@ static int log_load(struct broker *b, const struct image_topic *t, const struct 
                                 .recovery_point = u->recovery_point,
                                 .start_offset = u->start_offset,
                                 .inventory = ip->replicas_n > 1,
-                                .lacks_store = cfg->remote_storage_enable && !b->parts.remote,
+                                .lacks_store = lacks_store(b, cfg),
                                 .txns = &u->txns};
     judge_gaps(b, t, u->index, u, o);
     int rc = part_open(&b->parts, b->node->dirs[u->dir].path, u->dir, t->id, t->name, u->index, cfg,

@@ -472,7 +472,7 @@ static int open_listed(struct log *l, struct listing *x, struct log_open_opts *o
 {
     i64s_sort(&x->logs);
     int64_t next = x->logs.v[0];
-    /* A replica without a known start comes from Apache Kafka, whose checkpoint can be a minute old. */
+    /* Apache Kafka's checkpoint can be a minute old. Only a replica can pass a raised start on to others. */
     bool start_counts = o->start_offset >= 0 || o->inventory;
     if (o->lacks_store && start_counts && max_i64(o->start_offset, 0) < next) return ERR_INVALID_CONFIG;
     int rc = read_epochs(l);

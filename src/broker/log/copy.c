@@ -7,6 +7,7 @@
 #include "log/log_int.h"
 #include "log/txn_index.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -253,9 +254,14 @@ int log_copy_range(struct os *os, const struct log_range *r, const char *dir)
 {
     char path[LOG_PATH_MAX];
     uint8_t base[8];
+    int64_t total, usable;
     if (os_pread(os, r->seg->fd, base, sizeof base, r->pos) != sizeof base) return ERR_IO;
     int rc = os_mkdir(os, dir);
     if (rc && rc != ERR_EXISTS) return rc;
+    if (os_disk_usage(os, dir, &total, &usable) == 0 && r->bytes > usable / 2) {
+        errno = ENOSPC; /* the other logs need room too */
+        return ERR_NOSPACE;
+    }
     path_of(dir, (int64_t)load_be64(base), "log", path);
     int fd = os_open(os, path, OS_WRITE | OS_CREATE | OS_TRUNCATE);
     if (fd < 0) return fd;

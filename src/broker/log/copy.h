@@ -27,7 +27,7 @@ const char *log_copy_dir(const struct log_copy *c);
 const char *log_copy_why(const struct log_copy *c);
 
 /* Writes a range as a segment without indexes into dir, which it creates, and syncs all that. A failed sync
- * gives ERR_IO. Blocks. */
+ * gives ERR_IO, and a range of over half the free space ERR_NOSPACE. Blocks. */
 int log_copy_range(struct os *os, const struct log_range *r, const char *dir) MUST_USE;
 
 #endif

@@ -521,7 +521,7 @@ static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, int6
 static bool tail_is_saved(struct link *l, struct copy *c, struct part *p, int64_t offset)
 {
     int rc = dropped_save(&c->dropped, p, offset, &l->b->mirrors->saving);
-    c->fatal = rc == ERR_IO;
+    c->fatal |= rc == ERR_IO;
     if (rc == ERR_BUSY) c->rests_until_ms = now_ms(l) + BUSY_MS;
     else if (rc)
         copy_fail(l, c, "the records that the source has lost cannot be set aside (%s), so they stay",

@@ -125,7 +125,9 @@ static void broker_files_report(const struct exam *x, const struct exam_broker *
         strbuf_printf(
             &out->notes,
             "Broker %d started with %d partition%s that the metadata does not assign to it: inspect its "
-            "directories named *-stray, and remove them if no topic is missing.\n",
+            "directories named *-stray, and remove them if no topic is missing. Those of a mirrored topic "
+            "may "
+            "hold the last copy of records that its source has lost.\n",
             b->id, b->dirs->strays, b->dirs->strays == 1 ? "" : "s");
     if (!b->dirs->audit_fails) return;
     strbuf_printf(&out->text,

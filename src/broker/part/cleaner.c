@@ -17,6 +17,7 @@
 
 #include <stdlib.h>
 
+#define ROLL_PAUSE_MS_MAX 60000
 #define IO_BYTES_MAX ((int64_t)8 << 20)
 #define MAP_BYTES_MAX ((int64_t)INT32_MAX)
 #define PAUSE_NS_MIN 1000000
@@ -142,12 +143,16 @@ static bool comes_before(const struct candidate *a, const struct candidate *b)
 
 static bool choose(struct cleaner *c, int64_t now_ms, struct candidate *best)
 {
+    /* Records with old timestamps are due at once, and would keep the cleaner busy without a pause. */
+    int64_t mono_ms = os_mono_ms(c->shard->os);
+    bool rolls = mono_ms >= c->rolls_ms;
+    if (rolls) c->rolls_ms = mono_ms + min_i64(c->conf.backoff_ms, ROLL_PAUSE_MS_MAX);
     best->part = NULL;
     c->dirtiest = 0;
     MAP_FOREACH(it, struct part, p, &c->parts->map)
     {
         struct candidate x = {0};
-        roll_if_due(p, now_ms);
+        if (rolls) roll_if_due(p, now_ms);
         if (examine(p, now_ms, &x) && (!best->part || comes_before(&x, best))) *best = x;
         if (x.ratio > c->dirtiest) c->dirtiest = x.ratio;
     }

@@ -25,6 +25,7 @@ struct cleaner {
     struct cleaner *(*of)(struct shard *s); /* the cleaner of the shard that asks */
     struct timer timer;
     double dirtiest; /* dirty / whole of the dirtiest log at the last look, 0 to 1 */
+    int64_t rolls_ms; /* monotonic; no segment is rolled for max.compaction.lag.ms before */
     bool asked, has_turn;
     struct os_msg ask, back;
     struct list waiting_link;

@@ -11,10 +11,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define HIDDEN (-1) /* the process runs as another user */
+
 struct members {
     struct member {
         int pid, parent;
-        int64_t input, output; /* the inodes of its standard streams; 0: not a pipe */
+        int64_t input, output; /* the inodes of its standard streams; 0: not a pipe; HIDDEN */
         char name[16];
     } *v;
     int n, cap;
@@ -26,7 +28,23 @@ static int64_t pipe_of(int pid, int fd)
     char path[40];
     struct stat st;
     snprintf(path, sizeof path, "/proc/%d/fd/%d", pid, fd);
-    return stat(path, &st) == 0 && S_ISFIFO(st.st_mode) ? (int64_t)st.st_ino : 0;
+    if (stat(path, &st)) return errno == EACCES ? HIDDEN : 0;
+    return S_ISFIFO(st.st_mode) ? (int64_t)st.st_ino : 0;
+}
+static bool process_may_have_socket(int pid)
+{
+    char path[40];
+    struct stat st;
+    bool has = false;
+    snprintf(path, sizeof path, "/proc/%d/fd", pid);
+    DIR *fds = opendir(path);
+    if (!fds) return errno == EACCES;
+    for (const struct dirent *e; !has && (e = readdir(fds)) != NULL;) {
+        if (strtol(e->d_name, NULL, 10) <= STDERR_FILENO) continue;
+        has = fstatat(dirfd(fds), e->d_name, &st, 0) ? errno == EACCES : S_ISSOCK(st.st_mode);
+    }
+    closedir(fds);
+    return has;
 }
 static void members_add(struct members *m, int pid)
 {
@@ -67,23 +85,20 @@ static const struct member *members_find(const struct members *m, int pid)
 
 static bool member_feeds(const struct member *writer, const struct member *reader)
 {
-    return writer && writer != reader && reader->input && writer->output == reader->input;
+    return writer && writer != reader && reader->input > 0 && writer->output == reader->input;
 }
-static bool member_is_fed(const struct os_process_group *g, const struct member *x)
+/* Returns true if the process may be a later stage of a pipeline. In `yes | consumer`, it is not. */
+static bool member_is_fed(const struct members *m, const struct member *reader)
 {
-    return x->input && !i64s_has(&g->idle_pipes, x->input);
-}
-/* Returns true if the pipe only keeps the input open, as in `yes | consumer`. */
-static bool input_is_idle(const struct os_process_group *g, const struct members *m,
-                          const struct member *reader)
-{
-    bool idle = false;
+    bool fed = reader->input > 0;
     for (const struct member *x = m->v; x < m->v + m->n; x++) {
+        if (reader->input == HIDDEN && x->parent == reader->parent && x->pid < reader->pid && x->output)
+            return true;
         if (!member_feeds(x, reader)) continue;
-        idle = !strcmp(x->name, "yes") || !strcmp(x->name, "sleep") || !strcmp(x->name, "tail");
-        if (!idle || member_is_fed(g, x)) return false;
+        if (x->input || (strcmp(x->name, "yes") != 0 && strcmp(x->name, "tail") != 0)) return true;
+        fed = false;
     }
-    return idle;
+    return fed;
 }
 
 static bool process_is_shell(int pid)
@@ -102,40 +117,43 @@ static bool process_is_shell(int pid)
 static void member_signal(struct os_process_group *g, const struct members *m, const struct member *to)
 {
     if (i64s_has(&g->signaled, to->pid) || i64s_has(&g->signaled, -g->id)) return;
-    i64s_add(&g->signaled, to->pid);
-    if (member_is_fed(g, to)) { /* its writer can be its own child, as in `worker < <(consumer)` */
-        g->awaits_stage = true;
+    bool was_spared = i64s_has(&g->spared, to->pid);
+    if (!g->gave_up && (was_spared || member_is_fed(m, to))) {
+        if (!was_spared) i64s_add(&g->spared, to->pid);
+        /* Its writer can be its own child, as in `worker < <(consumer)`. */
         for (const struct member *x = m->v; x < m->v + m->n; x++)
             if (member_feeds(x, to) && !member_feeds(members_find(m, x->parent), to)) member_signal(g, m, x);
         return;
     }
     bool shell = process_is_shell(to->pid);
+    g->has_source |= to->output && process_may_have_socket(to->pid);
+    i64s_add(&g->signaled, to->pid);
     kill(to->pid, SIGTERM);
     for (const struct member *x = m->v; shell && x < m->v + m->n; x++)
         if (x->parent == to->pid) member_signal(g, m, x);
 }
 
-bool os_process_group_stop(struct os_process_group *g)
+bool os_process_group_stop(struct os_process_group *g, bool overdue)
 {
     struct members m = {0};
     ASSERT(g->id > 1);
     if (kill(-g->id, 0) < 0 && errno == ESRCH) return true;
     members_list(&m, g->id);
-    for (int i = 0; i < m.n; i++)
-        if (member_is_fed(g, &m.v[i]) && input_is_idle(g, &m, &m.v[i]))
-            i64s_add(&g->idle_pipes, m.v[i].input);
     if (!m.n && !m.zombies && !g->signaled.n) {
         i64s_add(&g->signaled, -g->id);
         kill(-g->id, SIGTERM);
     }
+    for (int i = 0; overdue && g->spared.n && !g->has_source && !g->gave_up && i < m.n; i++)
+        g->gave_up = process_may_have_socket(m.v[i].pid);
     for (int i = 0; i < m.n; i++)
-        if (!members_find(&m, m.v[i].parent)) member_signal(g, &m, &m.v[i]);
+        if (!members_find(&m, m.v[i].parent) || i64s_has(&g->spared, m.v[i].pid))
+            member_signal(g, &m, &m.v[i]);
     free(m.v);
     return !m.n && m.zombies;
 }
 void os_process_group_fini(struct os_process_group *g)
 {
     i64s_fini(&g->signaled);
-    i64s_fini(&g->idle_pipes);
+    i64s_fini(&g->spared);
     *g = (struct os_process_group){0};
 }

@@ -2,8 +2,10 @@
  *
  * SIGTERM goes to each process whose parent is not in the group: the leader, and any that is orphaned. A
  * shell passes no signal on, so its children get the signal with it. No process gets it twice.
- * The later stages of a pipeline get none, and end with their input, whose records may be committed already.
- */
+ *
+ * A process that reads from a pipe is spared, and ends with its input, whose records may be committed
+ * already. But it can be the consumer itself, as in `echo | consumer`. So it gets the signal once the stop is
+ * overdue, if the group still has a connection, and no process that got the signal had one. */
 #ifndef MOLDAU_PROCESS_GROUP_H
 #define MOLDAU_PROCESS_GROUP_H
 
@@ -12,12 +14,13 @@
 /* The caller sets id and zeroes the rest. It must not have given the leader a pipe as its input. */
 struct os_process_group {
     int id;
-    bool awaits_stage; /* out: some process got no signal because it reads from a pipe */
-    struct i64s signaled, idle_pipes;
+    bool has_source; /* a process with a connection and a pipe as its output got the signal */
+    bool gave_up;    /* out: the spared processes have got it too */
+    struct i64s signaled, spared;
 };
 /* Returns true once no process is left. Call it repeatedly, for the orphans. Without /proc, the whole group
  * gets the signal. */
-bool os_process_group_stop(struct os_process_group *g);
+bool os_process_group_stop(struct os_process_group *g, bool overdue);
 void os_process_group_fini(struct os_process_group *g);
 
 #endif

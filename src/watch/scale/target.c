@@ -29,6 +29,7 @@
 #define PATIENCE_MS 60000        /* who still works after so long is told, and let work */
 #define PATIENCE_MS_LAST 5000    /* the same when scale itself is to end, and somebody waits for that */
 #define CHANGE_REST_MS_MAX 60000 /* a number that is late costs more than a try */
+#define PIPE_MINUTES 5           /* as max.poll.interval.ms; see os/process_group.h */
 #define DRAIN_POLL_MS 200
 #define CONSUMERS_MAX 10000
 #define CONSUMER_PREFIX "MOLDAU_CONSUMER="
@@ -139,8 +140,8 @@ static void run_remind(struct timer *t, struct shard *s)
             "consumer %d was asked to finish %lld s ago and is still running (process %s%d)%s%s",
             r->child->number, (long long)(os_mono_ns(s->os) - r->asked_ns) / 1000000000,
             r->code < 0 ? "" : "group ", r->process.pid,
-            r->group.awaits_stage
-                ? "; a program that reads from a pipe gets no signal, and must exit at its end"
+            r->group.spared.n && !r->group.gave_up
+                ? "; a program that reads from a pipe should exit at its end"
                 : "",
             r->child->target->stopping ? WAITS : "");
     timer_set_ms(s, t, PATIENCE_MS);
@@ -160,7 +161,15 @@ static void run_check(struct timer *t, struct shard *s)
     struct run *r = CONTAINER_OF(t, struct run, poll);
     struct child *c = r->child;
     const struct target_owner *o = c->target->conf->owner;
-    if (!os_process_group_stop(&r->group) || r->code < 0) {
+    bool overdue = os_mono_ns(s->os) - r->asked_ns > PIPE_MINUTES * (int64_t)60000000000,
+         had_given_up = r->group.gave_up, ended = os_process_group_stop(&r->group, overdue);
+    if (r->group.gave_up && !had_given_up)
+        logline(
+            LOG_WARN, SUBJECT,
+            "consumer %d still has a connection after %d minutes, so the programs that read from a pipe get "
+            "SIGTERM; any records that they took from it and have not finished are lost",
+            c->number, PIPE_MINUTES);
+    if (!ended || r->code < 0) {
         timer_set_ms(s, t, DRAIN_POLL_MS);
         return;
     }

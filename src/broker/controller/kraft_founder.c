@@ -6,7 +6,9 @@
 #include <stdio.h>
 
 #define ASK_MS 1000
-#define OWN_ANSWERS 5 /* end the doubt. One would not, since several nodes can share the name */
+#define ASK_AGAIN_MS 5000          /* after its own answer, since several nodes can share the name */
+#define STRANGER_MS (24 * 3600000) /* from then on, a cluster with another id is taken for an unrelated one  \
+                                    */
 #define FOUNDER_CALL (UINT64_MAX - 1)
 
 static void mark_path(const struct kraft *k, char out[static 4200])
@@ -43,21 +45,25 @@ void kraft_founder_answered(struct kraft *k, const struct kraft_call *x, const s
     char what[400], path[4200], advice[4600];
     const struct broker *b = k->c->zero;
     if (x->id != FOUNDER_CALL) return;
-    bool is_own = a->leader_id == b->node->id;
-    k->own_answers += is_own;
-    if (k->own_answers == OWN_ANSWERS || has_other_voters(k)) {
+    bool is_own = a->leader_id == b->node->id, is_stranger = a->error == KERR_INCONSISTENT_CLUSTER_ID;
+    if (has_other_voters(k) || (is_stranger && os_wall_ms(b->shard->os) - k->founded_ms > STRANGER_MS)) {
         doubt_end(k);
         return;
     }
-    if (is_own || (a->leader_id < 0 && a->error != KERR_INCONSISTENT_CLUSTER_ID)) {
-        client_redial(k->client, x->call.node);
-        timer_set_ms(b->shard, &k->founder, ASK_MS);
-        return;
-    }
+    k->answers_itself |= is_own;
+    client_redial(k->client, x->call.node);
+    timer_set_ms(b->shard, &k->founder, k->answers_itself ? ASK_AGAIN_MS : ASK_MS);
+    if (is_own || (a->leader_id < 0 && !is_stranger)) return;
 
     mark_path(k, path);
     snprintf(what, sizeof what, "this node has founded its own cluster, but another controller runs at %s:%d",
              b->conf.bootstrap->host, b->conf.bootstrap->port);
+    /* Behind a shared name, both may be in doubt, and only one should exit. */
+    if (k->answers_itself && a->leader_id > b->node->id) {
+        logline(LOG_ERROR, "controller", "%s; stop node %d, which leads a second cluster", what,
+                a->leader_id);
+        return;
+    }
     snprintf(advice, sizeof advice,
              "to join it, move this node's directories aside, and format new ones with that cluster's id and "
              "--no-initial-controllers (in a container, set KAFKA_INITIAL_CONTROLLERS=none). To go on alone, "
@@ -69,9 +75,12 @@ void kraft_founder_answered(struct kraft *k, const struct kraft_call *x, const s
 void kraft_founder_start(struct kraft *k)
 {
     char path[4200];
+    struct os_stat st;
     struct shard *s = k->c->zero->shard;
     if (k->c->zero->conf.bootstrap_n != 1) return;
     mark_path(k, path);
     k->founder.fire = ask;
-    if (os_stat(s->os, path, &(struct os_stat){0}) == 0) timer_set_ms(s, &k->founder, 0);
+    if (os_stat(s->os, path, &st)) return;
+    k->founded_ms = st.mtime_ms;
+    timer_set_ms(s, &k->founder, 0);
 }

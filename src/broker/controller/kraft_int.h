@@ -70,7 +70,8 @@ struct kraft {
     int fetch_halvings;  /* of the configured size of fetches, for a slow network */
     int64_t heard_ms;    /* when the leader last answered what it should */
     int64_t redial_ms;   /* no bootstrap server is dialed anew before */
-    int own_answers;     /* to kraft_founder.c */
+    int64_t founded_ms;  /* of the wall clock; see kraft_founder.c */
+    bool answers_itself; /* at its bootstrap address */
     bool syncing, rests; /* rests: the effects wait for the sync that runs, or for the shards */
     int64_t synced;      /* everything below is on the disk */
     int64_t full_ms;     /* since then, fetched records have found no room; 0: they do */

@@ -87,18 +87,35 @@ static bool member_feeds(const struct member *writer, const struct member *reade
 {
     return writer && writer != reader && reader->input > 0 && writer->output == reader->input;
 }
-/* Returns true if the process may be a later stage of a pipeline. In `yes | consumer`, it is not. */
+/* Returns a process that may be the stage before this one in a pipeline, or NULL. */
+static const struct member *member_writer(const struct members *m, const struct member *reader)
+{
+    for (const struct member *x = m->v; x < m->v + m->n; x++) {
+        bool precedes = x->parent == reader->parent && x->pid < reader->pid && x->output;
+        if (member_feeds(x, reader) || (precedes && reader->input == HIDDEN)) return x;
+    }
+    return NULL;
+}
+/* In `yes | consumer`, the pipe carries no records. */
 static bool member_is_fed(const struct members *m, const struct member *reader)
 {
-    bool fed = reader->input > 0;
-    for (const struct member *x = m->v; x < m->v + m->n; x++) {
-        if (reader->input == HIDDEN && x->parent == reader->parent && x->pid < reader->pid && x->output)
-            return true;
-        if (!member_feeds(x, reader)) continue;
-        if (x->input || (strcmp(x->name, "yes") != 0 && strcmp(x->name, "tail") != 0)) return true;
-        fed = false;
-    }
-    return fed;
+    const struct member *x = member_writer(m, reader);
+    if (!x) return reader->input > 0;
+    return x->input || (strcmp(x->name, "yes") != 0 && strcmp(x->name, "tail") != 0);
+}
+static bool member_is_source(const struct members *m, const struct member *writer)
+{
+    for (const struct member *x = m->v; x < m->v + m->n; x++)
+        if (member_feeds(writer, x) || (writer->output == HIDDEN && x->input > 0) ||
+            member_writer(m, x) == writer)
+            return process_may_have_socket(writer->pid);
+    return false;
+}
+static bool members_may_have_socket(const struct members *m)
+{
+    for (int i = 0; i < m->n; i++)
+        if (process_may_have_socket(m->v[i].pid)) return true;
+    return false;
 }
 
 static bool process_is_shell(int pid)
@@ -118,7 +135,10 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
 {
     if (i64s_has(&g->signaled, to->pid) || i64s_has(&g->signaled, -g->id)) return;
     bool was_spared = i64s_has(&g->spared, to->pid);
-    if (!g->gave_up && (was_spared || member_is_fed(m, to))) {
+    bool gives_up =
+        was_spared && g->overdue && !g->has_source && !member_writer(m, to) && members_may_have_socket(m);
+    g->gave_up |= gives_up;
+    if (!gives_up && (was_spared || member_is_fed(m, to))) {
         if (!was_spared) i64s_add(&g->spared, to->pid);
         /* Its writer can be its own child, as in `worker < <(consumer)`. */
         for (const struct member *x = m->v; x < m->v + m->n; x++)
@@ -126,14 +146,14 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
         return;
     }
     bool shell = process_is_shell(to->pid);
-    g->has_source |= to->output && process_may_have_socket(to->pid);
+    g->has_source |= member_is_source(m, to);
     i64s_add(&g->signaled, to->pid);
     kill(to->pid, SIGTERM);
     for (const struct member *x = m->v; shell && x < m->v + m->n; x++)
         if (x->parent == to->pid) member_signal(g, m, x);
 }
 
-bool os_process_group_stop(struct os_process_group *g, bool overdue)
+bool os_process_group_stop(struct os_process_group *g)
 {
     struct members m = {0};
     ASSERT(g->id > 1);
@@ -143,8 +163,6 @@ bool os_process_group_stop(struct os_process_group *g, bool overdue)
         i64s_add(&g->signaled, -g->id);
         kill(-g->id, SIGTERM);
     }
-    for (int i = 0; overdue && g->spared.n && !g->has_source && !g->gave_up && i < m.n; i++)
-        g->gave_up = process_may_have_socket(m.v[i].pid);
     for (int i = 0; i < m.n; i++)
         if (!members_find(&m, m.v[i].parent) || i64s_has(&g->spared, m.v[i].pid))
             member_signal(g, &m, &m.v[i]);

@@ -5,7 +5,8 @@
  *
  * A process that reads from a pipe is spared, and ends with its input, whose records may be committed
  * already. But it can be the consumer itself, as in `echo | consumer`. So it gets the signal once the stop is
- * overdue, if the group still has a connection, and no process that got the signal had one. */
+ * overdue, if its writer is gone, the group still has a connection, and no writer that got the signal had
+ * one. */
 #ifndef MOLDAU_PROCESS_GROUP_H
 #define MOLDAU_PROCESS_GROUP_H
 
@@ -14,13 +15,14 @@
 /* The caller sets id and zeroes the rest. It must not have given the leader a pipe as its input. */
 struct os_process_group {
     int id;
-    bool has_source; /* a process with a connection and a pipe as its output got the signal */
-    bool gave_up;    /* out: the spared processes have got it too */
+    bool overdue;    /* the caller may set it at any time */
+    bool gave_up;    /* out: a spared process has got the signal after all */
+    bool has_source; /* a process with a connection that writes to another has got it */
     struct i64s signaled, spared;
 };
 /* Returns true once no process is left. Call it repeatedly, for the orphans. Without /proc, the whole group
  * gets the signal. */
-bool os_process_group_stop(struct os_process_group *g, bool overdue);
+bool os_process_group_stop(struct os_process_group *g);
 void os_process_group_fini(struct os_process_group *g);
 
 #endif

@@ -161,14 +161,13 @@ static void run_check(struct timer *t, struct shard *s)
     struct run *r = CONTAINER_OF(t, struct run, poll);
     struct child *c = r->child;
     const struct target_owner *o = c->target->conf->owner;
-    bool overdue = os_mono_ns(s->os) - r->asked_ns > PIPE_MINUTES * (int64_t)60000000000,
-         had_given_up = r->group.gave_up, ended = os_process_group_stop(&r->group, overdue);
+    r->group.overdue = os_mono_ns(s->os) - r->asked_ns > PIPE_MINUTES * (int64_t)60000000000;
+    bool had_given_up = r->group.gave_up, ended = os_process_group_stop(&r->group);
     if (r->group.gave_up && !had_given_up)
-        logline(
-            LOG_WARN, SUBJECT,
-            "consumer %d still has a connection after %d minutes, so the programs that read from a pipe get "
-            "SIGTERM; any records that they took from it and have not finished are lost",
-            c->number, PIPE_MINUTES);
+        logline(LOG_WARN, SUBJECT,
+                "consumer %d still has a connection after %d minutes, so the first program that reads from a "
+                "pipe gets SIGTERM; any records that it took from there and has not finished are lost",
+                c->number, PIPE_MINUTES);
     if (!ended || r->code < 0) {
         timer_set_ms(s, t, DRAIN_POLL_MS);
         return;

@@ -1,14 +1,15 @@
 /* A node that has founded a cluster because its bootstrap server was silent leaves a mark
  * (server/founding.h). While that exists, it keeps asking that address who leads. If the answer is not this
- * node, it was meant to join another, and it exits instead of serving a second cluster. */
+ * node, it was meant to join another, and it exits instead of serving a second cluster, or at least says so.
+ */
 #include "controller/kraft_int.h"
 
 #include <stdio.h>
 
 #define ASK_MS 1000
-#define ASK_AGAIN_MS 5000          /* after its own answer, since several nodes can share the name */
-#define STRANGER_MS (24 * 3600000) /* from then on, a cluster with another id is taken for an unrelated one  \
-                                    */
+#define ASK_AGAIN_MS 5000 /* after its own answer, since several nodes can share the name */
+#define ASK_RARELY_MS 60000
+#define ESTABLISHED_MS (24 * 3600000) /* an older cluster may well be the real one, so it never exits */
 #define FOUNDER_CALL (UINT64_MAX - 1)
 
 static void mark_path(const struct kraft *k, char out[static 4200])
@@ -46,21 +47,23 @@ void kraft_founder_answered(struct kraft *k, const struct kraft_call *x, const s
     const struct broker *b = k->c->zero;
     if (x->id != FOUNDER_CALL) return;
     bool is_own = a->leader_id == b->node->id, is_stranger = a->error == KERR_INCONSISTENT_CLUSTER_ID;
-    if (has_other_voters(k) || (is_stranger && os_wall_ms(b->shard->os) - k->founded_ms > STRANGER_MS)) {
+    bool established = os_wall_ms(b->shard->os) - k->founded_ms > ESTABLISHED_MS;
+    if (has_other_voters(k) || (is_stranger && established)) {
         doubt_end(k);
         return;
     }
     k->answers_itself |= is_own;
     client_redial(k->client, x->call.node);
-    timer_set_ms(b->shard, &k->founder, k->answers_itself ? ASK_AGAIN_MS : ASK_MS);
+    bool rarely = established || a->error == KERR_CLUSTER_AUTHORIZATION_FAILED;
+    timer_set_ms(b->shard, &k->founder, rarely ? ASK_RARELY_MS : k->answers_itself ? ASK_AGAIN_MS : ASK_MS);
     if (is_own || (a->leader_id < 0 && !is_stranger)) return;
 
     mark_path(k, path);
     snprintf(what, sizeof what, "this node has founded its own cluster, but another controller runs at %s:%d",
              b->conf.bootstrap->host, b->conf.bootstrap->port);
     /* Behind a shared name, both may be in doubt, and only one should exit. */
-    if (k->answers_itself && a->leader_id > b->node->id) {
-        logline(LOG_ERROR, "controller", "%s; stop node %d, which leads a second cluster", what,
+    if (established || (k->answers_itself && a->leader_id > b->node->id)) {
+        logline(LOG_ERROR, "controller", "%s; node %d leads a second cluster, so stop one of them", what,
                 a->leader_id);
         return;
     }

@@ -51,7 +51,7 @@ bool founding_meets_other(struct os *os, const struct conf *c, bool *doubts)
         if (answers(host, port)) return true;
     logline(LOG_WARN, "storage",
             "this node is not formatted, and nothing answers at %s:%d, so it founds a new cluster. If that "
-            "address is another controller, this node will exit as soon as it answers",
+            "address is another controller, this node will exit once it answers",
             host, port);
     *doubts = true;
     return false;

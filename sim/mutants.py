@@ -131,7 +131,7 @@ SHARE_MUTANTS = [
 """The same for runs of a mirror."""
 MIRROR_MUTANTS = [
     ("moved-copy-seems-current", "src/broker/mirror/copy.c", "import_current_ms(&l->b->image, p->topic_id, p->index, end)", "os_wall_ms(l->b->shard->os)", 8),
-    ("last-copy-erased", "src/broker/mirror/copy.c", "has_records(p) && offset >= 0 &&", "false && offset >= 0 &&", 8),
+    ("last-copy-erased", "src/broker/mirror/copy.c", "return offset >= 0 && offset <=", "return false && offset <=", 8),
     ("source-truncation-unseen", "src/broker/mirror/copy.c", "resumes || c->source_epoch < 0 ? -1 : c->asked_epoch;", "-1;", 48),
     ("imported-producers-remembered", "src/broker/part/producers.c", "    if (!p->own_epoch) return false;\n", "    if (p) return false;\n", 8),
     ("imported-transactions-stay-open", "src/broker/part/import.c", "while (rc == 0 && (e = producers_first_imported(", "while (rc != 0 && (e = producers_first_imported(", 48),

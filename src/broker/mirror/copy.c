@@ -545,11 +545,17 @@ static void take_loss(struct link *l, struct copy *c, struct part *p, int64_t of
     c->dropped = NULL;
 }
 
+/* A source that has none of the copy's records has probably lost a disk. */
+static bool erases_copy(const struct part *p, int64_t offset)
+{
+    return offset >= 0 && offset <= log_start_offset(p->log);
+}
+
 static void take_divergence(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
 {
     char loss[120];
     int32_t own;
-    int64_t start = log_start_offset(p->log), end = log_end_offset(p->log),
+    int64_t end = log_end_offset(p->log),
             shared = align_shared_end(p, rp->diverging_epoch, rp->diverging_offset, &own);
     copy_check(c, p, rp);
     if (rp->diverging_epoch == c->source_epoch) stop_rewritten(l, c, end); /* 4 */
@@ -558,8 +564,7 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
     /* Nothing would be lost, or a failback is meant to drop what the source never received. */
     else if (!has_records(p) || fails_back(l, c, p))
         note_truncation(l, c, p, end, part_import_truncate(p, shared));
-    else if ((rp->diverging_offset >= 0 && rp->diverging_offset <= start) ||
-             (shared >= 0 && shared <= start)) {
+    else if (erases_copy(p, rp->diverging_offset) || erases_copy(p, shared)) {
         snprintf(loss, sizeof loss, "all records of partition %d", p->index);
         stop_last_copy(l, c, loss);
     } else if (shared < 0 || shared >= end) note_truncation(l, c, p, end, ERR_FORMAT);

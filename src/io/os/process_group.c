@@ -83,18 +83,30 @@ static const struct member *members_find(const struct members *m, int pid)
     return NULL;
 }
 
-static bool member_feeds(const struct member *writer, const struct member *reader)
+/* Returns true if the writer may be the stage before the reader. If the reader's input is hidden, any older
+ * sibling counts whose output is not inherited. */
+static bool member_feeds(const struct members *m, const struct member *writer, const struct member *reader)
 {
-    return writer && writer != reader && reader->input > 0 && writer->output == reader->input;
+    if (writer == reader || !writer->output) return false;
+    if (reader->input > 0 && writer->output != HIDDEN) return writer->output == reader->input;
+    if (!reader->input || writer->parent != reader->parent || writer->pid > reader->pid) return false;
+    const struct member *shell = members_find(m, writer->parent);
+    return writer->output == HIDDEN || (writer->output != pipe_of(getpid(), STDOUT_FILENO) &&
+                                        (!shell || shell->output != writer->output));
 }
-/* Returns a process that may be the stage before this one in a pipeline, or NULL. */
 static const struct member *member_writer(const struct members *m, const struct member *reader)
 {
-    for (const struct member *x = m->v; x < m->v + m->n; x++) {
-        bool precedes = x->parent == reader->parent && x->pid < reader->pid && x->output;
-        if (member_feeds(x, reader) || (precedes && reader->input == HIDDEN)) return x;
-    }
+    for (const struct member *x = m->v; x < m->v + m->n; x++)
+        if (member_feeds(m, x, reader)) return x;
     return NULL;
+}
+/* Returns true if its writer is gone, or if named pipes lead back to it. */
+static bool member_is_first(const struct members *m, const struct member *reader)
+{
+    const struct member *x = member_writer(m, reader);
+    if (!x) return true;
+    for (int i = 0; x && x != reader && i < m->n; i++) x = member_writer(m, x);
+    return x == reader;
 }
 /* In `yes | consumer`, the pipe carries no records. */
 static bool member_is_fed(const struct members *m, const struct member *reader)
@@ -103,12 +115,14 @@ static bool member_is_fed(const struct members *m, const struct member *reader)
     if (!x) return reader->input > 0;
     return x->input || (strcmp(x->name, "yes") != 0 && strcmp(x->name, "tail") != 0);
 }
+/* Returns true if it certainly writes to another, and has a connection or wraps a process that has one. */
 static bool member_is_source(const struct members *m, const struct member *writer)
 {
+    bool feeds = false;
     for (const struct member *x = m->v; x < m->v + m->n; x++)
-        if (member_feeds(writer, x) || (writer->output == HIDDEN && x->input > 0) ||
-            member_writer(m, x) == writer)
-            return process_may_have_socket(writer->pid);
+        feeds |= (writer->output > 0 || x->input > 0) && member_feeds(m, writer, x);
+    for (const struct member *x = m->v; feeds && x < m->v + m->n; x++)
+        if (x->output == writer->output && process_may_have_socket(x->pid)) return true;
     return false;
 }
 static bool members_may_have_socket(const struct members *m)
@@ -136,13 +150,13 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
     if (i64s_has(&g->signaled, to->pid) || i64s_has(&g->signaled, -g->id)) return;
     bool was_spared = i64s_has(&g->spared, to->pid);
     bool gives_up =
-        was_spared && g->overdue && !g->has_source && !member_writer(m, to) && members_may_have_socket(m);
+        was_spared && g->overdue && !g->has_source && member_is_first(m, to) && members_may_have_socket(m);
     g->gave_up |= gives_up;
     if (!gives_up && (was_spared || member_is_fed(m, to))) {
         if (!was_spared) i64s_add(&g->spared, to->pid);
         /* Its writer can be its own child, as in `worker < <(consumer)`. */
         for (const struct member *x = m->v; x < m->v + m->n; x++)
-            if (member_feeds(x, to) && !member_feeds(members_find(m, x->parent), to)) member_signal(g, m, x);
+            if (x->parent == to->pid && member_feeds(m, x, to)) member_signal(g, m, x);
         return;
     }
     bool shell = process_is_shell(to->pid);

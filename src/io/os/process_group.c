@@ -31,6 +31,32 @@ static int64_t pipe_of(int pid, int fd)
     if (stat(path, &st)) return errno == EACCES ? HIDDEN : 0;
     return S_ISFIFO(st.st_mode) ? (int64_t)st.st_ino : 0;
 }
+static bool process_is_shell(int pid)
+{
+    static const char *const shells[] = {"sh",  "ash",   "bash", "busybox", "dash", "fish",
+                                         "ksh", "ksh93", "mksh", "tcsh",    "zsh"};
+    char path[40], program[PATH_MAX] = "";
+    snprintf(path, sizeof path, "/proc/%d/exe", pid);
+    char *name = readlink(path, program, sizeof program - 1) > 0 ? strrchr(program, '/') : NULL;
+    if (!name) return false;
+    name[strcspn(name, " ")] = 0; /* after an upgrade, " (deleted)" follows */
+    for (size_t i = 0; i < NELEMS(shells); i++)
+        if (strcmp(name + 1, shells[i]) == 0) return true;
+    return false;
+}
+/* While a shell redirects a command's input, it keeps its own on a descriptor from 10 on. */
+static int64_t input_of(int pid)
+{
+    char path[40];
+    struct stat link;
+    int64_t input = pipe_of(pid, STDIN_FILENO);
+    if (input || !process_is_shell(pid)) return input;
+    for (int fd = 10; fd < 20 && !input; fd++) {
+        snprintf(path, sizeof path, "/proc/%d/fd/%d", pid, fd);
+        if (lstat(path, &link) == 0 && !(link.st_mode & S_IWUSR)) input = pipe_of(pid, fd);
+    }
+    return input;
+}
 static bool process_may_have_socket(int pid)
 {
     char path[40];
@@ -62,7 +88,7 @@ static void members_add(struct members *m, int pid)
     struct member *x = &m->v[m->n++];
     *x = (struct member){.pid = pid,
                          .parent = (int)strtol(rest + 4, NULL, 10),
-                         .input = pipe_of(pid, STDIN_FILENO),
+                         .input = input_of(pid),
                          .output = pipe_of(pid, STDOUT_FILENO)};
     (void)sscanf(line, "%*s (%15[^)]", x->name);
 }
@@ -122,7 +148,9 @@ static bool member_is_source(const struct members *m, const struct member *write
     for (const struct member *x = m->v; x < m->v + m->n; x++)
         feeds |= (writer->output > 0 || x->input > 0) && member_feeds(m, writer, x);
     for (const struct member *x = m->v; feeds && x < m->v + m->n; x++)
-        if (x->output == writer->output && process_may_have_socket(x->pid)) return true;
+        if (x->output == writer->output && (x == writer || !member_is_fed(m, x)) &&
+            process_may_have_socket(x->pid))
+            return true;
     return false;
 }
 static bool members_may_have_socket(const struct members *m)
@@ -132,19 +160,6 @@ static bool members_may_have_socket(const struct members *m)
     return false;
 }
 
-static bool process_is_shell(int pid)
-{
-    static const char *const shells[] = {"sh",  "ash",   "bash", "busybox", "dash", "fish",
-                                         "ksh", "ksh93", "mksh", "tcsh",    "zsh"};
-    char path[40], program[PATH_MAX] = "";
-    snprintf(path, sizeof path, "/proc/%d/exe", pid);
-    char *name = readlink(path, program, sizeof program - 1) > 0 ? strrchr(program, '/') : NULL;
-    if (!name) return false;
-    name[strcspn(name, " ")] = 0; /* after an upgrade, " (deleted)" follows */
-    for (size_t i = 0; i < NELEMS(shells); i++)
-        if (strcmp(name + 1, shells[i]) == 0) return true;
-    return false;
-}
 static void member_signal(struct os_process_group *g, const struct members *m, const struct member *to)
 {
     if (i64s_has(&g->signaled, to->pid) || i64s_has(&g->signaled, -g->id)) return;
@@ -154,9 +169,10 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
     g->gave_up |= gives_up;
     if (!gives_up && (was_spared || member_is_fed(m, to))) {
         if (!was_spared) i64s_add(&g->spared, to->pid);
-        /* Its writer can be its own child, as in `worker < <(consumer)`. */
-        for (const struct member *x = m->v; x < m->v + m->n; x++)
-            if (x->parent == to->pid && member_feeds(m, x, to)) member_signal(g, m, x);
+        /* The earlier stages can be its own children, as in `worker < <(consumer)`. */
+        const struct member *x = member_writer(m, to);
+        for (int i = 0; x && x != to && i < m->n; i++, x = member_writer(m, x))
+            if (x->parent == to->pid) member_signal(g, m, x);
         return;
     }
     bool shell = process_is_shell(to->pid);

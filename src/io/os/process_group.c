@@ -17,6 +17,7 @@ struct members {
     struct member {
         int pid, parent;
         int64_t input, output; /* the inodes of its standard streams; 0: not a pipe; HIDDEN */
+        bool has_socket;       /* or it is hidden */
         char name[16];
     } *v;
     int n, cap;
@@ -44,33 +45,39 @@ static bool process_is_shell(int pid)
         if (strcmp(name + 1, shells[i]) == 0) return true;
     return false;
 }
-/* While a shell redirects a command's input, it keeps its own on a descriptor from 10 on. */
-static int64_t input_of(int pid)
+/* Returns true if this pipe stands in for the standard input. Either the process has opened it by its name,
+ * as after <(consumer), which only open() marks with O_LARGEFILE, or a shell keeps it from descriptor 10 on
+ * while it redirects a command's input. Any other brings a child's output. */
+static bool pipe_is_input(int pid, int fd)
 {
-    char path[40];
-    struct stat link;
-    int64_t input = pipe_of(pid, STDIN_FILENO);
-    if (input || !process_is_shell(pid)) return input;
-    for (int fd = 10; fd < 20 && !input; fd++) {
-        snprintf(path, sizeof path, "/proc/%d/fd/%d", pid, fd);
-        if (lstat(path, &link) == 0 && !(link.st_mode & S_IWUSR)) input = pipe_of(pid, fd);
-    }
-    return input;
+    char path[48], text[80] = "";
+    snprintf(path, sizeof path, "/proc/%d/fdinfo/%d", pid, fd);
+    int info = open(path, O_RDONLY | O_CLOEXEC);
+    if (info < 0) return false;
+    const char *field = read(info, text, sizeof text - 1) > 0 ? strstr(text, "flags:") : NULL;
+    close(info);
+    long flags = field ? strtol(field + strlen("flags:"), NULL, 8) : O_WRONLY;
+    if ((flags & O_ACCMODE) != O_RDONLY) return false;
+    return (flags & ~(long)(O_CLOEXEC | O_NONBLOCK)) ||
+           (fd >= 10 && (flags & O_CLOEXEC) && process_is_shell(pid));
 }
-static bool process_may_have_socket(int pid)
+static void member_inspect(struct member *x)
 {
     char path[40];
     struct stat st;
-    bool has = false;
-    snprintf(path, sizeof path, "/proc/%d/fd", pid);
+    x->input = pipe_of(x->pid, STDIN_FILENO);
+    x->output = pipe_of(x->pid, STDOUT_FILENO);
+    x->has_socket = x->input == HIDDEN;
+    snprintf(path, sizeof path, "/proc/%d/fd", x->pid);
     DIR *fds = opendir(path);
-    if (!fds) return errno == EACCES;
-    for (const struct dirent *e; !has && (e = readdir(fds)) != NULL;) {
-        if (strtol(e->d_name, NULL, 10) <= STDERR_FILENO) continue;
-        has = fstatat(dirfd(fds), e->d_name, &st, 0) ? errno == EACCES : S_ISSOCK(st.st_mode);
+    if (!fds) return;
+    for (const struct dirent *e; (e = readdir(fds)) != NULL;) {
+        int fd = (int)strtol(e->d_name, NULL, 10);
+        if (fd <= STDERR_FILENO || fstatat(dirfd(fds), e->d_name, &st, 0)) continue;
+        x->has_socket |= S_ISSOCK(st.st_mode);
+        if (!x->input && S_ISFIFO(st.st_mode) && pipe_is_input(x->pid, fd)) x->input = (int64_t)st.st_ino;
     }
     closedir(fds);
-    return has;
 }
 static void members_add(struct members *m, int pid)
 {
@@ -86,10 +93,8 @@ static void members_add(struct members *m, int pid)
     if (rest[2] == 'Z') return;
     m->v = grown(m->v, m->n, &m->cap, sizeof *m->v);
     struct member *x = &m->v[m->n++];
-    *x = (struct member){.pid = pid,
-                         .parent = (int)strtol(rest + 4, NULL, 10),
-                         .input = input_of(pid),
-                         .output = pipe_of(pid, STDOUT_FILENO)};
+    *x = (struct member){.pid = pid, .parent = (int)strtol(rest + 4, NULL, 10)};
+    member_inspect(x);
     (void)sscanf(line, "%*s (%15[^)]", x->name);
 }
 static void members_list(struct members *m, int group)
@@ -148,15 +153,14 @@ static bool member_is_source(const struct members *m, const struct member *write
     for (const struct member *x = m->v; x < m->v + m->n; x++)
         feeds |= (writer->output > 0 || x->input > 0) && member_feeds(m, writer, x);
     for (const struct member *x = m->v; feeds && x < m->v + m->n; x++)
-        if (x->output == writer->output && (x == writer || !member_is_fed(m, x)) &&
-            process_may_have_socket(x->pid))
+        if (x->output == writer->output && (x == writer || !member_is_fed(m, x)) && x->has_socket)
             return true;
     return false;
 }
-static bool members_may_have_socket(const struct members *m)
+static bool members_have_socket(const struct members *m)
 {
     for (int i = 0; i < m->n; i++)
-        if (process_may_have_socket(m->v[i].pid)) return true;
+        if (m->v[i].has_socket) return true;
     return false;
 }
 
@@ -165,7 +169,7 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
     if (i64s_has(&g->signaled, to->pid) || i64s_has(&g->signaled, -g->id)) return;
     bool was_spared = i64s_has(&g->spared, to->pid);
     bool gives_up =
-        was_spared && g->overdue && !g->has_source && member_is_first(m, to) && members_may_have_socket(m);
+        was_spared && g->overdue && !g->has_source && member_is_first(m, to) && members_have_socket(m);
     g->gave_up |= gives_up;
     if (!gives_up && (was_spared || member_is_fed(m, to))) {
         if (!was_spared) i64s_add(&g->spared, to->pid);

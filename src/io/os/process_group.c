@@ -12,12 +12,14 @@
 #include <unistd.h>
 
 #define HIDDEN (-1) /* the process runs as another user */
+#define LOOKS_MIN 4 /* in a row, since one can miss a pipe that a shell is moving to another descriptor */
 
 struct members {
     struct member {
         int pid, parent;
         int64_t input, output; /* the inodes of its standard streams; 0: not a pipe; HIDDEN */
         bool has_socket;       /* or it is hidden */
+        bool is_shell;
         char name[16];
     } *v;
     int n, cap;
@@ -48,18 +50,17 @@ static bool process_is_shell(int pid)
 /* Returns true if this pipe stands in for the standard input. Either the process has opened it by its name,
  * as after <(consumer), which only open() marks with O_LARGEFILE, or a shell keeps it from descriptor 10 on
  * while it redirects a command's input. Any other brings a child's output. */
-static bool pipe_is_input(int pid, int fd)
+static bool pipe_is_input(const struct member *x, int fd)
 {
     char path[48], text[80] = "";
-    snprintf(path, sizeof path, "/proc/%d/fdinfo/%d", pid, fd);
+    snprintf(path, sizeof path, "/proc/%d/fdinfo/%d", x->pid, fd);
     int info = open(path, O_RDONLY | O_CLOEXEC);
     if (info < 0) return false;
     const char *field = read(info, text, sizeof text - 1) > 0 ? strstr(text, "flags:") : NULL;
     close(info);
     long flags = field ? strtol(field + strlen("flags:"), NULL, 8) : O_WRONLY;
     if ((flags & O_ACCMODE) != O_RDONLY) return false;
-    return (flags & ~(long)(O_CLOEXEC | O_NONBLOCK)) ||
-           (fd >= 10 && (flags & O_CLOEXEC) && process_is_shell(pid));
+    return (flags & ~(long)(O_CLOEXEC | O_NONBLOCK)) || (fd >= 10 && (flags & O_CLOEXEC) && x->is_shell);
 }
 static void member_inspect(struct member *x)
 {
@@ -68,14 +69,18 @@ static void member_inspect(struct member *x)
     x->input = pipe_of(x->pid, STDIN_FILENO);
     x->output = pipe_of(x->pid, STDOUT_FILENO);
     x->has_socket = x->input == HIDDEN;
+    x->is_shell = process_is_shell(x->pid);
     snprintf(path, sizeof path, "/proc/%d/fd", x->pid);
     DIR *fds = opendir(path);
     if (!fds) return;
+    bool settled = x->input && !x->is_shell; /* a shell's outermost input counts */
     for (const struct dirent *e; (e = readdir(fds)) != NULL;) {
         int fd = (int)strtol(e->d_name, NULL, 10);
         if (fd <= STDERR_FILENO || fstatat(dirfd(fds), e->d_name, &st, 0)) continue;
         x->has_socket |= S_ISSOCK(st.st_mode);
-        if (!x->input && S_ISFIFO(st.st_mode) && pipe_is_input(x->pid, fd)) x->input = (int64_t)st.st_ino;
+        if (settled || !S_ISFIFO(st.st_mode) || !pipe_is_input(x, fd)) continue;
+        x->input = (int64_t)st.st_ino;
+        settled = true;
     }
     closedir(fds);
 }
@@ -164,26 +169,37 @@ static bool members_have_socket(const struct members *m)
     return false;
 }
 
+/* Returns true for a spared shell that is done with its pipe, and might start the consumer again. */
+static bool member_has_moved_on(const struct os_process_group *g, const struct member *x)
+{
+    return x->is_shell && i64s_has(&g->spared, x->pid) && !i64s_has(&g->pipes, x->input);
+}
+static bool member_stays_spared(struct os_process_group *g, const struct members *m, const struct member *x)
+{
+    if (g->moved_on >= LOOKS_MIN && member_has_moved_on(g, x)) return false;
+    bool gives_up = g->overdue && !g->has_source && member_is_first(m, x) && members_have_socket(m);
+    g->gave_up |= gives_up;
+    return !gives_up;
+}
 static void member_signal(struct os_process_group *g, const struct members *m, const struct member *to)
 {
     if (i64s_has(&g->signaled, to->pid) || i64s_has(&g->signaled, -g->id)) return;
-    bool was_spared = i64s_has(&g->spared, to->pid);
-    bool gives_up =
-        was_spared && g->overdue && !g->has_source && member_is_first(m, to) && members_have_socket(m);
-    g->gave_up |= gives_up;
-    if (!gives_up && (was_spared || member_is_fed(m, to))) {
-        if (!was_spared) i64s_add(&g->spared, to->pid);
+    if (i64s_has(&g->spared, to->pid)) {
+        if (member_stays_spared(g, m, to)) return;
+    } else if (member_is_fed(m, to)) {
+        i64s_add(&g->spared, to->pid);
+        i64s_add(&g->pipes, to->input);
         /* The earlier stages can be its own children, as in `worker < <(consumer)`. */
         const struct member *x = member_writer(m, to);
         for (int i = 0; x && x != to && i < m->n; i++, x = member_writer(m, x))
             if (x->parent == to->pid) member_signal(g, m, x);
         return;
     }
-    bool shell = process_is_shell(to->pid);
+
     g->has_source |= member_is_source(m, to);
     i64s_add(&g->signaled, to->pid);
     kill(to->pid, SIGTERM);
-    for (const struct member *x = m->v; shell && x < m->v + m->n; x++)
+    for (const struct member *x = m->v; to->is_shell && x < m->v + m->n; x++)
         if (x->parent == to->pid) member_signal(g, m, x);
 }
 
@@ -197,6 +213,10 @@ bool os_process_group_stop(struct os_process_group *g)
         i64s_add(&g->signaled, -g->id);
         kill(-g->id, SIGTERM);
     }
+    bool moved_on = false;
+    for (int i = 0; i < m.n; i++)
+        moved_on |= !i64s_has(&g->signaled, m.v[i].pid) && member_has_moved_on(g, &m.v[i]);
+    g->moved_on = moved_on ? g->moved_on + 1 : 0;
     for (int i = 0; i < m.n; i++)
         if (!members_find(&m, m.v[i].parent) || i64s_has(&g->spared, m.v[i].pid))
             member_signal(g, &m, &m.v[i]);
@@ -207,5 +227,6 @@ void os_process_group_fini(struct os_process_group *g)
 {
     i64s_fini(&g->signaled);
     i64s_fini(&g->spared);
+    i64s_fini(&g->pipes);
     *g = (struct os_process_group){0};
 }

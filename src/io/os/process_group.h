@@ -18,7 +18,8 @@ struct os_process_group {
     bool overdue;    /* the caller may set it at any time */
     bool gave_up;    /* out: a spared process has got the signal after all */
     bool has_source; /* a process with a connection that writes to another has got it */
-    struct i64s signaled, spared;
+    int moved_on;    /* calls in a row at which a spared shell no longer had its pipe */
+    struct i64s signaled, spared, pipes; /* pipes: the inputs of those spared */
 };
 /* Returns true once no process is left. Call it repeatedly, for the orphans. Without /proc, the whole group
  * gets the signal. */

@@ -176,7 +176,10 @@ static bool member_has_moved_on(const struct os_process_group *g, const struct m
 }
 static bool member_stays_spared(struct os_process_group *g, const struct members *m, const struct member *x)
 {
-    if (g->moved_on >= LOOKS_MIN && member_has_moved_on(g, x)) return false;
+    if (g->moved_on >= LOOKS_MIN && member_has_moved_on(g, x)) {
+        g->gave_up |= x->input != 0; /* the next round has begun */
+        return false;
+    }
     bool gives_up = g->overdue && !g->has_source && member_is_first(m, x) && members_have_socket(m);
     g->gave_up |= gives_up;
     return !gives_up;

@@ -165,9 +165,9 @@ static void run_check(struct timer *t, struct shard *s)
     bool had_given_up = r->group.gave_up, ended = os_process_group_stop(&r->group);
     if (r->group.gave_up && !had_given_up)
         logline(LOG_WARN, SUBJECT,
-                "consumer %d still has a connection after %d minutes, so the first program that reads from a "
-                "pipe gets SIGTERM; any records that it took from there and has not finished are lost",
-                c->number, PIPE_MINUTES);
+                "consumer %d does not end by itself, so a program that reads from a pipe gets SIGTERM; any "
+                "records that it has not finished are lost",
+                c->number);
     if (!ended || r->code < 0) {
         timer_set_ms(s, t, DRAIN_POLL_MS);
         return;

@@ -84,31 +84,46 @@ static void member_inspect(struct member *x)
     }
     closedir(fds);
 }
-static void members_add(struct members *m, int pid)
+/* Returns the letter of its state, or 0 if it is gone. */
+static char member_read(struct member *x, int pid)
 {
     char path[40], line[256] = "";
     snprintf(path, sizeof path, "/proc/%d/stat", pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return;
+    if (fd < 0) return 0;
     const char *rest =
         read(fd, line, sizeof line - 1) > 0 ? strrchr(line, ')') : NULL; /* PID (NAME) STATE PARENT */
     close(fd);
-    if (!rest || strlen(rest) < 5) return;
-    m->zombies += rest[2] == 'Z';
-    if (rest[2] == 'Z') return;
-    m->v = grown(m->v, m->n, &m->cap, sizeof *m->v);
-    struct member *x = &m->v[m->n++];
+    if (!rest || strlen(rest) < 5) return 0;
     *x = (struct member){.pid = pid, .parent = (int)strtol(rest + 4, NULL, 10)};
-    member_inspect(x);
     (void)sscanf(line, "%*s (%15[^)]", x->name);
+    return rest[2];
 }
-static void members_list(struct members *m, int group)
+static void members_add(struct members *m, int pid)
+{
+    struct member x;
+    char state = member_read(&x, pid);
+    m->zombies += state == 'Z';
+    if (!state || state == 'Z') return;
+    member_inspect(&x);
+    m->v = grown(m->v, m->n, &m->cap, sizeof *m->v);
+    m->v[m->n++] = x;
+}
+/* Returns true if a shell in one of the groups has started this group's leader, which is not a daemon. */
+static bool group_is_job(const struct i64s *groups, int leader)
+{
+    struct member x;
+    return getsid(leader) != leader && member_read(&x, leader) && x.parent > 0 &&
+           i64s_has(groups, getpgid(x.parent)) && process_is_shell(x.parent);
+}
+static void members_list(struct members *m, struct i64s *groups)
 {
     DIR *proc = opendir("/proc");
     if (!proc) return;
     for (const struct dirent *e; (e = readdir(proc)) != NULL;) {
-        int pid = (int)strtol(e->d_name, NULL, 10);
-        if (pid > 0 && getpgid(pid) == group) members_add(m, pid);
+        int pid = (int)strtol(e->d_name, NULL, 10), group = pid > 0 ? getpgid(pid) : -1;
+        if (group == pid && !i64s_has(groups, pid) && group_is_job(groups, pid)) i64s_add(groups, pid);
+        if (i64s_has(groups, group)) members_add(m, pid);
     }
     closedir(proc);
 }
@@ -169,6 +184,11 @@ static bool members_have_socket(const struct members *m)
     return false;
 }
 
+/* timeout would pass a signal on twice, and to all of its descendants. It exits with its child anyway. */
+static bool member_is_bypassed(const struct member *x)
+{
+    return !x->is_shell && strcmp(x->name, "timeout") == 0;
+}
 /* Returns true for a spared shell that is done with its pipe, and might start the consumer again. */
 static bool member_has_moved_on(const struct os_process_group *g, const struct member *x)
 {
@@ -201,17 +221,26 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
 
     g->has_source |= member_is_source(m, to);
     i64s_add(&g->signaled, to->pid);
-    kill(to->pid, SIGTERM);
+    if (!member_is_bypassed(to)) kill(to->pid, SIGTERM);
     for (const struct member *x = m->v; to->is_shell && x < m->v + m->n; x++)
         if (x->parent == to->pid) member_signal(g, m, x);
+}
+
+/* Forgets the groups that have ended, since their ids can be used again. */
+static void groups_prune(struct i64s *groups)
+{
+    for (int i = groups->n - 1; i >= 0; i--)
+        if (kill(-(int)groups->v[i], 0) < 0 && errno == ESRCH) groups->v[i] = groups->v[--groups->n];
 }
 
 bool os_process_group_stop(struct os_process_group *g)
 {
     struct members m = {0};
     ASSERT(g->id > 1);
-    if (kill(-g->id, 0) < 0 && errno == ESRCH) return true;
-    members_list(&m, g->id);
+    if (!g->groups.cap) i64s_add(&g->groups, g->id);
+    groups_prune(&g->groups);
+    if (!g->groups.n) return true;
+    members_list(&m, &g->groups);
     if (!m.n && !m.zombies && !g->signaled.n) {
         i64s_add(&g->signaled, -g->id);
         kill(-g->id, SIGTERM);
@@ -220,14 +249,18 @@ bool os_process_group_stop(struct os_process_group *g)
     for (int i = 0; i < m.n; i++)
         moved_on |= !i64s_has(&g->signaled, m.v[i].pid) && member_has_moved_on(g, &m.v[i]);
     g->moved_on = moved_on ? g->moved_on + 1 : 0;
-    for (int i = 0; i < m.n; i++)
-        if (!members_find(&m, m.v[i].parent) || i64s_has(&g->spared, m.v[i].pid))
-            member_signal(g, &m, &m.v[i]);
+    for (int i = 0; i < m.n; i++) {
+        const struct member *x = &m.v[i], *parent = members_find(&m, x->parent);
+        if (!parent || i64s_has(&g->spared, x->pid) ||
+            (member_is_bypassed(parent) && i64s_has(&g->signaled, parent->pid)))
+            member_signal(g, &m, x);
+    }
     free(m.v);
     return !m.n && m.zombies;
 }
 void os_process_group_fini(struct os_process_group *g)
 {
+    i64s_fini(&g->groups);
     i64s_fini(&g->signaled);
     i64s_fini(&g->spared);
     i64s_fini(&g->pipes);

@@ -1,4 +1,4 @@
-/* A node that has founded a cluster because its bootstrap server was silent leaves a mark
+/* A node that has founded a cluster without being sure of its bootstrap address leaves a mark
  * (server/founding.h). While that exists, it keeps asking that address who leads. If the answer is not this
  * node, it was meant to join another, and it exits instead of serving a second cluster, or at least says so.
  */

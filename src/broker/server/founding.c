@@ -18,6 +18,13 @@ static bool is_local(struct os *os, const char *host)
     return true;
 }
 
+/* A name can come to stand for other nodes too, once they start. */
+static bool may_be_shared(const char *host)
+{
+    bool is_numeric = strchr(host, ':') || !host[strspn(host, "0123456789.")];
+    return !is_numeric && strcasecmp(host, "localhost") != 0;
+}
+
 static bool responds(const char *host, uint16_t port, struct slice request)
 {
     uint8_t first;
@@ -46,7 +53,10 @@ bool founding_meets_other(struct os *os, const struct conf *c, bool *doubts)
     const char *host = c->bootstrap->host;
     uint16_t port = (uint16_t)c->bootstrap->port;
     if (port == own.port && strcasecmp(host, own.host) == 0) return false;
-    if (port == own.port && is_local(os, host)) return answers(host, port);
+    if (port == own.port && is_local(os, host)) {
+        *doubts = may_be_shared(host);
+        return answers(host, port);
+    }
     for (int64_t until_ms = os_now_mono_ms() + PATIENCE_MS; os_now_mono_ms() < until_ms; os_sleep_ms(100))
         if (answers(host, port)) return true;
     logline(LOG_WARN, "storage",

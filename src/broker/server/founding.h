@@ -8,7 +8,7 @@
 
 /* Returns true if another server answers at the address. Call it before the node listens. If the address
  * is not recognizably the node's own and nothing answers, it blocks for ten seconds, logs a warning, and sets
- * *doubts. */
+ * *doubts. It also sets that, at once, for a name that other nodes might share. */
 bool founding_meets_other(struct os *os, const struct conf *c, bool *doubts);
 /* Records that doubt, so that the running node goes on watching the address. The container's start-up script
  * does the same. */

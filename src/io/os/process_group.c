@@ -1,6 +1,7 @@
 #include "os/process_group.h"
 #include "base/grow.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +17,7 @@
 
 struct members {
     struct member {
-        int pid, parent;
+        int pid, parent, group;
         int64_t input, output; /* the inodes of its standard streams; 0: not a pipe; HIDDEN */
         bool has_socket;       /* or it is hidden */
         bool is_shell;
@@ -95,7 +96,7 @@ static char member_read(struct member *x, int pid)
         read(fd, line, sizeof line - 1) > 0 ? strrchr(line, ')') : NULL; /* PID (NAME) STATE PARENT */
     close(fd);
     if (!rest || strlen(rest) < 5) return 0;
-    *x = (struct member){.pid = pid, .parent = (int)strtol(rest + 4, NULL, 10)};
+    *x = (struct member){.pid = pid, .group = getpgid(pid), .parent = (int)strtol(rest + 4, NULL, 10)};
     (void)sscanf(line, "%*s (%15[^)]", x->name);
     return rest[2];
 }
@@ -184,23 +185,42 @@ static bool members_have_socket(const struct members *m)
     return false;
 }
 
+static bool timeout_has_kill_option(int pid)
+{
+    char path[40], args[128] = "";
+    snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return false;
+    ssize_t n = read(fd, args, sizeof args - 1);
+    close(fd);
+    for (const char *at = args; at < args + n && !isdigit((unsigned char)*at); at += strlen(at) + 1)
+        if (strncmp(at, "-k", 2) == 0 || strncmp(at, "--k", 3) == 0) return true;
+    return false;
+}
 /* timeout would pass a signal on twice, and to all of its descendants. It exits with its child anyway. */
 static bool member_is_bypassed(const struct member *x)
 {
-    return !x->is_shell && strcmp(x->name, "timeout") == 0;
+    return !x->is_shell && strcmp(x->name, "timeout") == 0 && !timeout_has_kill_option(x->pid);
 }
-/* Returns true for a spared shell that is done with its pipe, and might start the consumer again. */
-static bool member_has_moved_on(const struct os_process_group *g, const struct member *x)
+/* Returns true for a spared shell that is done with its pipe, and has started the consumer again or seems to
+ * pause before that. */
+static bool member_has_moved_on(const struct os_process_group *g, const struct members *m,
+                                const struct member *shell)
 {
-    return x->is_shell && i64s_has(&g->spared, x->pid) && !i64s_has(&g->pipes, x->input);
+    if (!shell->is_shell || !i64s_has(&g->spared, shell->pid) || i64s_has(&g->pipes, shell->input))
+        return false;
+    int children = 0, sleeping = 0;
+    for (const struct member *x = m->v; x < m->v + m->n; x++) {
+        if (member_feeds(m, x, shell) && member_is_source(m, x)) return true;
+        children += x->parent == shell->pid;
+        sleeping += x->parent == shell->pid && strcmp(x->name, "sleep") == 0;
+    }
+    return children == 1 && sleeping == 1;
 }
 static bool member_stays_spared(struct os_process_group *g, const struct members *m, const struct member *x)
 {
-    if (g->moved_on >= LOOKS_MIN && member_has_moved_on(g, x)) {
-        g->gave_up |= x->input != 0; /* the next round has begun */
-        return false;
-    }
-    bool gives_up = g->overdue && !g->has_source && member_is_first(m, x) && members_have_socket(m);
+    bool gives_up = (g->moved_on >= LOOKS_MIN && member_has_moved_on(g, m, x)) ||
+                    (g->overdue && !g->has_source && member_is_first(m, x) && members_have_socket(m));
     g->gave_up |= gives_up;
     return !gives_up;
 }
@@ -219,6 +239,8 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
         return;
     }
 
+    if (to->group != g->id && !g->overdue) return;
+    g->gave_up |= to->group != g->id;
     g->has_source |= member_is_source(m, to);
     i64s_add(&g->signaled, to->pid);
     if (!member_is_bypassed(to)) kill(to->pid, SIGTERM);
@@ -247,12 +269,13 @@ bool os_process_group_stop(struct os_process_group *g)
     }
     bool moved_on = false;
     for (int i = 0; i < m.n; i++)
-        moved_on |= !i64s_has(&g->signaled, m.v[i].pid) && member_has_moved_on(g, &m.v[i]);
+        moved_on |= !i64s_has(&g->signaled, m.v[i].pid) && member_has_moved_on(g, &m, &m.v[i]);
     g->moved_on = moved_on ? g->moved_on + 1 : 0;
     for (int i = 0; i < m.n; i++) {
         const struct member *x = &m.v[i], *parent = members_find(&m, x->parent);
         if (!parent || i64s_has(&g->spared, x->pid) ||
-            (member_is_bypassed(parent) && i64s_has(&g->signaled, parent->pid)))
+            (i64s_has(&g->signaled, parent->pid) &&
+             (x->group != parent->group || member_is_bypassed(parent))))
             member_signal(g, &m, x);
     }
     free(m.v);

@@ -165,7 +165,7 @@ static void run_check(struct timer *t, struct shard *s)
     bool had_given_up = r->group.gave_up, ended = os_process_group_stop(&r->group);
     if (r->group.gave_up && !had_given_up)
         logline(LOG_WARN, SUBJECT,
-                "consumer %d does not end by itself, so a program that reads from a pipe gets SIGTERM; any "
+                "consumer %d does not end by itself, so one of its remaining programs gets SIGTERM; any "
                 "records that it has not finished are lost",
                 c->number);
     if (!ended || r->code < 0) {

@@ -9,6 +9,7 @@
 #define ASK_MS 1000
 #define ASK_AGAIN_MS 5000 /* after its own answer, since several nodes can share the name */
 #define ASK_RARELY_MS 60000
+#define LEADERLESS_ASKS_MAX 5
 #define ESTABLISHED_MS (24 * 3600000) /* an older cluster may well be the real one, so it never exits */
 #define FOUNDER_CALL (UINT64_MAX - 1)
 
@@ -48,13 +49,16 @@ void kraft_founder_answered(struct kraft *k, const struct kraft_call *x, const s
     if (x->id != FOUNDER_CALL) return;
     bool is_own = a->leader_id == b->node->id, is_stranger = a->error == KERR_INCONSISTENT_CLUSTER_ID;
     bool established = os_wall_ms(b->shard->os) - k->founded_ms > ESTABLISHED_MS;
-    if (has_other_voters(k) || (is_stranger && established)) {
+    k->leaderless_asks = a->leader_id < 0 ? k->leaderless_asks + 1 : 0;
+    /* For example, its certificate may not cover the name. */
+    bool is_futile = k->answers_itself && k->leaderless_asks > LEADERLESS_ASKS_MAX;
+    if (has_other_voters(k) || (established && (is_stranger || is_futile))) {
         doubt_end(k);
         return;
     }
     k->answers_itself |= is_own;
     client_redial(k->client, x->call.node);
-    bool rarely = established || a->error == KERR_CLUSTER_AUTHORIZATION_FAILED;
+    bool rarely = established || is_futile || a->error == KERR_CLUSTER_AUTHORIZATION_FAILED;
     timer_set_ms(b->shard, &k->founder, rarely ? ASK_RARELY_MS : k->answers_itself ? ASK_AGAIN_MS : ASK_MS);
     if (is_own || (a->leader_id < 0 && !is_stranger)) return;
 
@@ -85,5 +89,6 @@ void kraft_founder_start(struct kraft *k)
     k->founder.fire = ask;
     if (os_stat(s->os, path, &st)) return;
     k->founded_ms = st.mtime_ms;
+    k->answers_itself = st.size > 0;
     timer_set_ms(s, &k->founder, 0);
 }

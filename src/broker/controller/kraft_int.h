@@ -72,6 +72,7 @@ struct kraft {
     int64_t redial_ms;   /* no bootstrap server is dialed anew before */
     int64_t founded_ms;  /* of the wall clock; see kraft_founder.c */
     bool answers_itself; /* at its bootstrap address */
+    int32_t leaderless_asks; /* in a row, at that address */
     bool syncing, rests; /* rests: the effects wait for the sync that runs, or for the shards */
     int64_t synced;      /* everything below is on the disk */
     int64_t full_ms;     /* since then, fetched records have found no room; 0: they do */

@@ -45,7 +45,7 @@ static bool answers(const char *host, uint16_t port)
            responds(host, port, slice_of(empty_tls_hello, sizeof empty_tls_hello));
 }
 
-bool founding_meets_other(struct os *os, const struct conf *c, bool *doubts)
+bool founding_meets_other(struct os *os, const struct conf *c, enum founding_doubt *doubt)
 {
     const struct conf_listener *l = conf_controller_listener(c);
     if (c->bootstrap_n != 1 || !l) return false;
@@ -54,7 +54,7 @@ bool founding_meets_other(struct os *os, const struct conf *c, bool *doubts)
     uint16_t port = (uint16_t)c->bootstrap->port;
     if (port == own.port && strcasecmp(host, own.host) == 0) return false;
     if (port == own.port && is_local(os, host)) {
-        *doubts = may_be_shared(host);
+        if (may_be_shared(host)) *doubt = FOUNDING_SHARED;
         return answers(host, port);
     }
     for (int64_t until_ms = os_now_mono_ms() + PATIENCE_MS; os_now_mono_ms() < until_ms; os_sleep_ms(100))
@@ -63,15 +63,16 @@ bool founding_meets_other(struct os *os, const struct conf *c, bool *doubts)
             "this node is not formatted, and nothing answers at %s:%d, so it founds a new cluster. If that "
             "address is another controller, this node will exit once it answers",
             host, port);
-    *doubts = true;
+    *doubt = FOUNDING_SILENT;
     return false;
 }
 
-int founding_mark(struct os *os, const char *meta_dir, struct strbuf *why)
+int founding_mark(struct os *os, const char *meta_dir, enum founding_doubt doubt, struct strbuf *why)
 {
     char path[4200];
     snprintf(path, sizeof path, "%s/" KRAFT_DOUBT_FILE, meta_dir);
-    int rc = os_write_file_atomic(os, path, "", 0);
+    const char *text = doubt == FOUNDING_SHARED ? "shared" : "";
+    int rc = os_write_file_atomic(os, path, text, strlen(text));
     if (rc) strbuf_printf(why, "cannot write %s: %s", path, os_why());
     return rc;
 }

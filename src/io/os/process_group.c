@@ -198,9 +198,12 @@ static bool timeout_has_kill_option(int pid)
     return false;
 }
 /* timeout would pass a signal on twice, and to all of its descendants. It exits with its child anyway. */
-static bool member_is_bypassed(const struct member *x)
+static bool member_is_bypassed(const struct members *m, const struct member *x)
 {
-    return !x->is_shell && strcmp(x->name, "timeout") == 0 && !timeout_has_kill_option(x->pid);
+    if (x->is_shell || strcmp(x->name, "timeout") != 0) return false;
+    for (const struct member *y = m->v; y < m->v + m->n; y++)
+        if (y->group == x->group && member_is_fed(m, y)) return true;
+    return !timeout_has_kill_option(x->pid);
 }
 /* Returns true for a spared shell that is done with its pipe, and has started the consumer again or seems to
  * pause before that. */
@@ -211,7 +214,9 @@ static bool member_has_moved_on(const struct os_process_group *g, const struct m
         return false;
     int children = 0, sleeping = 0;
     for (const struct member *x = m->v; x < m->v + m->n; x++) {
-        if (member_feeds(m, x, shell) && member_is_source(m, x)) return true;
+        const struct member *writer = member_feeds(m, x, shell) ? x : NULL;
+        for (int i = 0; writer && i < m->n; i++, writer = member_writer(m, writer))
+            if (member_is_source(m, writer)) return true;
         children += x->parent == shell->pid;
         sleeping += x->parent == shell->pid && strcmp(x->name, "sleep") == 0;
     }
@@ -239,12 +244,16 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
         return;
     }
 
+    if (!i64s_has(&g->due, to->pid)) i64s_add(&g->due, to->pid);
     if (to->group != g->id && !g->overdue) return;
     g->gave_up |= to->group != g->id;
-    g->has_source |= member_is_source(m, to);
-    i64s_add(&g->signaled, to->pid);
-    if (!member_is_bypassed(to)) kill(to->pid, SIGTERM);
-    for (const struct member *x = m->v; to->is_shell && x < m->v + m->n; x++)
+    bool is_bypassed = member_is_bypassed(m, to);
+    if (!is_bypassed) {
+        g->has_source |= member_is_source(m, to);
+        i64s_add(&g->signaled, to->pid);
+        kill(to->pid, SIGTERM);
+    }
+    for (const struct member *x = m->v; (to->is_shell || is_bypassed) && x < m->v + m->n; x++)
         if (x->parent == to->pid) member_signal(g, m, x);
 }
 
@@ -271,19 +280,17 @@ bool os_process_group_stop(struct os_process_group *g)
     for (int i = 0; i < m.n; i++)
         moved_on |= !i64s_has(&g->signaled, m.v[i].pid) && member_has_moved_on(g, &m, &m.v[i]);
     g->moved_on = moved_on ? g->moved_on + 1 : 0;
-    for (int i = 0; i < m.n; i++) {
-        const struct member *x = &m.v[i], *parent = members_find(&m, x->parent);
-        if (!parent || i64s_has(&g->spared, x->pid) ||
-            (i64s_has(&g->signaled, parent->pid) &&
-             (x->group != parent->group || member_is_bypassed(parent))))
-            member_signal(g, &m, x);
-    }
+    for (int i = 0; i < m.n; i++)
+        if (!members_find(&m, m.v[i].parent) || i64s_has(&g->spared, m.v[i].pid) ||
+            i64s_has(&g->due, m.v[i].pid))
+            member_signal(g, &m, &m.v[i]);
     free(m.v);
     return !m.n && m.zombies;
 }
 void os_process_group_fini(struct os_process_group *g)
 {
     i64s_fini(&g->groups);
+    i64s_fini(&g->due);
     i64s_fini(&g->signaled);
     i64s_fini(&g->spared);
     i64s_fini(&g->pipes);

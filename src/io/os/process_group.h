@@ -22,7 +22,7 @@ struct os_process_group {
     bool gave_up;    /* out: a spared process has got the signal after all */
     bool has_source; /* a process with a connection that writes to another has got it */
     int moved_on;    /* calls in a row at which a spared shell seemed to loop */
-    struct i64s groups;
+    struct i64s groups, due;             /* due: the processes that are to end, signaled or not */
     struct i64s signaled, spared, pipes; /* pipes: the inputs of those spared */
 };
 /* Returns true once no process is left. Call it repeatedly, for the orphans. Without /proc, the whole group

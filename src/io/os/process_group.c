@@ -134,6 +134,12 @@ static const struct member *members_find(const struct members *m, int pid)
         if (m->v[i].pid == pid) return &m->v[i];
     return NULL;
 }
+static const struct member *members_find_child(const struct members *m, const struct member *parent)
+{
+    for (int i = 0; i < m->n; i++)
+        if (m->v[i].parent == parent->pid) return &m->v[i];
+    return NULL;
+}
 
 /* Returns true if the writer may be the stage before the reader. If the reader's input is hidden, any older
  * sibling counts whose output is not inherited. */
@@ -197,16 +203,24 @@ static bool timeout_has_kill_option(int pid)
         if (strncmp(at, "-k", 2) == 0 || strncmp(at, "--k", 3) == 0) return true;
     return false;
 }
+static bool member_is_timeout(const struct member *x)
+{
+    return !x->is_shell && strcmp(x->name, "timeout") == 0;
+}
+static bool member_runs_pipeline(const struct members *m, const struct member *parent)
+{
+    if (!parent->is_shell && !member_is_timeout(parent)) return false;
+    for (const struct member *x = m->v; x < m->v + m->n; x++)
+        if (x->parent == parent->pid && (member_is_fed(m, x) || member_runs_pipeline(m, x))) return true;
+    return false;
+}
 /* timeout would pass a signal on twice, and to all of its descendants. It exits with its child anyway. */
 static bool member_is_bypassed(const struct members *m, const struct member *x)
 {
-    if (x->is_shell || strcmp(x->name, "timeout") != 0) return false;
-    for (const struct member *y = m->v; y < m->v + m->n; y++)
-        if (y->group == x->group && member_is_fed(m, y)) return true;
-    return !timeout_has_kill_option(x->pid);
+    return member_is_timeout(x) && (member_runs_pipeline(m, x) || !timeout_has_kill_option(x->pid));
 }
-/* Returns true for a spared shell that is done with its pipe, and has started the consumer again or seems to
- * pause before that. */
+/* Returns true for a spared shell that is done with its pipe, and is overdue, has started the consumer again,
+ * or seems to pause before that. */
 static bool member_has_moved_on(const struct os_process_group *g, const struct members *m,
                                 const struct member *shell)
 {
@@ -220,7 +234,7 @@ static bool member_has_moved_on(const struct os_process_group *g, const struct m
         children += x->parent == shell->pid;
         sleeping += x->parent == shell->pid && strcmp(x->name, "sleep") == 0;
     }
-    return children == 1 && sleeping == 1;
+    return g->overdue || (children == 1 && sleeping == 1);
 }
 static bool member_stays_spared(struct os_process_group *g, const struct members *m, const struct member *x)
 {
@@ -248,11 +262,10 @@ static void member_signal(struct os_process_group *g, const struct members *m, c
     if (to->group != g->id && !g->overdue) return;
     g->gave_up |= to->group != g->id;
     bool is_bypassed = member_is_bypassed(m, to);
-    if (!is_bypassed) {
-        g->has_source |= member_is_source(m, to);
-        i64s_add(&g->signaled, to->pid);
-        kill(to->pid, SIGTERM);
-    }
+    if (is_bypassed && !members_find_child(m, to)) return; /* it has only just started */
+    g->has_source |= member_is_source(m, to);
+    i64s_add(&g->signaled, to->pid);
+    if (!is_bypassed) kill(to->pid, SIGTERM);
     for (const struct member *x = m->v; (to->is_shell || is_bypassed) && x < m->v + m->n; x++)
         if (x->parent == to->pid) member_signal(g, m, x);
 }

@@ -41,6 +41,9 @@ from processes import ROOT
 from results import Results, last_selection, reported_cases
 
 BUILD_ORDER = {"asan": 0, "release": 1, "verify": 2}  # by the work that waits for each
+# These make a test run other programs or less of its work, or rewrite what it expects.
+NARROWING = {"MOLDAU", "MOLDAU_ARCHIVE", "SERVER", "PEER", "MONITOR", "WATCHERS", "RECORD", "WRITE", "HISTORIES", "HISTORY_KINDS", "HISTORY_FAULTS",
+             "METHODS", "LISTED", "CHOSEN", "COMMANDS", "APIS", "ROUNDS", "FUZZ_S"}
 
 
 def arguments():
@@ -86,11 +89,17 @@ class Schedule:
 
     def __init__(self, tests, tier, results):
         self.tier, self.results, self.gate = tier, results, jobs.Gate()
-        self.waiting = sorted(tests, key=lambda t: (not results.has_ever_failed(t.name), not t.unit,
-                                                    -results.seconds.get(t.name, 300 * ("early start" in t.needs or t.long))))
+        self.waiting = sorted(tests, key=self.rank)
         self.unbuilt = sorted({v for t in tests for v in t.builds}, key=lambda v: (BUILD_ORDER.get(v, len(BUILD_ORDER)), v))
         self.targets = {v: {target for t in tests for target in t.builds.get(v, ())} for v in self.unbuilt}
         self.build, self.running = None, []
+
+    def rank(self, test):
+        """A failure should show early: first come the tests that have failed here, then the cheap ones, then those that have never passed
+        here. Within each of these, the longest start first."""
+        cheap, seconds = test.tier == "quick" and not test.partly_quick, self.results.seconds
+        return (not self.results.has_ever_failed(test.name), not cheap, test.name in seconds,
+                -seconds.get(test.name, 300 * ("early start" in test.needs or test.long)))
 
     def advance_builds(self):
         if self.build and self.build.ended():
@@ -187,11 +196,11 @@ def main():
         return explore.main(tests, args.explore)
     if "SEED" in os.environ and not names:
         raise catalog.Refusal("a tier uses fixed seeds; unset SEED, or name the tests that are to use it")
-    if tier == "release" and not names and (variables := os.environ.keys() & {"MOLDAU", "HISTORIES"}):
+    if tier == "release" and not names and (variables := os.environ.keys() & NARROWING):
         raise catalog.Refusal("the release tier tests this tree in full; unset " + " and ".join(sorted(variables)))
     results = Results(tier, names, build, continued, [t.name for t in tests])
     if args.strict:
-        results.forget_unproven()
+        results.forget_unproven({t.name for t in tests if "extras" in t.needs})
     due = [t for t in tests if not continued or args.resume and t.name not in results.tests or args.failed and results.failures(t.name)]
     if not due and any(result["sources"] != results.sources for result in results.tests.values()):
         raise catalog.Refusal("that run leaves nothing to do, but the sources have changed since; start a new one")

@@ -115,9 +115,10 @@ class Results:
     def counts(self, names):
         return collections.Counter(c["state"] for n in names if n in self.tests for c in self.tests[n]["cases"])
 
-    def forget_unproven(self):
-        """Drops the results that other sources gave, and those with a skipped case."""
-        self.tests = {name: r for name, r in self.tests.items() if r["sources"] == self.sources and not self.counts([name])["skipped"]}
+    def forget_unproven(self, may_skip):
+        """Drops the results that other sources gave, and those with a skipped case unless the test may skip."""
+        self.tests = {name: r for name, r in self.tests.items()
+                      if r["sources"] == self.sources and (name in may_skip or not self.counts([name])["skipped"])}
 
     def add(self, test, result, repeated):
         """repeated names the cases that ran, if only some did. The others keep their results."""

@@ -44,7 +44,6 @@ def client_row(name, steps):
     names = [step.partition(" ")[2].split(":")[0] for step in steps]
     codecs = [codec for codec in ("gzip", "snappy", "lz4", "zstd") if any(n.endswith("produce " + codec) for n in names)]
     features = [feature for feature, pattern in FEATURES.items() if any(re.search(pattern, n) for n in names)]
-    features += ["**fails: %s**" % n for n, step in zip(names, steps) if not step.startswith("ok ")]
     return "| %s | %s | %s |" % (name, ", ".join(codecs), ", ".join(features))
 
 

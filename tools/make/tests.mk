@@ -54,7 +54,7 @@ SIM_O := $(patsubst %.c,$(B)/o/%.o,$(sort $(filter-out $(EXPERIMENT_C),$(wildcar
 sim: $(B)/sim/sim
 $(B)/sim/sim: $(SIM_O) $(SERVER_A)
 	@mkdir -p $(@D)
-	@$(CC) $(LINK_FLAGS) -o $@ $^ $(SERVER_LIBS)
+	@$(call link,$(SERVER_LIBS))
 # One source with a planted bug in front of the archive, which then does not give its own.
 $(B)/mutants/%: $(B)/mutants/%.c $(SIM_O) $(SERVER_A)
 	@$(COMPILE) -Og -w $(LINK_FLAGS) -o $@ $^ $(SERVER_LIBS)

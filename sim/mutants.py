@@ -13,7 +13,7 @@ MUTANTS = [
     ("names-not-synced", "src/broker/part/sync.c", "if (y->rc == 0 && (y->name_made || y->parent))", "if (y->rc == 0 && y->parent)", 80),
     ("index-not-synced", "src/broker/part/sync.c", "for (int i = 0; i < y->sealed_n && y->rc == 0; i++)", "for (int i = 0; i < 0 && y->rc == 0; i++)", 400),
     ("duplicates-not-seen", "src/broker/part/part.c", "(rc = check_producer(p, a, &h, &dup)) == 1) {", "(rc = check_producer(p, a, &h, &dup)) == 1 && (rc = 0) != 0) {", 40),
-    ("producers-not-replayed", "src/broker/part/snapshot.c", "    o->scan_cb = replay;", "    (void)replay;", 40),
+    ("producers-not-replayed", "src/broker/part/snapshot.c", "    return producers_note(&p->producers, batch, h, aborted);", "    return false;", 40),
     ("gap-kept", "src/broker/log/recover.c", "if (lost_before(l, o, base, *next)) {", "if (false && lost_before(l, o, base, *next)) {", 80),
     ("recovery-point-ahead", "src/broker/host/checkpoint_write.c", "p->claiming = log_recovery_point(p->log);", "p->claiming = log_flushed_offset(p->log);", 400),
     ("metadata-not-synced", "src/broker/controller/controller.c", "c->sync_rc = os_fdatasync(", "c->sync_rc = 0 && os_fdatasync(", 80),
@@ -198,7 +198,7 @@ ASSERTED_MUTANTS = [
 UNASSERTED = {"away-for-ever", "group-skips-a-record", "15352-deleted-before-the-start-moves", "17062-unfinished-copies-serve",
               "deleted-before-it-is-uploaded"}
 
-"""These may hang the broker. A run counts as hung after so many seconds of CPU time."""
+"""Only these may be found by hanging the broker. A run counts as hung after so many seconds of CPU time."""
 HANG_CPU_S = {"walk-follows-poked-partition": 10}
 
 BY_NAME = {m[0]: (*m[1:], *options) for group, *options in (

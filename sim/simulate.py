@@ -44,6 +44,7 @@ SIM = BUILD + "/sim/sim"
 ASAN_SIM = ROOT + "/build/asan/sim/sim"
 CORES = os.cpu_count() or 1
 RUN_LIMIT = 1800  # seconds of CPU time, against a simulator that hangs
+HUNG = "FAIL %d: did not end"
 TWICE_EVERY = 20
 FAILURES_MAX = 20  # after which a campaign ends
 NO_ASSERTIONS = '#include "base/base.h"\n#undef ASSERT\n#define ASSERT(c) ((void)(c))\n'
@@ -59,7 +60,7 @@ def run(program, seed, seconds, *more, cpu_s=RUN_LIMIT):
     """Returns a line that begins with "ok SEED" or "FAIL SEED", followed by the report if the simulator crashed."""
     p = subprocess.run(["prlimit", "--cpu=%d" % cpu_s, "--core=0", program, str(seed), str(seconds), *more], capture_output=True, text=True)
     if p.returncode == -signal.SIGKILL:
-        return "FAIL %d: did not end" % seed
+        return HUNG % seed
     out = p.stdout.strip().rsplit("\n", 1)[-1]
     if not out or p.returncode != (0 if out.startswith("ok") else 1):
         return "FAIL %d: ended by %d: %s" % (seed, p.returncode, p.stderr.strip()[:6000])
@@ -137,6 +138,8 @@ def hunt(name, seconds):
             continue
         if "ended by -11" in found:  # a planted bug breaks promises; a crash is another one of ours
             return False, found
+        if found == HUNG % seed and name not in mutants.HANG_CPU_S:
+            return False, "it hangs the broker before any check finds it: " + found
         plain = run(SIM, seed, seconds, *more, cpu_s=mutants.HANG_CPU_S.get(name, RUN_LIMIT))
         if not plain.startswith("ok"):
             return False, "its seed also fails without it: " + plain

@@ -156,6 +156,7 @@ AGING_MUTANTS = [
     ("17428-unfinished-copies-stay", "src/broker/tier/plan.c", "return !own || !uuid_eq(*own, s->id);", "return own && !own;", 8),
     ("20019-fetch-too-large", "src/broker/tier/reader.c", "from.pos + min_i64(r->max_bytes, INT32_MAX));", "INT32_MAX);", 8),
     ("deleted-topic-stays", "src/broker/tier/removal.c", "return !t || !conf.remote_storage_enable;", "return t && !conf.remote_storage_enable;", 16),
+    ("deletion-not-remembered", "src/broker/tier/tiering.c", "        b->tiered_deleted[b->tiered_deleted_n++] = t->id;\n", "", 16),
     ("deleted-before-it-is-uploaded", "src/broker/tier/step.c", "if (tier_covered_to(&v, v.local_start_offset) < end || end", "if (end", 8),
     ("foreign-records-served", "src/broker/tier/plan.c", "if (low && v->epochs[low - 1].epoch != epoch) return -1;", "if (low) return v->end_offset;", 200, "--scenario=rival-uploads"),
     ("late-put-forgotten", "src/broker/tier/plan.c", "return s->copied_ms < now_ms - TIER_LATE_MS;", "return s->copied_ms < now_ms;", 16),

@@ -27,6 +27,10 @@ void aging_turned(struct machine *m);
 /* After the faults: reads what is left of it. */
 void aging_finish(void);
 bool aging_owns(const struct part *p);
+/* Returns true if this topic was deleted, and every broker has since started from a snapshot without it. */
+bool aging_is_forgotten(const char *name);
+/* Tells the brokers to delete the objects of such topics, as the manual tells an operator to. */
+void aging_delete_unclaimed(void);
 /* Stops writing and deleting, which would hide a gap at the start of a log. */
 void aging_rest(void);
 

@@ -9,7 +9,9 @@
  * In some runs leaders are elected uncleanly. Only records of the leader's own epoch are then sure to stay.
  */
 #include "base/grow.h"
+#include "base/i64s.h"
 #include "cluster_int.h"
+#include "controller/controller_int.h"
 #include "kp/delete_records.h"
 #include "kp/delete_topics.h"
 #include "kp/create_topics.h"
@@ -23,6 +25,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define NAME_PREFIX "aging-"
 #define PARTS 2
 #define VALUE_BYTES 40
 #define BATCH_BYTES (BATCH_HEAD_BYTES + VALUE_BYTES + 7)
@@ -53,7 +56,14 @@ static struct {
     bool off;             /* tiering may be switched off */
     bool off_unanswered;  /* a frozen broker may still carry out that request */
     int64_t on_at_offset; /* it has been on again since this offset of the metadata */
+    struct i64s seen_at;  /* for each generation, the last offset of the metadata that had it */
 } topic;
+
+/* The metadata snapshot from which each broker last started. */
+static struct {
+    uint64_t life;
+    int64_t end_offset;
+} started_from[NODES_MAX];
 
 /* ---- checks from inside ---- */
 static bool is_kept(const struct part *p, const struct acked *a)
@@ -75,14 +85,35 @@ static void check_start_offset(const struct part *p)
     }
 }
 
+static void start_note(const struct machine *m)
+{
+    const struct controller *c = m->run->brokers[0].ctl;
+    int i = m->run->node.id - 1;
+    if (started_from[i].life == m->life) return;
+    started_from[i].life = m->life;
+    started_from[i].end_offset = c->snapshots_n ? c->snapshots[c->snapshots_n - 1].end_offset : 0;
+}
+
+bool aging_is_forgotten(const char *name)
+{
+    if (strncmp(name, NAME_PREFIX, strlen(NAME_PREFIX)) != 0 || strcmp(name, topic.name) == 0) return false;
+    int64_t seen_at = topic.seen_at.v[strtol(name + strlen(NAME_PREFIX), NULL, 10) - 1];
+    for (int i = 0; i < cluster.brokers_n; i++)
+        if (started_from[i].end_offset <= seen_at + 1) return false;
+    return true;
+}
+
 void aging_turned(struct machine *m)
 {
     if (!m->run || m->ended) return;
+    start_note(m);
     topic.latest_ms = max_i64(topic.latest_ms, os_wall_ms(m->loops[0]));
     for (int k = 0; k < m->loops_n; k++) {
         struct broker *b = &m->run->brokers[k];
         const struct image_topic *t = image_topic(&b->image, slice_cstr(topic.name));
         bool behind = topic.off || b->image.offset < topic.on_at_offset;
+        if (t && b->image.offset > topic.seen_at.v[topic.generation - 1])
+            topic.seen_at.v[topic.generation - 1] = b->image.offset;
         for (int32_t i = 0; t && i < PARTS; i++) {
             const struct part *p = parts_find(&b->parts, t->id, i);
             if (!p || !p->log) continue;
@@ -314,7 +345,8 @@ static int64_t newest_metadata(void)
 
 static void topic_replace(void)
 {
-    snprintf(topic.name, sizeof topic.name, "aging-%d", ++topic.generation);
+    snprintf(topic.name, sizeof topic.name, NAME_PREFIX "%d", ++topic.generation);
+    i64s_add(&topic.seen_at, 0);
     topic.made = topic.deleted = topic.off_unanswered = false;
     for (int i = 0; i < PARTS; i++)
         topic.parts[i].n = 0, topic.parts[i].end_offset = topic.parts[i].released = 0;
@@ -394,6 +426,16 @@ static void switch_tiering(struct probe *to, bool on)
     for (int i = 0; i < PARTS; i++) topic.parts[i].released = topic.parts[i].end_offset;
     probe_call(to, KP_API_INCREMENTAL_ALTER_CONFIGS, 1,
                &(struct kp_incremental_alter_configs_request){&resource, 1, false}, switched);
+}
+
+void aging_delete_unclaimed(void)
+{
+    struct kp_incremental_alter_configs_request_alterable_config config = {
+        slice_cstr("moldau.remote.delete.unclaimed"), 0, slice_cstr("true")};
+    struct kp_incremental_alter_configs_request_alter_configs_resource brokers = {4, slice_cstr(""), &config,
+                                                                                  1};
+    probe_call(caller_any(&admin.c.caller), KP_API_INCREMENTAL_ALTER_CONFIGS, 1,
+               &(struct kp_incremental_alter_configs_request){&brokers, 1, false}, switched);
 }
 
 /* The last DeleteRecords, and the partition when it was sent. */

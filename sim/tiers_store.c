@@ -265,12 +265,38 @@ static void clocks_jump(int64_t ns)
     for (int i = 0; i < cluster.n; i++) cluster.nodes[i].machine->wall_offset_ms += ns / SIM_MS;
 }
 
+/* Returns true if a broker has found objects whose topic's deletion no broker can know of any more. */
+static bool operator_is_needed(void)
+{
+    for (const struct peer *n = cluster.nodes; n < cluster.nodes + cluster.brokers_n; n++)
+        for (int k = 0; n->machine->run && !n->machine->ended && k < n->machine->loops_n; k++) {
+            struct tiers *t = n->machine->run->brokers[k].tiers;
+            if (!t) continue;
+            MAP_FOREACH(it, struct tier_part, tp, &t->parts)
+            {
+                if (tp->purge && tp->catalog.n && aging_is_forgotten(tp->catalog.topic)) return true;
+            }
+        }
+    return false;
+}
+
+static bool rest_await(char *why)
+{
+    for (int64_t until = world.now_ns + SETTLE_NS; !world.failed && !all_rests(why); run_for(10 * SIM_S)) {
+        if (world.now_ns > until) return false;
+        clocks_jump(CLOCK_SKEW_NS / 10);
+    }
+    return true;
+}
+
 void tiers_finish(void)
 {
     char why[WHY_BYTES] = "";
     while (world.now_ns < the.last_late_ns && !world.failed) run_for(SIM_S);
-    for (int64_t until = world.now_ns + SETTLE_NS; !world.failed && !all_rests(why); run_for(10 * SIM_S)) {
-        if (world.now_ns > until) world_fail("tiered storage does not come to rest: %s", why);
-        clocks_jump(CLOCK_SKEW_NS / 10);
+    bool rests = rest_await(why);
+    if (!rests && operator_is_needed()) {
+        aging_delete_unclaimed();
+        rests = rest_await(why);
     }
+    if (!rests) world_fail("tiered storage does not come to rest: %s", why);
 }

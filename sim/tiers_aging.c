@@ -136,12 +136,27 @@ static bool has_gap(const struct part *p)
     return tier_covered_to(&v, v.start_offset) < v.local_start_offset;
 }
 
+/* Clients would rarely notice, because a replica also looks into the store before it deletes a segment. */
+static void check_uploads(const struct part *p)
+{
+    struct broker *b = p->home->shard->broker;
+    struct tier_part *tp = part_tiered(p) ? tier_part_find(b->tiers, p->topic_id, p->index) : NULL;
+    if (!tp) return;
+    const struct tier_view v = tier_view(tp, p);
+    const struct tier_segment *s;
+    for (int64_t at = v.start_offset; (s = tier_segment_at(&v, at, &at)) != NULL;)
+        if (s->state != TIERED_COPY_FINISHED)
+            world_fail("%s relies on an unfinished copy of segment %lld", log_directory(p->log),
+                       (long long)s->start_offset);
+}
+
 static void look(void *arg, uint64_t tag)
 {
     (void)arg, (void)tag;
     for (int32_t i = 0; i < PARTS; i++) {
         const struct part *p = tiers_leader(topic.name, i);
         if (p && !log_faulted(p->log)) check_start_offset(p);
+        if (p && !log_faulted(p->log)) check_uploads(p);
         if (!p || log_faulted(p->log) || !has_gap(p)) topic.parts[i].whole_ns = world.now_ns;
         if (p && world.now_ns - topic.parts[i].whole_ns > GAP_NS)
             world_fail("%s has records that are neither local nor remote", log_directory(p->log));

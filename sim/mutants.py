@@ -30,7 +30,7 @@ MUTANTS = [
     ("short-write-not-cut", "src/broker/log/log.c", "    if (!wrote || (os_fstat(l->os, s->fd, &st) == 0 && st.size == s->size)) return 0;", "    (void)wrote, (void)st;\n    return 0;", 400),
     ("producers-not-taken-back", "src/broker/part/fault.c", "        if (a->producer_id >= 0)\n            producers_go_back(", "        if (a->producer_id < -1)\n            producers_go_back(", 80),
     ("refused-change-acknowledged", "src/broker/controller/controller.c", "if (rc) op->err = rc;", "if (rc) (void)0;", 80),
-    ("unopened-for-good", "src/broker/host/partitions.c", "if (u->no_room) timer_set_ms(", "if (!u->no_room) timer_set_ms(", 400),
+    ("unopened-for-good", "src/broker/host/partitions.c", "if (u->no_room) timer_set_ms(", "if (!u->no_room) timer_set_ms(", 80),
     ("scrub-fences-nothing", "src/broker/part/scrub.c", "if (x->rc == ERR_CORRUPT_MESSAGE) part_fence", "if (x->rc == ERR_BUSY) part_fence", 400),
     ("gap-passed-over", "src/broker/log/read.c", "if (!log_may_lack(l, offset) || !log_may_end_early(l, l->segs[i + 1]->base_offset) ||", "if (", 400),
     ("metadata-cut", "src/broker/controller/controller_start.c", "was_synced || bad->sound_behind > UNSYNCED_BATCHES_MAX", "was_synced && false", 400),

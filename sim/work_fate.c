@@ -4,6 +4,7 @@
 #include "disk_int.h"
 #include "work_share.h"
 #include "base/logline.h"
+#include "host/unopened.h"
 
 #include <stdio.h>
 
@@ -122,10 +123,22 @@ static void fate_soon(void)
 {
     world_at(world.now_ns + (int64_t)world_below((uint64_t)(2 * mean_fault_ns)), fate, NULL, 0);
 }
+/* The next restart would hide this from the clients. */
+static void check_unopened(const struct broker *b)
+{
+    LIST_FOREACH(l, &b->unopened)
+    {
+        const struct unopened *u = LIST_ENTRY(l, struct unopened, link);
+        if (u->no_room && !timer_armed(&b->reopen))
+            world_fail("%s-%d lacked space to open, and will not be tried again", u->topic, u->index);
+    }
+}
 static void watch(void *arg, uint64_t tag)
 {
     (void)arg;
     (void)tag;
+    for (int i = 0; run.machine->run && !run.machine->ended && i < run.machine->loops_n; i++)
+        check_unopened(&run.machine->run->brokers[i]);
     if (!run.machine->run) rise(NULL, 0); /* it went down by itself: a clean stop came to its end */
     world_at(world.now_ns + 5 * SIM_S, watch, NULL, 0);
 }

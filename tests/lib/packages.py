@@ -15,9 +15,11 @@ moldau console-consumer --bootstrap-server "$kafka" --topic orders --from-beginn
 MAIN_JOB_OUTPUT = "Created topic orders.\ntea\n"
 EPHEMERAL = "read -r kafka < <(exec moldau server --ephemeral)\n"
 # Before a command, this lets it run arm64 programs. The emulator is registered only in a user namespace, which takes Linux 6.7.
+# The hardened programs sign each return address, and Arm's own cipher for that is slow to emulate.
 EMULATED = ["unshare", "--map-root-user", "--mount", "sh", "-ec", """
     mount -t binfmt_misc binfmt_misc /proc/sys/fs/binfmt_misc
     cat /usr/lib/binfmt.d/qemu-aarch64.conf > /proc/sys/fs/binfmt_misc/register
+    export QEMU_CPU=max,pauth-impdef=on
     exec "$@" """, "sh"]
 
 

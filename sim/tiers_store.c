@@ -265,19 +265,23 @@ static void clocks_jump(int64_t ns)
     for (int i = 0; i < cluster.n; i++) cluster.nodes[i].machine->wall_offset_ms += ns / SIM_MS;
 }
 
-/* Returns true if a broker has found objects whose topic's deletion no broker can know of any more. */
+/* Returns true if objects of deleted topics are left, and no broker can know of any of these deletions.
+ * The operator's setting applies to all topics, so it would hide objects that are left for another reason. */
 static bool operator_is_needed(void)
 {
+    bool needed = false;
     for (const struct peer *n = cluster.nodes; n < cluster.nodes + cluster.brokers_n; n++)
         for (int k = 0; n->machine->run && !n->machine->ended && k < n->machine->loops_n; k++) {
             struct tiers *t = n->machine->run->brokers[k].tiers;
             if (!t) continue;
             MAP_FOREACH(it, struct tier_part, tp, &t->parts)
             {
-                if (tp->purge && tp->catalog.n && aging_is_forgotten(tp->catalog.topic)) return true;
+                if (!tp->purge || !tp->catalog.n) continue;
+                if (!aging_is_forgotten(tp->catalog.topic)) return false;
+                needed = true;
             }
         }
-    return false;
+    return needed;
 }
 
 static bool rest_await(char *why)

@@ -95,10 +95,10 @@ class Schedule:
         self.build, self.running = None, []
 
     def rank(self, test):
-        """A failure should show early: first come the tests that have failed here, then the cheap ones, then those that have never passed
-        here. Within each of these, the longest start first."""
+        """A failure should show early: first come the tests that have failed here, then those that have never passed here. Within each of
+        these, the cheap ones start first, and then the longest."""
         cheap, seconds = test.tier == "quick" and not test.partly_quick, self.results.seconds
-        return (not self.results.has_ever_failed(test.name), not cheap, test.name in seconds,
+        return (not self.results.has_ever_failed(test.name), test.name in seconds, not cheap,
                 -seconds.get(test.name, 300 * ("early start" in test.needs or test.long)))
 
     def advance_builds(self):

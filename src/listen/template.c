@@ -107,7 +107,10 @@ static bool failures_take(struct moldau_template *t, struct strbuf *why)
 static void serve_reports(void *arg)
 {
     struct moldau_template *t = arg;
-    while (!t->stop) rd_kafka_poll(t->rk, REPORTS_WAIT_MS);
+    while (!t->stop) {
+        rk_purge_if_fatal(t->rk);
+        rd_kafka_poll(t->rk, REPORTS_WAIT_MS);
+    }
 }
 
 /* ---- partitions ---- */

@@ -218,7 +218,7 @@ static bool connected(struct console_producer *p)
 /* Sends without lingering, and returns when every record has been reported or a signal has come. */
 static void await_deliveries(struct console_producer *p)
 {
-    while (rd_kafka_outq_len(p->rk) > 0 && !rk_signal) rd_kafka_flush(p->rk, SERVE_MS);
+    while (rd_kafka_outq_len(p->rk) > 0 && !rk_signal) rk_flush(p->rk, SERVE_MS);
 }
 
 static void send_record(struct console_producer *p, rd_kafka_headers_t *headers, struct slice key,

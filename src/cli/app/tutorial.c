@@ -88,7 +88,10 @@ static bool tutorial_send(struct tutorial *t, const rd_kafka_message_t *m, const
                               RD_KAFKA_V_KEY(m->key, m->key_len), RD_KAFKA_V_VALUE(m->payload, m->len),
                               RD_KAFKA_V_HEADERS(h), RD_KAFKA_V_OPAQUE(&l), RD_KAFKA_V_END);
     if (l.err) rd_kafka_headers_destroy(h);
-    for (l.ended = l.err != 0; !l.ended; tutorial_signals(t)) rd_kafka_poll(t->producer, LOOK_MS);
+    for (l.ended = l.err != 0; !l.ended; tutorial_signals(t)) {
+        rk_purge_if_fatal(t->producer);
+        rd_kafka_poll(t->producer, LOOK_MS);
+    }
     if (l.err) rk_say("ERROR", "the dead letter for %s was not accepted: %s", topic, rd_kafka_err2str(l.err));
     return l.err == 0;
 }

@@ -1,5 +1,6 @@
 /* FileStreamSource: read a chunk, send its complete lines, wait for the broker, save the position. */
 #include "connect/follow.h"
+#include "rk/close.h"
 
 #define LINE_MB_MAX 64
 #define STOP_WAIT_MS 5000
@@ -13,7 +14,7 @@ struct source {
 /* Whether the broker has acknowledged everything. */
 static bool source_flush(struct source *s)
 {
-    for (int waited_ms = 0; rd_kafka_flush(s->c->rk, CONNECT_POLL_MS);) {
+    for (int waited_ms = 0; rk_flush(s->c->rk, CONNECT_POLL_MS);) {
         if (*s->c->stopping) waited_ms += CONNECT_POLL_MS;
         if (waited_ms > STOP_WAIT_MS) return false;
     }

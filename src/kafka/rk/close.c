@@ -66,6 +66,18 @@ bool rk_consumer_close(rd_kafka_t *rk, int64_t wait_ms)
     return over || rd_kafka_consumer_closed(rk);
 }
 
+void rk_purge_if_fatal(rd_kafka_t *rk)
+{
+    if (rd_kafka_fatal_error(rk, (char[1]){0}, 1))
+        rd_kafka_purge(rk, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING);
+}
+
+rd_kafka_resp_err_t rk_flush(rd_kafka_t *rk, int wait_ms)
+{
+    rk_purge_if_fatal(rk);
+    return rd_kafka_flush(rk, wait_ms);
+}
+
 static void *client_destroy(void *rk)
 {
     rd_kafka_destroy_flags(rk, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);

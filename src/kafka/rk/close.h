@@ -14,6 +14,11 @@ rd_kafka_error_t *rk_rebalance(rd_kafka_t *rk, bool assigned, const rd_kafka_top
 /* Gives up the partitions and leaves the group, and runs the callbacks for that. Records that were fetched
  * ahead do not move the position. Returns false after waiting for wait_ms, not counting the callbacks. */
 bool rk_consumer_close(rd_kafka_t *rk, int64_t wait_ms);
+/* A fatal error fails a producer's queued records, but misses one that is being added at that moment, which
+ * would stay until its delivery timeout. This fails it too. A loop that waits for deliveries calls it. */
+void rk_purge_if_fatal(rd_kafka_t *rk);
+/* The same, followed by rd_kafka_flush(). */
+rd_kafka_resp_err_t rk_flush(rd_kafka_t *rk, int wait_ms);
 /* Destroys a client without closing it. After some seconds, the client is left behind. */
 void rk_client_free(rd_kafka_t *rk);
 

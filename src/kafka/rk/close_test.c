@@ -40,3 +40,51 @@ TEST(a_consumer_with_a_pending_assignment_ends)
     rk_client_free(rk);
     CHECK(calls_n == 2);
 }
+
+struct failing {
+    bool is_armed;
+    int purged_n;
+};
+
+/* Runs after a record has passed the check for a fatal error, and before it is queued. */
+static rd_kafka_resp_err_t fail_on_send(rd_kafka_t *rk, rd_kafka_message_t *m, void *arg)
+{
+    struct failing *f = arg;
+    (void)m;
+    if (!f->is_armed) return RD_KAFKA_RESP_ERR_NO_ERROR;
+    rd_kafka_test_fatal_error(rk, RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED, "refused");
+    while (!f->purged_n) rd_kafka_poll(rk, 10);
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static rd_kafka_resp_err_t intercept(rd_kafka_t *rk, const rd_kafka_conf_t *conf, void *f, char *error,
+                                     size_t error_n)
+{
+    (void)conf, (void)error, (void)error_n;
+    return rd_kafka_interceptor_add_on_send(rk, "failing", fail_on_send, f);
+}
+
+static void delivered_cb(rd_kafka_t *rk, const rd_kafka_message_t *m, void *f)
+{
+    (void)rk;
+    ((struct failing *)f)->purged_n += m->err == RD_KAFKA_RESP_ERR__PURGE_QUEUE;
+}
+
+TEST(a_record_that_meets_a_fatal_error_is_reported)
+{
+    struct failing f = {0};
+    char error[200];
+    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    rd_kafka_conf_set_log_cb(conf, NULL);
+    rd_kafka_conf_set_dr_msg_cb(conf, delivered_cb);
+    rd_kafka_conf_set_opaque(conf, &f);
+    rd_kafka_conf_interceptor_add_on_new(conf, "failing", intercept, &f);
+    rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, error, sizeof error);
+    CHECK(!rd_kafka_producev(rk, RD_KAFKA_V_TOPIC("t"), RD_KAFKA_V_END));
+    f.is_armed = true;
+    CHECK(!rd_kafka_producev(rk, RD_KAFKA_V_TOPIC("t"), RD_KAFKA_V_END));
+
+    CHECK_INT(rk_flush(rk, RK_CLOSE_MS), RD_KAFKA_RESP_ERR_NO_ERROR);
+    CHECK_INT(f.purged_n, 2);
+    rk_client_free(rk);
+}

@@ -139,6 +139,7 @@ struct lag_cluster {
     /* Rounds measure its lags. Otherwise commits and log ends count as simultaneous, as in a replay. */
     bool watched;
     bool starting;                   /* the first lags may still count the markers of transactions */
+    bool awaits_coordinator;         /* one is missing, but it is too early for a warning */
     bool full;                       /* this round has found more than the store takes */
     bool at_risk;                    /* the last refresh found unread records at risk */
     enum lag_gap gap;                /* why groups may be missing */

@@ -21,13 +21,14 @@
 #define OFFSET_FETCH_BATCHED 8 /* the first version that takes several groups */
 #define OFFSET_FETCH_NAMED 9   /* the last that names topics */
 #define LOCATE_MS 10000
+#define LOADING_MS 250 /* between rounds, while new coordinators load */
 
 enum kind { OFFSETS, SHARE_OFFSETS, SHARE_MEMBERS, MEMBERS, STREAMS_MEMBERS, NEW_MEMBERS, KINDS };
 struct groups {
     struct watch *w;
     bool unbatched; /* a broker is older than Kafka 3.0 */
     bool located;   /* a coordinator has been found, so the offsets topic exists */
-    int locates_n;
+    int64_t awaited_ms; /* until when the first coordinators are awaited; 0: not yet missed */
     struct client_call locate;
     struct kp_find_coordinator_request locate_req;
     struct kp_find_coordinator_response locate_resp;
@@ -368,14 +369,23 @@ void watch_groups_locate(struct groups *g)
 
         slice_drop(&g->locate_group);
         g->locate_req.key = g->locate_group = slice_own(lag_name_slice(e->name));
-        g->locates_n++;
         client_send(w->client, &g->locate);
     }
 }
 
-bool watch_groups_locating(const struct groups *g)
+bool watch_groups_await(struct groups *g, enum lag_gap gap)
 {
-    return g->locate.client && g->locates_n == 1;
+    struct watch *w = g->w;
+    if (!w->store->clusters[w->cluster].expected[LAG_GROUP].n) return false;
+    if (gap < LAG_GAP_COORDINATOR) g->awaited_ms = -1;
+    if (gap != LAG_GAP_COORDINATOR || w->round.failure.n) return false;
+
+    int64_t now_ms = os_mono_ns(w->shard->os) / 1000000;
+    if (!g->awaited_ms) g->awaited_ms = now_ms + LOCATE_MS;
+    if (now_ms >= g->awaited_ms) return false;
+    int64_t next_ms = g->locate.client ? g->awaited_ms - now_ms : LOADING_MS; /* the search ends in a round */
+    timer_set_ms(w->shard, &w->round.timer, min_i64(w->conf.ends_ms, next_ms));
+    return true;
 }
 
 struct groups *watch_groups_new(struct watch *w)

@@ -150,7 +150,8 @@ static void round_measure(struct watch *w)
     const struct lag_name *group;
     if (r->failure.n || !w->metadata_rc) watch_tell(w, strbuf_cstr(&r->failure));
     r->gap = lag_cluster_gap(w->store, w->cluster, NULL, NULL, now_ms, &group);
-    if (!watch_groups_locating(w->groups)) gap_log(w, r->gap, group);
+    bool awaits = w->store->clusters[w->cluster].awaits_coordinator = watch_groups_await(w->groups, r->gap);
+    if (!awaits) gap_log(w, r->gap, group);
     r->needs_metadata |= lag_gap_hides_commits(r->gap); /* the coordinator may be a new broker */
     if (r->needs_metadata && gap != LAG_GAP_LOGIN) watch_look(w);
 }

@@ -134,8 +134,9 @@ void watch_groups_request_list(struct groups *g, int node);
 void watch_groups_request_unlisted(struct groups *g);
 /* A new cluster has no coordinator until a client looks for one. This does so for an expected group. */
 void watch_groups_locate(struct groups *g);
-/* Returns true during the first such search. */
-bool watch_groups_locating(const struct groups *g);
+/* Whether the round's gap may only mean that the coordinators are starting: for some seconds, unless the
+ * expected groups have been measured before. The next round then comes early. */
+bool watch_groups_await(struct groups *g, enum lag_gap gap);
 
 /* ---- looks.c: looks at the first unread records ---- */
 struct looks *watch_looks_new(struct watch *w);

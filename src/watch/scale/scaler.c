@@ -223,6 +223,7 @@ static bool has_uncommitted_records(const struct scaler *s)
 static void troubles_log(struct scaler *s, int32_t count)
 {
     const struct scaler_conf *c = &s->conf;
+    if (s->gap == LAG_GAP_COORDINATOR && s->store->clusters[s->cluster].awaits_coordinator) return;
     if (lag_gap_is_failure(s->gap) && s->gap != s->gap_logged)
         logline(LOG_WARN, c->name, "the lag of %s is not known, and does not count as 0: %s", c->group,
                 lag_gap_text(s->gap));

@@ -67,6 +67,12 @@ static int load_record(void *arg, struct slice value, int64_t offset, int contro
     return rc;
 }
 
+/* A broker reads all its settings again when it is told of a change, so changes are told in batches. */
+static void images_each(const struct load *x, void (*f)(struct image *im))
+{
+    for (int i = 0; i < x->n; i++) f(x->images[i]);
+}
+
 /* How to go on; file: of a snapshot, NULL for the log itself. */
 static void advise(const struct load *x, const char *file, struct strbuf *why)
 {
@@ -90,7 +96,9 @@ static int load_batch(void *arg, const uint8_t *batch, const struct batch_head *
     if (h->last_offset < x->from) return 0;
     x->c->last_ms = h->max_time_ms;
     x->c->bytes_since_snapshot += h->bytes;
+    images_each(x, image_batch_begin);
     int rc = ctl_each(slice_of(batch, (size_t)h->bytes), load_record, x);
+    images_each(x, image_batch_end);
     if (rc && !x->why[0])
         snprintf(x->why, sizeof x->why, "the batch at offset %lld is malformed", (long long)h->base_offset);
     return rc;
@@ -147,7 +155,9 @@ static int load_snapshot(struct controller *c, struct load *x, struct strbuf *wh
             f->bytes = (int64_t)b.n;
             x->snapshot = true;
             x->initial = f->end_offset == 0;
+            images_each(x, image_batch_begin);
             rc = snapshot_read(strbuf_slice(&b), &f->last_ms, loaded ? no_record : load_record, x, x->why);
+            images_each(x, image_batch_end);
             x->snapshot = false;
             if (rc == ERR_FORMAT && !loaded && x->images[0]->offset < 0 && !x->images[0]->features_n) {
                 logline(LOG_WARN, path,

@@ -304,6 +304,7 @@ static void app_step(struct app *a)
 {
     os_event_clear(a->event);
     take_jobs(a, inbox_take(&a->inbox));
+    rk_purge_if_fatal(a->rk);
     rd_kafka_poll(a->rk, 0);
     if (!a->rkt && topic_ready(&a->topic)) {
         rd_kafka_topic_conf_t *conf = rd_kafka_default_topic_conf_dup(a->rk);

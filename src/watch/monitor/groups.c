@@ -376,14 +376,13 @@ void watch_groups_locate(struct groups *g)
 bool watch_groups_await(struct groups *g, enum lag_gap gap)
 {
     struct watch *w = g->w;
-    if (!w->store->clusters[w->cluster].expected[LAG_GROUP].n) return false;
-    if (gap < LAG_GAP_COORDINATOR) g->awaited_ms = -1;
-    if (gap != LAG_GAP_COORDINATOR || w->round.failure.n) return false;
+    if (gap < LAG_GAP_COORDINATOR && w->store->clusters[w->cluster].expected[LAG_GROUP].n) g->awaited_ms = -1;
+    if (gap != LAG_GAP_COORDINATOR || w->round.failure.n || !(g->locate.client || g->located)) return false;
 
     int64_t now_ms = os_mono_ns(w->shard->os) / 1000000;
     if (!g->awaited_ms) g->awaited_ms = now_ms + LOCATE_MS;
     if (now_ms >= g->awaited_ms) return false;
-    int64_t next_ms = g->locate.client ? g->awaited_ms - now_ms : LOADING_MS; /* the search ends in a round */
+    int64_t next_ms = g->locate.client ? g->awaited_ms - now_ms : LOADING_MS; /* a find starts a round */
     timer_set_ms(w->shard, &w->round.timer, min_i64(w->conf.ends_ms, next_ms));
     return true;
 }

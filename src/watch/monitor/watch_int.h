@@ -134,8 +134,8 @@ void watch_groups_request_list(struct groups *g, int node);
 void watch_groups_request_unlisted(struct groups *g);
 /* A new cluster has no coordinator until a client looks for one. This does so for an expected group. */
 void watch_groups_locate(struct groups *g);
-/* Whether the round's gap may only mean that the coordinators are starting: for some seconds, unless the
- * expected groups have been measured before. The next round then comes early. */
+/* Whether the round's gap may only mean that the coordinators are starting: for some seconds after that
+ * search, unless the expected groups have been measured before. The next round then comes early. */
 bool watch_groups_await(struct groups *g, enum lag_gap gap);
 
 /* ---- looks.c: looks at the first unread records ---- */

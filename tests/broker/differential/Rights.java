@@ -103,7 +103,9 @@ public class Rights extends Differential {
         all("DeleteAcls", "that are not there", "{filters:[{resourceTypeFilter:2,resourceNameFilter:'nothing',patternTypeFilter:3,principalFilter:null,hostFilter:null,operation:1,permissionType:1}]}");
         all("DescribeClientQuotas", "all", "{components:[],strict:false}");
         all("AlterClientQuotas", "of a user", "{entries:[{entity:[{entityType:'user',entityName:'x'}],ops:[{key:'producer_byte_rate',value:1e9}]}],validateOnly:true}");
+        kafka.timeoutMs = SILENCE_MS;
         all("DescribeUserScramCredentials", "all", "{users:null}");
+        kafka.timeoutMs = TIMEOUT_MS;
         all("DescribeUserScramCredentials", "one", "{users:[{name:'a'}]}");
         all("AlterUserScramCredentials", "of who is not there", "{deletions:[{name:'a',mechanism:1},{name:'b',mechanism:1}],upsertions:[]}");
         tokens();

@@ -28,7 +28,7 @@ struct groups {
     struct watch *w;
     bool unbatched; /* a broker is older than Kafka 3.0 */
     bool located;   /* a coordinator has been found, so the offsets topic exists */
-    int64_t awaited_ms; /* until when the first coordinators are awaited; 0: not yet missed */
+    int64_t awaited_ms; /* the end of the wait for the first coordinators; 0: not begun, -1: not needed */
     struct client_call locate;
     struct kp_find_coordinator_request locate_req;
     struct kp_find_coordinator_response locate_resp;
@@ -379,10 +379,10 @@ bool watch_groups_await(struct groups *g, enum lag_gap gap)
     if (gap < LAG_GAP_COORDINATOR && w->store->clusters[w->cluster].expected[LAG_GROUP].n) g->awaited_ms = -1;
     if (gap != LAG_GAP_COORDINATOR || w->round.failure.n || !(g->locate.client || g->located)) return false;
 
-    int64_t now_ms = os_mono_ns(w->shard->os) / 1000000;
+    int64_t now_ms = os_mono_ms(w->shard->os);
     if (!g->awaited_ms) g->awaited_ms = now_ms + LOCATE_MS;
     if (now_ms >= g->awaited_ms) return false;
-    int64_t next_ms = g->locate.client ? g->awaited_ms - now_ms : LOADING_MS; /* a find starts a round */
+    int64_t next_ms = g->locate.client ? g->awaited_ms - now_ms : LOADING_MS; /* success starts a round */
     timer_set_ms(w->shard, &w->round.timer, min_i64(w->conf.ends_ms, next_ms));
     return true;
 }

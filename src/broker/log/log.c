@@ -423,7 +423,8 @@ int log_close(struct log *l, bool sync)
     int rc = log_flush(l);
     if (rc == 0) rc = txn_index_flush(log_active(l));
     if (rc == 0) rc = log_index_flush(log_active(l));
-    if (rc == 0) rc = log_write_epochs(l, sync ? os_write_file_atomic : os_write_file_over);
+    /* A power loss can empty an unsynced file, and the epochs of remote records cannot be rebuilt. */
+    if (rc == 0) rc = log_write_epochs(l, sync || l->cfg.tiered ? os_write_file_atomic : os_write_file_over);
     for (int i = 0; rc == 0 && sync && i < l->segs_n; i++) {
         struct log_seg *s = l->segs[i];
         int64_t end = i + 1 < l->segs_n ? l->segs[i + 1]->base_offset : l->end_offset;

@@ -675,3 +675,30 @@ TEST(segments_that_were_remote_are_not_missed_once_tiering_is_off)
     log_free(l);
     CHECK(os_remove_tree(NULL, dir) == 0);
 }
+
+TEST(a_tiered_log_never_replaces_its_epochs_with_an_unsynced_file)
+{
+    for (int tiered = 0; tiered < 2; tiered++) {
+        struct prng r;
+        struct model m = {.n = 0};
+        struct log_open_opts o;
+        struct log_cfg chosen = cfg;
+        char path[LOG_PATH_MAX];
+        prng_init(&r, test_seed(1));
+        fresh_dir("epochs/t-0"); /* a failed sync leaves a mark in the parent */
+        CHECK_INT(os_mkdir_p(NULL, dir), 0);
+        struct log *l = reopen(NULL, true, 0, &o);
+        CHECK(l && append(l, &m, &r) && log_epochs_dirty(l));
+        chosen.tiered = tiered;
+        log_configure(l, &chosen);
+
+        snprintf(path, sizeof path, "%s/" LOG_EPOCHS_FILE ".tmp", dir);
+        CHECK_INT(symlink("/dev/null", path), 0); /* it can be written, but not synced */
+        CHECK_INT(log_close(l, false), tiered ? ERR_IO : 0);
+        CHECK_INT(access(path, F_OK), tiered ? 0 : -1);
+
+        log_free(l);
+        *strrchr(dir, '/') = 0;
+        CHECK(os_remove_tree(NULL, dir) == 0);
+    }
+}

@@ -3,8 +3,10 @@
 #include "os/os.h"
 #include "part/part_int.h"
 #include "part/part_test_rig.h"
+#include "part/snapshot.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 TEST_MAIN
 
@@ -241,4 +243,29 @@ TEST(a_cut_that_fails_after_dropping_segments_is_finished_later)
     CHECK(part_reopen(t.p));
     CHECK_INT(log_end_offset(t.p->log), 1);
     stage_fini(&t);
+}
+
+TEST(only_the_first_snapshot_of_a_tiered_log_is_synced_when_it_is_written)
+{
+    static struct stage t;
+    for (int i = 0; i < 4; i++) {
+        bool tiered = i & 1, first = i & 2;
+        char path[4200], temporary[sizeof path + 4];
+        stage_init(&t, 100);
+        CHECK_INT(stage_append(&t), 0);
+        CHECK_INT(part_roll(t.p, 0), 0);
+        if (first) CHECK_INT(log_advance_start(t.p->log, 1, 0), 0);
+        CHECK_INT(log_segment(t.p->log, 0)->base_offset, first);
+        struct log_cfg cfg = *log_config(t.p->log);
+        cfg.tiered = tiered;
+        log_configure(t.p->log, &cfg);
+        t.p->snapshot_offset = 0; /* as after a move to another directory */
+
+        part_snapshot_path(log_directory(t.p->log), 1, path, sizeof path);
+        snprintf(temporary, sizeof temporary, "%s.tmp", path);
+        CHECK_INT(symlink("/dev/null", temporary), 0); /* it can be written, but not synced */
+        CHECK_INT(part_close(t.p), tiered && first ? ERR_IO : 0);
+        CHECK_INT(access(temporary, F_OK), tiered && first ? 0 : -1);
+        stage_fini(&t);
+    }
 }

@@ -51,7 +51,8 @@ int part_snapshot(struct part *p, int64_t at)
     strbuf_init(&b);
     (begins_segment(p->log, at) ? producers_save : producers_save_batches)(&p->producers, &b);
     part_snapshot_path(log_directory(p->log), at, path, sizeof path);
-    int rc = os_write_file_over(os, path, b.s, b.n);
+    bool is_anchor = log_config(p->log)->tiered && at == log_segment(p->log, 0)->base_offset;
+    int rc = (is_anchor ? os_write_file_atomic : os_write_file_over)(os, path, b.s, b.n);
     strbuf_fini(&b);
     if (rc) return rc;
     part_note_snapshot(p, at, 0);

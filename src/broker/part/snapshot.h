@@ -15,7 +15,8 @@ int part_open_log(struct part *p, const char *dir, const struct log_cfg *cfg,
  * after all the batches of its transaction. Blocking. */
 void part_end_compacted_txns(struct part *p);
 /* Writes the producers as they are now, which must be as of offset `at`. Not synced: its checksum tells when
- * a crash spoiled it, and the one before will do then. */
+ * a crash spoiled it, and the one before will do then. The exception is the snapshot at the start of a tiered
+ * log's first segment, which alone knows the producers of the remote records. */
 int part_snapshot(struct part *p, int64_t at) MUST_USE;
 /* Starts a new segment without an append, and writes the snapshot for it. */
 int part_roll(struct part *p, int64_t now_ms) MUST_USE;

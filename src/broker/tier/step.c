@@ -4,7 +4,8 @@
  * Invariants
  * 1. The start offset is raised before objects are deleted (KAFKA-15351).
  * 2. A local segment goes only if it is uploaded, or lies below the start offset. In the first case the files
- *    that stay say durably all that it told: its epochs, and its producers (the anchor).
+ *    that stay say durably all that it told: its epochs, and its producers (the anchor). A full disk is
+ *    relieved even if these cannot be written.
  * 3. Local segments below the start offset wait until the remote ones before them are being deleted. The
  * start offset may be forgotten in a crash, and must not come back with a gap behind it. */
 #include "base/i64s.h"

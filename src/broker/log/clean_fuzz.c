@@ -113,15 +113,16 @@ static void damage(const uint8_t *data, size_t n, bool crc)
     }
 }
 
-/* What a cleaning wrote, it can read. */
+/* What a cleaning wrote, it can read. arg points to the base offset of the active segment, which is never
+ * cleaned, and which is a damaged one if opening the log has cut it. */
 static bool check(void *arg, const uint8_t *batch, const struct batch_head *h, struct aborted_txn *aborted)
 {
     struct kp_writer body;
     struct slice s;
     struct record_iter it;
     struct record r;
-    (void)arg;
     (void)aborted;
+    if (h->base_offset >= *(const int64_t *)arg) return false;
     kp_writer_init(&body, 0);
     int rc = clean_body(batch, h, &body, &s);
     ASSERT(rc == 0);
@@ -130,6 +131,33 @@ static bool check(void *arg, const uint8_t *batch, const struct batch_head *h, s
     ASSERT(it.err == 0);
     kp_writer_fini(&body);
     return false;
+}
+
+/* A cleaning stops where its map is full. As in the broker, the next one continues from there. */
+static int clean_all(struct log *l, int64_t upper, int64_t now_ms, size_t map_slots)
+{
+    int64_t from = 0;
+    int rc;
+    do {
+        struct clean_producer *ps = xcalloc(1, sizeof *ps);
+        *ps = (struct clean_producer){1, 39, 0};
+        struct log_clean_opts co = {.now_ms = now_ms,
+                                    .first_dirty_offset = from,
+                                    .upper_offset = upper,
+                                    .delete_retention_ms = 1000,
+                                    .map_slots = map_slots,
+                                    .map_load = 0.9,
+                                    .io_bytes = 4096,
+                                    .producers_take = ps,
+                                    .producers_n = 1};
+        struct log_clean *c = log_clean_new(l, &co);
+        while ((rc = log_clean_next(c, l)) == 1) log_clean_run(c);
+        ASSERT(rc != ERR_BUSY && !l->faulted);
+        ASSERT(rc || from == upper || log_clean_end_offset(c) > from);
+        from = log_clean_end_offset(c);
+        log_clean_free(c, l);
+    } while (rc == 0 && from < upper);
+    return rc;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
@@ -147,25 +175,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     damage(data + 1, n - 1, data[0] & 1);
     struct log_open_opts o = {.clean = true, .start_offset = -1, .replay_from = INT64_MAX};
     if (log_open(NULL, &files, dir, &cfg, &o, &l)) return 0;
+    int64_t upper = l->segs[l->segs_n - 1]->base_offset;
     int rc = 0;
-    for (int round = 0; round < 2 && rc == 0; round++) {
-        struct clean_producer *ps = xcalloc(1, sizeof *ps);
-        *ps = (struct clean_producer){1, 39, 0};
-        struct log_clean_opts co = {.now_ms = 5000 + round * 2000,
-                                    .upper_offset = l->segs[l->segs_n - 1]->base_offset,
-                                    .delete_retention_ms = 1000,
-                                    .map_slots = data[0] & 2 ? 1 : 1000,
-                                    .map_load = 0.9,
-                                    .io_bytes = 4096,
-                                    .producers_take = ps,
-                                    .producers_n = 1};
-        struct log_clean *c = log_clean_new(l, &co);
-        while ((rc = log_clean_next(c, l)) == 1) log_clean_run(c);
-        ASSERT(rc != ERR_BUSY && !l->faulted);
-        log_clean_free(c, l);
-    }
+    for (int round = 0; round < 2 && rc == 0; round++)
+        rc = clean_all(l, upper, 5000 + round * 2000, data[0] & 2 ? 1 : 1000);
     log_free(l);
-    o = (struct log_open_opts){.recovery_point = 0, .start_offset = -1, .scan_cb = rc ? NULL : check};
+    o = (struct log_open_opts){
+        .recovery_point = 0, .start_offset = -1, .scan_cb = rc ? NULL : check, .scan_arg = &upper};
     if (log_open(NULL, &files, dir, &cfg, &o, &l) == 0) {
         ASSERT(rc || !o.cut[0]);
         log_free(l);

@@ -133,7 +133,8 @@ void log_check(const struct log *l);
 #define LOG_EPOCHS_FILE "leader-epoch-checkpoint"
 /* Ends the time index with the newest record. After a clean stop, Apache Kafka relies on that entry. */
 int log_note_newest(struct log *l) MUST_USE;
-/* Writes what is pending, indexes and the epoch checkpoint; syncs if asked. Blocking. */
+/* Writes what is pending, indexes and the epoch checkpoint; syncs if asked. The changed epochs of a tiered
+ * log are always synced. Blocking. */
 int log_close(struct log *l, bool sync) MUST_USE;
 /* Syncs the index files of a segment that is sealed, so that a start may trust them. Any thread. */
 int log_sync_index(struct os *os, const char *dir, int64_t base_offset) MUST_USE;

@@ -120,8 +120,7 @@ static int apply_batches(struct lane *lane, struct slice in)
     ASSERT(lane->state == LANE_ANSWERED); /* 1 */
     ASSERT(!lane->feed->paused);
     for (struct batch_head h; in.n; in = slice_of(in.p + h.bytes, in.n - (size_t)h.bytes)) {
-        if (batch_head_parse(in, &h) || !batch_crc_ok(in.p, h.bytes) || h.last_offset < lane->at.offset ||
-            h.last_offset == INT64_MAX)
+        if (batch_head_parse(in, &h) || !batch_crc_ok(in.p, h.bytes) || h.last_offset < lane->at.offset)
             return ERR_CORRUPT_MESSAGE;
         if (!(h.attributes & BATCH_CONTROL)) apply_batch(lane, in.p, &h);
         lane->feed->lane_began |= lane->at.offset == 0;

@@ -282,8 +282,8 @@ bool reader_next_batch(struct reader_partition *p, struct reader_batch *b)
     p->opened = true;
     do {
         int rc = batch_head_parse(p->rest, &b->head);
-        p->malformed = rc ? rc != ERR_EOF || p->inconvertible : b->head.last_offset == INT64_MAX;
-        if (rc || p->malformed) return false;
+        p->malformed = rc && (rc != ERR_EOF || p->inconvertible);
+        if (rc) return false;
         b->bytes = slice_of(p->rest.p, (size_t)b->head.bytes);
         b->hidden = batch_is_hidden(p, &b->head);
         p->rest = slice_of(p->rest.p + b->bytes.n, p->rest.n - b->bytes.n);

@@ -220,7 +220,7 @@ static void intake_partition(struct share_leader *l, struct share_source *p,
     struct slice rest = d->records.s;
     struct batch_head h;
     qsort(d->acquired_records, (size_t)d->acquired_records_n, sizeof(acquired_range), range_cmp);
-    while (in.range < in.end && batch_head_parse(rest, &h) == 0 && h.last_offset < INT64_MAX) {
+    while (in.range < in.end && batch_head_parse(rest, &h) == 0) {
         int rc = intake_batch(&in, rest.p, &h);
         intake_skip(&in, h.last_offset + 1, rc ? VERDICT_RELEASE : VERDICT_GAP);
         if (rc)

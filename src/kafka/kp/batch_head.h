@@ -54,7 +54,7 @@ struct batch_head {
 };
 
 /* ERR_EOF: fewer than a head or than the length says; ERR_FORMAT: not a batch of magic 2. The CRC is not
- * looked at. */
+ * looked at. In a head that is accepted, last_offset + 1 does not overflow. */
 MUST_USE static inline int batch_head_parse(struct slice in, struct batch_head *h)
 {
     if (in.n < BATCH_HEAD_BYTES) return ERR_EOF;
@@ -76,7 +76,7 @@ MUST_USE static inline int batch_head_parse(struct slice in, struct batch_head *
         .base_sequence = (int32_t)load_be32(p + BATCH_AT_BASE_SEQUENCE),
         .count = (int32_t)load_be32(p + BATCH_AT_COUNT),
     };
-    if (h->base_offset < 0 || h->base_offset > INT64_MAX - last_delta) return ERR_FORMAT;
+    if (h->base_offset < 0 || h->base_offset >= INT64_MAX - last_delta) return ERR_FORMAT;
     h->last_offset = h->base_offset + last_delta;
     return (uint64_t)h->bytes > in.n ? ERR_EOF : 0;
 }

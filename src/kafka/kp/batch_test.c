@@ -252,4 +252,23 @@ TEST(patches_keep_the_checksum_right)
     batch_builder_fini(&b);
 }
 
+TEST(a_batch_leaves_room_for_the_next_offset)
+{
+    struct batch_builder b;
+    struct kp_writer w = {0};
+    struct batch_head h = {0};
+    batch_builder_init(&b);
+    for (int i = 0; i < 3; i++) batch_add(&b, 1000, slice_cstr("k"), slice_cstr("v"), NULL, 0);
+    CHECK_INT(batch_finish(&b, &w), 0);
+    batch_set_base_offset(w.p, INT64_MAX - 3);
+    CHECK_INT(batch_head_parse(kp_writer_slice(&w), &h), 0);
+    CHECK_INT(h.last_offset, INT64_MAX - 1);
+    for (int below = 2; below >= 0; below--) {
+        batch_set_base_offset(w.p, INT64_MAX - below);
+        CHECK_INT(batch_head_parse(kp_writer_slice(&w), &h), ERR_FORMAT);
+    }
+    kp_writer_fini(&w);
+    batch_builder_fini(&b);
+}
+
 TEST_MAIN

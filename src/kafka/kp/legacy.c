@@ -61,7 +61,7 @@ static int message_parse(struct slice entry, struct message *m)
     m->key = kp_read_bytes(&r, KP_NULLABLE);
     m->value = kp_read_bytes(&r, KP_NULLABLE);
     bool known = (m->magic == 0 || m->magic == 1) && m->codec <= KP_CODEC_LZ4;
-    return known && !r.err && !kp_left(&r) && m->offset >= 0 ? 0 : ERR_FORMAT;
+    return known && !r.err && !kp_left(&r) && m->offset >= 0 && m->offset < INT64_MAX ? 0 : ERR_FORMAT;
 }
 
 /* The second byte of the XXH32 of a frame descriptor of two bytes (LZ4 frame format, "Header Checksum"). */

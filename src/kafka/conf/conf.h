@@ -125,8 +125,8 @@ const struct conf_def *conf_def_of_resource(int8_t resource_type, struct slice n
 
 enum conf_support {
     CONF_WORKS,
-    CONF_UNNEEDED,    /* it tunes something that moldau does not have */
-    CONF_UNSUPPORTED, /* with a value other than the default, moldau behaves differently from Apache Kafka */
+    CONF_UNNEEDED,    /* it has no effect, and protects nothing */
+    CONF_UNSUPPORTED, /* it may protect something, so a value other than the default is refused */
 };
 enum conf_support conf_def_support(const struct conf_def *d);
 /* Why the setting has no effect; NULL if it works. */
@@ -230,7 +230,7 @@ typedef int conf_resolve_cb(void *arg, const char *text, struct strbuf *out, str
  * fault in errors. */
 int conf_resolve(struct conf *c, conf_resolve_cb *resolve, void *arg, struct strbuf *errors) MUST_USE;
 bool conf_has_placeholders(const struct conf *c);
-/* The settings of the static layer that have no effect. */
+/* The settings of the static layer that have no effect. conf_finish refuses the unsupported ones. */
 struct conf_report {
     struct strbuf unsupported, unneeded; /* a line for each */
     struct strbuf unneeded_names;        /* with commas between */

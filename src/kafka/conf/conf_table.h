@@ -1,9 +1,9 @@
 /* Every setting of Apache Kafka 4.4 and moldau's own, one line each:
  *   X(id, name, type, default as text or NULL, rule, scope, flags, what it does)
  * The id becomes CONF_<id>. Flags: EFFECT where moldau acts on the setting, NONE(reason) where it does
- * not, HIDDEN where Kafka leaves it out of descriptions unless it is set, DYNAMIC_ONLY where a file cannot set
- * it. A new setting is one more line; everything else (parsing, validation, descriptions, the reference page)
- * follows. */
+ * not, HIDDEN where Kafka leaves it out of descriptions unless it is set, DYNAMIC_ONLY where a file cannot
+ * set it. A new setting is one more line; everything else (parsing, validation, descriptions, the reference
+ * page) follows. */
 #ifndef MOLDAU_CONF_TABLE_H
 #define MOLDAU_CONF_TABLE_H
 
@@ -13,7 +13,7 @@
 #include "conf/conf_table_server.h"
 #include "conf/conf_table_topic.h"
 
-/* X(id, class, text): why a setting has no effect. */
+/* X(id, class, text): why a setting has no effect. One that may protect something is UNSUPPORTED. */
 #define CONF_REASONS(X)                                                                                      \
     X(NONE, WORKS, NULL)                                                                                     \
     X(THREADS, UNNEEDED, "moldau runs one event loop on each core (moldau.shards) instead of thread pools")  \
@@ -33,11 +33,13 @@
     X(TIER_PLUGINS, UNNEEDED, "tiered storage and its metadata are built into moldau")                       \
     X(TIER_CACHE, UNNEEDED, "moldau has one cache for remote segments, of moldau.remote.cache.bytes")        \
     X(TIER_PACE, UNNEEDED, "moldau paces tiered storage by the rates and the backoff alone")                 \
+    X(TOPOLOGY, UNNEEDED, "moldau stores no descriptions of topologies")                                     \
+    X(ALWAYS, UNNEEDED, "moldau always applies this safeguard")                                              \
     X(JAVA, UNSUPPORTED, "moldau loads no Java classes")                                                     \
-    X(COMPRESSION, UNSUPPORTED, "moldau does not compress the records of its coordinators")                  \
-    X(TWO_PHASE, UNSUPPORTED, "moldau has no two-phase commit")                                              \
-    X(NO_EXIT, UNSUPPORTED, "moldau does not exit when this time has passed")                                \
-    X(UNSTABLE, UNSUPPORTED, "moldau offers only stable versions")
+    X(COMPRESSION, UNNEEDED, "moldau does not compress the records of its coordinators")                     \
+    X(TWO_PHASE, UNNEEDED, "moldau has no two-phase commit")                                                 \
+    X(NO_EXIT, UNNEEDED, "moldau does not exit when this time has passed")                                   \
+    X(UNSTABLE, UNNEEDED, "moldau offers only stable versions")
 
 /* What a broker is configured with. */
 #define CONF_TABLE_BROKER(X)                                                                                 \

@@ -76,7 +76,7 @@
     X(GROUP_STREAMS_MIN_TASK_OFFSET_INTERVAL_MS, "group.streams.min.task.offset.interval.ms", INT, "15000", MIN(1), READ_ONLY, EFFECT | HIDDEN, "Minimum task offset interval allowed for a streams group.") \
     X(GROUP_STREAMS_MAX_WARMUP_REPLICAS, "group.streams.max.warmup.replicas", INT, "20", MIN(0), READ_ONLY, NONE(WARMUP) | HIDDEN, "Maximum limit of warm-up tasks allowed for a streams group.") \
     X(GROUP_STREAMS_ASSIGNORS, "group.streams.assignors", LIST, "sticky", LIST_SOME(NULL), READ_ONLY, EFFECT, "Task assignors of streams groups; the first is the default.") \
-    X(GROUP_STREAMS_TOPOLOGY_DESCRIPTION_PLUGIN_CLASS, "group.streams.topology.description.plugin.class", CLASS, NULL, ANY, READ_ONLY, NONE(JAVA), "Java class that stores the topology descriptions of streams groups.") \
+    X(GROUP_STREAMS_TOPOLOGY_DESCRIPTION_PLUGIN_CLASS, "group.streams.topology.description.plugin.class", CLASS, NULL, ANY, READ_ONLY, NONE(TOPOLOGY), "Java class that stores the topology descriptions of streams groups.") \
     X(OFFSET_METADATA_MAX_BYTES, "offset.metadata.max.bytes", INT, "4096", ANY, READ_ONLY, EFFECT, "Maximum size of the metadata stored with a committed offset.") \
     X(OFFSETS_COMMIT_TIMEOUT_MS, "offsets.commit.timeout.ms", INT, "5000", MIN(1), READ_ONLY, NONE(WAITING), "Timeout for replicating an offset commit.") \
     X(OFFSETS_LOAD_BUFFER_SIZE, "offsets.load.buffer.size", INT, "5242880", MIN(1), READ_ONLY, NONE(BUFFERS), "Bytes read at once when committed offsets are loaded.") \

@@ -89,12 +89,12 @@
     X(INTERNAL_METADATA_LOG_SEGMENT_BYTES, "internal.metadata.log.segment.bytes", INT, NULL, ANY, READ_ONLY, EFFECT | HIDDEN, "Segment size of the metadata log, for tests.") \
     X(INTERNAL_METADATA_MAX_BATCH_SIZE_IN_BYTES, "internal.metadata.max.batch.size.in.bytes", INT, "8388608", ANY, READ_ONLY, NONE(BUFFERS) | HIDDEN, "Maximum batch the metadata log accepts, for tests.") \
     X(INTERNAL_METADATA_DELETE_DELAY_MILLIS, "internal.metadata.delete.delay.millis", LONG, "60000", ANY, READ_ONLY, EFFECT | HIDDEN, "Delay before trimmed metadata files are removed, for tests.") \
-    X(METRIC_REPORTERS, "metric.reporters", LIST, "org.apache.kafka.common.metrics.JmxReporter", LIST(NULL), CLUSTER, NONE(JAVA), "Java classes that report metrics.") \
+    X(METRIC_REPORTERS, "metric.reporters", LIST, "org.apache.kafka.common.metrics.JmxReporter", LIST(NULL), CLUSTER, NONE(METRICS), "Java classes that report metrics.") \
     X(METRICS_NUM_SAMPLES, "metrics.num.samples", INT, "2", MIN(1), READ_ONLY, NONE(METRICS), "Samples kept to compute a metric.") \
     X(METRICS_RECORDING_LEVEL, "metrics.recording.level", STRING, "INFO", ANY, READ_ONLY, NONE(METRICS), "How detailed metrics are: INFO, DEBUG or TRACE.") \
     X(METRICS_SAMPLE_WINDOW_MS, "metrics.sample.window.ms", LONG, "30000", MIN(1), READ_ONLY, NONE(METRICS), "Time over which one sample of a metric is taken.") \
     X(KAFKA_METRICS_POLLING_INTERVAL_SECS, "kafka.metrics.polling.interval.secs", INT, "10", MIN(1), READ_ONLY, NONE(METRICS), "How often the old metrics reporters are polled.") \
-    X(KAFKA_METRICS_REPORTERS, "kafka.metrics.reporters", LIST, "", LIST(NULL), READ_ONLY, NONE(JAVA), "Java classes of the old metrics reporters.") \
+    X(KAFKA_METRICS_REPORTERS, "kafka.metrics.reporters", LIST, "", LIST(NULL), READ_ONLY, NONE(METRICS), "Java classes of the old metrics reporters.") \
     X(TELEMETRY_MAX_BYTES, "telemetry.max.bytes", INT, "1048576", MIN(1), READ_ONLY, EFFECT, "Maximum compressed telemetry push a client may send.") \
     X(CONFIG_PROVIDERS, "config.providers", LIST, "", LIST(NULL), CLUSTER, EFFECT, "Names of providers that resolve ${provider:path:key} in values.") \
     X(UNSTABLE_API_VERSIONS_ENABLE, "unstable.api.versions.enable", BOOLEAN, "false", ANY, READ_ONLY, NONE(UNSTABLE) | HIDDEN, "Offer versions of requests that are not final yet.") \
@@ -108,9 +108,10 @@
     X(MOLDAU_ACK_SYNC, "moldau.ack.sync", STRING, "auto", ONE_OF("auto, always, never"), READ_ONLY, EFFECT, "When acks=all waits for the disk: auto (if the partition has one replica), always, or never.") \
     X(MOLDAU_ACK_JOURNAL_BYTES, "moldau.ack.journal.bytes", LONG, "16777216", RANGE(0, 268435456), READ_ONLY, EFFECT, "Size of the journal that each shard keeps in each log directory, so that one sync completes acks=all for many partitions; 0 disables it.") \
     X(MOLDAU_SHARDS, "moldau.shards", INT, "0", RANGE(0, 1024), READ_ONLY, EFFECT, "Number of server threads, each with its own connections and partitions; 0 for one per core.") \
-    X(MOLDAU_PROTECTED_TOPICS, "moldau.protected.topics", LIST, "", ANY, CLUSTER, EFFECT, "Topics that cannot be deleted, truncated or given a shorter retention. In a name, * stands for any text.") \
+    X(MOLDAU_PROTECTED_TOPICS, "moldau.protected.topics", LIST, "", ANY, CLUSTER, EFFECT, "Topics that cannot be deleted, truncated or given a shorter retention. In a name, * stands for any text. The lists of the file and of the cluster add up.") \
+    X(MOLDAU_DELETE_INTERNAL_TOPICS_ENABLE, "moldau.delete.internal.topics.enable", BOOLEAN, "false", ANY, CLUSTER, EFFECT, "Whether the brokers' own topics, such as __consumer_offsets, and _schemas can be deleted.") \
     X(MOLDAU_SCRUB_BYTES_PER_SECOND, "moldau.scrub.bytes.per.second", LONG, "0", MIN(0), CLUSTER, EFFECT, "Bytes per second that the scrubber reads to verify closed segments. Unset, it reads replicated partitions weekly; an explicit 0 disables it.") \
-    X(MOLDAU_STRICT_SETTINGS, "moldau.strict.settings", BOOLEAN, "false", ANY, READ_ONLY, EFFECT, "Whether a setting that moldau cannot honour is refused, at startup and at run time, instead of being reported.") \
+    X(MOLDAU_STRICT_SETTINGS, "moldau.strict.settings", BOOLEAN, "false", ANY, READ_ONLY, NONE(ALWAYS), "Whether a setting that moldau cannot honour is refused.") \
     X(MOLDAU_BALANCE_ENABLE, "moldau.balance.enable", BOOLEAN, "false", ANY, CLUSTER, EFFECT, "Whether the controller moves replicas by itself when a broker joins, when a disk is more than 80 % full, and when a broker has been away for moldau.balance.away.ms.") \
     X(MOLDAU_BALANCE_AWAY_MS, "moldau.balance.away.ms", LONG, "900000", MIN(1000), CLUSTER, EFFECT, "With moldau.balance.enable, how long a broker may be away before its replicas are recreated on other brokers.") \
     X(MOLDAU_BALANCE_INTERVAL_MS, "moldau.balance.interval.ms", LONG, "60000", MIN(100), CLUSTER, EFFECT, "With moldau.balance.enable, how often the controller checks the brokers' disks.") \
@@ -129,7 +130,7 @@
     X(MOLDAU_REMOTE_CACHE_BYTES, "moldau.remote.cache.bytes", LONG, "1073741824", MIN(0), READ_ONLY, EFFECT, "Disk space of the cache for reads from tiered storage, for the whole broker.") \
     X(MOLDAU_REMOTE_TOPIC_RULES, "moldau.remote.topic.rules", STRING, "kafka", ONE_OF("kafka, msk"), READ_ONLY, EFFECT, "Whose rules the settings of tiered topics must follow: those of Apache Kafka, or the stricter ones of Amazon MSK.") \
     X(MOLDAU_SANDBOX, "moldau.sandbox", STRING, "auto", ONE_OF("auto, always, never"), READ_ONLY, EFFECT, "Whether the broker restricts its own file access with Landlock: auto (if the kernel supports it), always (refuse to start without it) or never.") \
-    X(MOLDAU_FAILED_LOGINS_PER_IP, "moldau.failed.logins.per.ip", INT, "10", MIN(0), CLUSTER, EFFECT, "Failed logins and handshakes allowed per second from one address before it is temporarily blocked; 0 for no limit.") \
+    X(MOLDAU_FAILED_LOGINS_PER_IP, "moldau.failed.logins.per.ip", INT, "0", MIN(0), CLUSTER, EFFECT, "Failed logins and handshakes allowed per second from one address before it is temporarily blocked; 0 for no limit.") \
     X(MOLDAU_LOG_LEVEL, "moldau.log.level", STRING, "INFO", ONE_OF("DEBUG, INFO, WARN, ERROR, FATAL, TRACE"), READ_ONLY, EFFECT, "Minimum severity of log messages once the broker is ready. Change it at run time through the root logger of broker-loggers.") \
     X(MOLDAU_LOG_FORMAT, "moldau.log.format", STRING, "text", ONE_OF("text, json"), READ_ONLY, EFFECT, "Whether the log has lines of text, or one JSON object per line.") \
     X(MOLDAU_DISK_FORECAST_WINDOW_MS, "moldau.disk.forecast.window.ms", LONG, "1800000", RANGE(1000, 604800000), READ_ONLY, EFFECT, "Time over which the growth of each disk is measured, to predict when it will be full.") \

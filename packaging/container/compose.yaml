@@ -46,9 +46,10 @@ services:
     profiles: [registry, console]
     image: moldau
     pull_policy: never
+    # The registry has no accounts here, so do not publish it on another address.
     ports: ["127.0.0.1:8081:8081"]
     depends_on: [kafka1, kafka2, kafka3]
-    command: moldau registry --bootstrap-server kafka1:9092,kafka2:9092,kafka3:9092 --listen 0.0.0.0:8081
+    command: moldau registry --bootstrap-server kafka1:9092,kafka2:9092,kafka3:9092 --listen 0.0.0.0:8081 --no-login
   console:
     profiles: [console]
     image: moldau

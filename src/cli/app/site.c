@@ -2,6 +2,7 @@
  * 8 KB and bodies to 4 KB. Receiving a request and sending a response each time out after 10 s. */
 #include "app/site.h"
 #include "cli/tools.h"
+#include "options/usage.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +23,8 @@ struct web *site_start(const struct cli_option *options, const struct spring_set
     static const char *const headers[] = {
         "Content-Security-Policy", POLICY,        "X-Content-Type-Options", "nosniff",
         "Referrer-Policy",         "same-origin", "Cache-Control",          "no-cache"};
-    const char *host = cli_value(options, "host"), *allowed = cli_value(options, "allowed-hosts");
+    const char *host = usage_value(options, "host", "127.0.0.1"),
+               *allowed = cli_value(options, "allowed-hosts");
     char own[256];
     struct web *web;
     struct strbuf why, names = {0};
@@ -32,7 +34,7 @@ struct web *site_start(const struct cli_option *options, const struct spring_set
     if (spring_use(s, server_port) >= 0) port = (uint16_t)s->server_port;
     strbuf_init(&why);
     const struct web_config c = {.setting = "--port",
-                                 .host = host ? host : "",
+                                 .host = host,
                                  .port = (uint16_t)tool_number(options, "port", port, 0, UINT16_MAX),
                                  .routes = routes,
                                  .routes_n = routes_n,
@@ -47,12 +49,7 @@ struct web *site_start(const struct cli_option *options, const struct spring_set
         rk_say("ERROR", "%s", strbuf_cstr(&why));
         exit(1);
     }
-    if (!host || !*host)
-        rk_say("INFO",
-               "listening on port %u of every address: anyone who can reach this machine can use the page; "
-               "--host 127.0.0.1 allows only local connections",
-               got);
-    else rk_say("INFO", "listening on port %u of %s", got, host);
+    rk_say("INFO", "listening on port %u of %s", got, *host ? host : "every address");
     strbuf_fini(&names);
     strbuf_fini(&why);
     return web;

@@ -15,7 +15,7 @@
         USAGE_VALUE("partitions", "the number of partitions, if the topic has to be created (default: 5)"),  \
         USAGE_VALUE("replication-factor",                                                                    \
                     "the number of replicas, if the topic has to be created (default: the cluster's)"),      \
-        USAGE_VALUE("host", "the address to listen on (default: every address)"),                            \
+        USAGE_VALUE("host", "the address to listen on; empty for every address (default: 127.0.0.1)"),       \
         USAGE_VALUE("port", "the port to listen on (default: " port ")"),                                    \
         USAGE_VALUE("allowed-hosts", "additional host names to accept, NAME1,NAME2; * accepts any"),         \
         USAGE_VALUE("command-property", "a client property, name=value", .repeat = CLI_EACH),                \

@@ -47,6 +47,8 @@ static struct cli_option options[] = {
     USAGE_ADDED,
     USAGE_VALUE("alarm-targets",
                 "comma-separated URLs below which CloudWatch alarms may post, or none (default: any)"),
+    USAGE_FLAG("no-login", "serve other machines although a listener has no username or token",
+               .yields_to = "record watch"),
     {0},
 };
 
@@ -139,6 +141,8 @@ static void configure(struct lag_config *c)
         c->clusters[0].name = c->consumers[0].name = cli_value(options, "cluster");
     for (int i = 0; rc == 0 && cli_given(options, "credentials") && i < c->https_n; i++)
         c->https[i].credentials = cli_value(options, "credentials");
+    for (int i = 0; rc == 0 && cli_given(options, "no-login") && i < c->https_n; i++)
+        c->https[i].no_login = true;
     if (rc || lag_log_begin(c, &why)) tool_usage_error("%s", strbuf_cstr(&why));
     for (char *save, *line = notes.n ? strtok_r(notes.s, "\n", &save) : NULL; line;
          line = strtok_r(NULL, "\n", &save))
@@ -324,7 +328,8 @@ int lag_main(int argc, char **argv)
     if (targets && !cloudwatch_targets_valid(targets))
         tool_usage_error(
             "--alarm-targets takes none, or comma-separated URLs such as https://hooks.example.com/kafka.");
-    static const char *const not_explaining[] = {"cluster", "listen", "history", "config", "record", "watch"};
+    static const char *const not_explaining[] = {"cluster",  "listen", "history", "config",
+                                                 "no-login", "record", "watch"};
     for (size_t i = 0; explained && i < NELEMS(not_explaining); i++)
         cli_ignore(options, not_explaining[i], "with explain");
     if (!explained) cli_ignore(options, "metrics", "without explain");

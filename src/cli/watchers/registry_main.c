@@ -43,16 +43,6 @@ static const char *option_file(const struct cli_option *o, const char *name, str
     return path ? strbuf_cstr(text) : NULL;
 }
 
-static void warn_if_exposed(const struct registry_conf *conf)
-{
-    if (!foreign_can_reach(conf->host)) return;
-    if (!conf->accounts)
-        logline(LOG_WARN, "registry",
-                "anybody who can reach this port can change schemas; add logins with --accounts");
-    else if (!conf->key)
-        logline(LOG_WARN, "registry", "logins arrive unencrypted; set --certificate and --key");
-}
-
 static int serve(const struct registry_conf *conf)
 {
     struct os_msg stop = {.run = stop_cb};
@@ -67,7 +57,8 @@ static int serve(const struct registry_conf *conf)
     int rc = registry_new(&loop.shard, conf, &port, &registry, &why);
     if (rc == 0) {
         bool v6 = strchr(conf->host, ':');
-        warn_if_exposed(conf);
+        if (conf->accounts && !conf->key && foreign_can_reach(conf->host))
+            logline(LOG_WARN, "registry", "logins arrive unencrypted; set --certificate and --key");
         printf("The schema registry is listening on http%s://%s%s%s:%u\n", conf->key ? "s" : "",
                v6 ? "[" : "", *conf->host ? conf->host : "localhost", v6 ? "]" : "", port);
         fflush(stdout);
@@ -94,6 +85,7 @@ int registry_main(int argc, char **argv)
         USAGE_VALUE("accounts", "require logins: a file of users and their rights"),
         USAGE_VALUE("certificate", "serve HTTPS with this PEM certificate chain", .needs = "key"),
         USAGE_VALUE("key", "the certificate's private key, a PEM file", .needs = "certificate"),
+        USAGE_FLAG("no-login", "serve other machines although there are no --accounts"),
         {0},
     };
     usage_parse(argc, argv,
@@ -120,6 +112,10 @@ int registry_main(int argc, char **argv)
         conf.accounts = &accounts;
     }
     char *host = split_address(usage_value(o, "listen", "localhost:8081"), &conf.port);
+    if (!cli_given(o, "no-login") && !conf.accounts && foreign_can_reach(host))
+        usage_error("Anybody who can reach %s could change schemas; add logins with --accounts, or accept "
+                    "that with --no-login.",
+                    cli_value(o, "listen"));
     struct client_security *security = tool_security(cli_value(o, "command-config"));
     conf.host = host;
     conf.security = security;

@@ -441,6 +441,7 @@ static const struct conf_setting http_settings[] = {
     {"password", CONF_TEXT, AT(lag_conf_http, password), NULL, 0, 0},
     {"token", CONF_TEXT, AT(lag_conf_http, token), NULL, 0, 0},
     {"credentials", CONF_TEXT, AT(lag_conf_http, credentials), NULL, 0, 0},
+    {"no-login", CONF_FLAG, AT(lag_conf_http, no_login), NULL, 0, 0},
     {"allowed-hosts", CONF_TEXTS, AT(lag_conf_http, names), NULL, 0, 0},
 };
 

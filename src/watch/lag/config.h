@@ -85,6 +85,7 @@ struct lag_conf_http {
     int64_t timeout_s;
     const char *username, *password, *token; /* who may ask; "": everybody */
     const char *credentials; /* a file of access keys, with which CloudWatch's calls are signed; "": any */
+    bool no_login;           /* other machines may ask although it has neither username nor token */
     struct lag_texts names;  /* by which it is known; "*": by any */
 };
 struct lag_conf_notifier {

@@ -297,13 +297,12 @@ static int listen_one(struct serve *s, const struct lag_conf_http *h, struct str
                                .metrics = "/metrics",
                                .connections_max = 256,
                                .seconds_max = (unsigned)h->timeout_s};
-        rc = open_door(s, h, &c, why);
-        if (rc == 0 && s->guest.answer && foreign_can_reach(host) && !*h->credentials && !d->basic &&
-            !d->bearer)
-            logline(LOG_WARN, h->name,
-                    "CloudWatch's API accepts any key, so anybody who can reach %s can change alarms and "
-                    "their URLs; set --credentials",
-                    h->address);
+        if (d->basic || d->bearer || h->no_login || !foreign_can_reach(host)) rc = open_door(s, h, &c, why);
+        else
+            strbuf_printf(why,
+                          "anybody who can reach %s could use the monitor; set a token, or a username and a "
+                          "password, in [httpserver.%s], or accept that with --no-login",
+                          h->address, h->name);
         strbuf_fini(&names);
     }
     free(text);

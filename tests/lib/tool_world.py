@@ -9,6 +9,7 @@ from pathlib import Path
 from string import Template
 
 import streams
+from backups import now_ms, write
 from broker import MOLDAU, MOLDAU_RELEASE, equal, free_port, sh, until
 from cluster import Cluster
 from messages import Asker
@@ -98,8 +99,10 @@ class World:
 
         for line in SETUP.replace("$REPLICAS", replicas).split("\n"):
             sh(MOLDAU_RELEASE, *line.split(), "--bootstrap-server", self.values["B"])
-        for topic, partition in ("orders", "0"), ("orders", "1"), ("orders-tmp", "0"):
-            sh("kcat", "-P", "-b", self.values["B"], "-t", topic, "-p", partition, "-X", "batch.num.messages=1", stdin="a\nb\nc\nd\ne\n")
+        time_ms = now_ms()  # the same for all, so that the record with the greatest timestamp is always the first
+        for topic, partition in ("orders", 0), ("orders", 1), ("orders-tmp", 0):
+            for value in "abcde":
+                write(self.cluster.brokers[0], topic, value, partition=partition, time_ms=time_ms)
         commit(self.node.port, "g", "orders", 4, 2)
         commit(self.node.port, "other", "orders", 2)
         Transaction(self.node.port, "tx", "open", b"v", timeout_ms=86400000)

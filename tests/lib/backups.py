@@ -6,11 +6,13 @@ import tempfile
 import time
 
 import manual
+import settling
 from broker import MOLDAU, Broker, equal, sh, until
 from messages import Asker
 from wire import batch
 
 PROGRAM = MOLDAU
+CHANGING = {"--create", "--alter", "--delete", "--add", "--remove"}
 
 
 def folder():
@@ -30,7 +32,10 @@ def run(command, cluster, *args, code=0, env=None, program=PROGRAM):
 
 
 def tool(command, cluster, *args):
-    return run(command, cluster, *args, program=MOLDAU)
+    said = run(command, cluster, *args, program=MOLDAU)
+    if CHANGING.intersection(args):
+        settling.changed(cluster)
+    return said
 
 
 def backup(cluster, to, *args, **more):
@@ -54,6 +59,7 @@ def write(broker, topic, *values, partition=0, time_ms=None, key=None):
 
 def create(cluster, topic, partitions=1, *settings):
     tool("topics", cluster, "--create", "--topic", topic, "--partitions", str(partitions), *(x for s in settings for x in ("--config", s)))
+    settling.changed(cluster, topic)
 
 
 def topics(cluster):

@@ -57,6 +57,7 @@ def failed(exc):
 
 class Broker:
     """Starts when made; wait-free for the caller once `is ready` was logged."""
+    host, java = "127.0.0.1", False
 
     def __init__(self, binary=None, data=None, port=None, file=None, env=None, before=(), **settings):
         self.before = list(before)  # the command that runs it
@@ -93,6 +94,10 @@ class Broker:
                 raise RuntimeError("the broker ended at start:\n" + self.log_text(at))
             time.sleep(0.005)
         raise RuntimeError("the broker did not get ready:\n" + self.log_text(at))
+
+    def settle(self, *topics):
+        import settling  # noqa: PLC0415 (it imports this module)
+        settling.settle([self], topics)
 
     def log_text(self, at=0):
         with open(self.log_path, errors="replace") as f:

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tempfile
 
+import settling
 from broker import MOLDAU, ROOT, failed, free_port, sh, until
 from processes import Process, finish
 
@@ -104,6 +105,9 @@ class Cluster:
 
     def node(self, node_id):
         return next(n for n in self.nodes if n.id == node_id)
+
+    def settle(self, *topics):
+        settling.settle(self.nodes, topics)
 
     def active(self):
         """The node whose log last said that it decides."""

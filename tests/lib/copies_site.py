@@ -9,6 +9,7 @@ import shutil
 import struct
 from pathlib import Path
 
+import settling
 import tiering
 from backups import folder, now_ms
 from broker import Broker, equal, free_port, until
@@ -145,11 +146,7 @@ class Site(contextlib.ExitStack):
         return until("request %d, %r" % (key, fields), attempt)
 
     def spread(self):
-        """Waits until every broker has the metadata so far, by a change that follows it."""
-        if not self.is_single:
-            value, resource = b"%d" % (1000 + next(serials)), {"resource_type": 4, "resource_name": b""}
-            self.call(44, 1, resources=[{**resource, "configs": [{"name": b"max.connections", "value": value}]}])
-            until("the metadata", lambda: all(value in [c["value"] for c in self.call(32, 4, [n], resources=[resource])["results"][0]["configs"]] for n in self.running))
+        settling.changed(self)
 
     def start(self, node):
         node.start() if self.is_single else node.restart()

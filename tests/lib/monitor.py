@@ -1,12 +1,15 @@
 """`moldau lag` and `moldau scale` under test."""
 import json
+import math
 import os
+import re
 import signal
 import subprocess
 import tempfile
 import urllib.error
 import urllib.request
 
+import settling
 from broker import MOLDAU, equal, free_port, output_in, sh, until
 
 
@@ -14,7 +17,7 @@ class Monitor:
     """Of one cluster, `local`; without a bootstrap address, of what the arguments and the environment say."""
 
     def __init__(self, bootstrap, *args, env=None, binary=MOLDAU, port=None):
-        self.port = port or free_port()
+        self.port, self.bootstrap = port or free_port(), bootstrap or ""
         self.log = tempfile.TemporaryFile("w+")
         where = ["--bootstrap-server", bootstrap, "--cluster", "local", "--listen", "127.0.0.1:%d" % self.port] if bootstrap else []
         self.process = subprocess.Popen([binary, "lag"] + where + list(args), stdin=subprocess.DEVNULL, stdout=self.log,
@@ -37,6 +40,10 @@ class Monitor:
             assert self.process.poll() is None, self.text()
             return 0, ""
 
+    def age_s(self):
+        """Returns the time since the last round ended."""
+        return max(map(float, re.findall(r"(?m)^moldau_lag_age_seconds\S* (\S+)", self.ask("/metrics")[1])), default=math.inf)
+
     def group(self, name, cluster="local"):
         """The group's partitions by (topic, number): (status, committed, lag, client)."""
         code, body = self.ask("/v3/kafka/%s/consumer/%s/lag" % (cluster, name))
@@ -50,6 +57,7 @@ class Monitor:
 
     def __enter__(self):
         until("the monitor", lambda: self.ask("/burrow/admin")[1] == "GOOD")
+        settling.monitors.add(self)
         return self
 
     def __exit__(self, *exc):
@@ -72,6 +80,7 @@ class Configured(Monitor):
                         '[httpserver.default]\naddress = "127.0.0.1:%d"\n%s\n' % (bootstrap, bootstrap, port, text))
         self.file.flush()
         super().__init__(None, "--config", self.file.name, *args, port=port, **more)
+        self.bootstrap = bootstrap
 
 
 class Scale:

@@ -5,6 +5,7 @@ import json
 import subprocess
 
 import install
+import settling
 from broker import MOLDAU, ROOT, equal, sh, until
 
 
@@ -12,6 +13,7 @@ def create(c, topic, partitions=6, replicas=3, **configs):
     more = [x for k, v in configs.items() for x in ("--config", "%s=%s" % (k.replace("_", "."), v))]
     sh(MOLDAU, "topics", "--bootstrap-server", c.bootstrap, "--create", "--topic", topic, "--partitions", str(partitions),
        "--replication-factor", str(replicas), *more)
+    settling.changed(c, topic)
 
 
 def describe(c, topic):

@@ -36,6 +36,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import catalog
 import explore
 import jobs
+import repeat
 from suites import BUILDS, last_line
 from processes import ROOT
 from results import Results, last_selection, reported_cases
@@ -53,6 +54,8 @@ def arguments():
     for tier, text in ("quick", "one build, no JVM, and a case of each feature"), ("ci", "as in CI"), ("release", "everything; takes hours"):
         tiers.add_argument("--" + tier, dest="tier", action="store_const", const=tier, help=text)
     tiers.add_argument("--explore", type=float, metavar="MINUTES", help="replay the seeds that have failed, then give fresh ones to each generator")
+    tiers.add_argument("--repeat", type=int, metavar="TIMES", help="run the changed cases, or those of NAME or NAME:WORD, with pauses and beside a busy core")
+    parser.add_argument("--since", metavar="COMMIT", help="for --repeat without names: what the changes are compared with (default: HEAD)")
     parser.add_argument("--build", choices=BUILDS, help="run the end-to-end tests on this build only")
     parser.add_argument("--resume", action="store_true", help="run the tests that the last run, or the last one with this selection, did not finish")
     parser.add_argument("--failed", action="store_true", help="repeat the cases that failed in that run")
@@ -61,6 +64,10 @@ def arguments():
     args = parser.parse_intermixed_args()
     if args.explore is not None and (args.resume or args.failed or args.strict or args.build or not args.explore >= 0):
         parser.error("--explore takes a number of minutes, and goes only with names and --list")
+    if args.repeat is not None and (args.resume or args.failed or args.strict or args.repeat < 1):
+        parser.error("--repeat takes a positive number, and goes only with names, --since, --build and --list")
+    if args.since and (args.repeat is None or args.names):
+        parser.error("--since goes only with --repeat, and without names")
     return args
 
 
@@ -176,6 +183,18 @@ def summary(tests, results, seconds, strict):
     return 1 if counts["failed"] or not counts["passed"] else 0
 
 
+def repeat_cases(args):
+    build, since = args.build or "asan", args.since or "HEAD"
+    selection = repeat.named(args.names, build) if args.names else repeat.changed_since(since, build)
+    if not selection:
+        raise catalog.Refusal("no case has changed since %s; name tests, or an earlier commit with --since" % since)
+    if args.list:
+        print("\n".join(" ".join([test.name, *words]) for test, words in selection))
+        return 0
+    install([test for test, _ in selection])
+    return repeat.main(selection, args.repeat)
+
+
 def main():
     began, args = time.monotonic(), arguments()
     sys.stdout.reconfigure(line_buffering=True, errors="replace")
@@ -183,6 +202,8 @@ def main():
         signal.signal(s, signal.default_int_handler)
     if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
         signal.signal(signal.SIGHUP, signal.default_int_handler)
+    if args.repeat:
+        return repeat_cases(args)
     tier, names, build, continued = args.tier, args.names, args.build, args.resume or args.failed
     if not tier and not names:
         tier, names, build = last_selection() if continued and not build else ("release" if args.list else "ci", [], build)

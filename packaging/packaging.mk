@@ -71,7 +71,7 @@ $(ARCHIVE): $(PORTABLE_FILES) $(wildcard *.md bin bin/* docs/* examples/* exampl
 	@echo "  PACK  $@"
 	@rm -rf $(RELEASE) $(DIST)/moldau-*-linux-*.tar.gz
 	@mkdir -p $(RELEASE) $(@D)
-	@cp -RP $(PORTABLE)/* packaging/release/* CONTRIBUTING.md docs examples examples/grafana include $(RELEASE)
+	@cp -RP $(PORTABLE)/* packaging/release/* CHANGELOG.md CONTRIBUTING.md docs examples examples/grafana include $(RELEASE)
 	@cp -R --parents packaging/*/README.md packaging/helm $(RELEASE)
 	@sed '/^## Run$$/,$$d' README.md | cat - packaging/archive-start.md > $(RELEASE)/README.md
 	@sed -n '/^## Features/,$$p' README.md >> $(RELEASE)/README.md
@@ -84,7 +84,7 @@ $(ARCHIVE): $(PORTABLE_FILES) $(wildcard *.md bin bin/* docs/* examples/* exampl
 # make deb: what `make install` installs, and a service.
 deb: $(B)/deb.stamp
 $(B)/deb.stamp: $(addprefix $(B)/,moldau moldau-tools moldau-experiment lib/$(LIB_SO) lib/$(BROKER_SO)) Makefile tools/make/install.mk \
-		$(wildcard bin bin/* docs/* examples/systemd/* examples/grafana/* packaging/debian/*) | all lib
+		$(wildcard CHANGELOG.md bin bin/* docs/* examples/systemd/* examples/grafana/* packaging/debian/*) | all lib
 	@rm -rf $(B)/deb $(DIST)/*.deb
 	@mkdir -p $(DIST)
 	@$(MAKE) -s install PREFIX=/usr DESTDIR=$(B)/deb/moldau

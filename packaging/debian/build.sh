@@ -41,7 +41,8 @@ strip --strip-debug "${programs[@]}" "${libraries[@]}" # the names of functions 
 strip --strip-debug libmoldau-dev/usr/lib/*.a
 
 install -D -m 644 -t moldau/etc/moldau "$here"/{server.properties,console.toml,registry.env}
-install -D -m 644 -t moldau/usr/share/doc/moldau "$top"/docs/*.*
+install -D -m 644 -t moldau/usr/share/doc/moldau "$top"/docs/*.* "$top"/CHANGELOG.md
+sed -i -e 's|](docs/|](|g' -e 's|](\.\./CHANGELOG|](CHANGELOG|g' moldau/usr/share/doc/moldau/*.md
 install -D -m 644 -t moldau/usr/share/doc/moldau/examples "$top"/examples/systemd/*.properties
 install -D -m 644 -t moldau/usr/share/moldau/grafana "$top"/examples/grafana/*
 mkdir -p moldau/lib/systemd/system

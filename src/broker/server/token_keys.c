@@ -76,22 +76,14 @@ static int unsecured(const struct conf *c, const char *listener, struct jwt_rule
     return rc;
 }
 
-/* Apache Kafka does not start if a claim is neither expected nor waived. Earlier releases of moldau did, so
- * this fails only if the settings themselves forbid the waiver. */
-static int claim_check(const struct conf *c, const char *listener, enum conf_id expected, enum conf_id waiver,
-                       struct strbuf *why)
+/* A provider may sign the tokens of all its tenants and applications with the same keys. */
+static int claim_check(const struct conf *c, const char *listener, bool is_expected, enum conf_id expected,
+                       enum conf_id waiver, struct strbuf *why)
 {
-    const char *waived = setting(c, listener, waiver);
-    if (setting(c, listener, expected) || is_true(c, listener, waiver)) return 0;
-    struct strbuf advice = {0};
-    strbuf_printf(&advice, "tokens that were issued for others may be accepted; set %s, or %s=true",
-                  conf_def(expected)->name, conf_def(waiver)->name);
-    bool forbidden =
-        c->settings[waiver].text[CONF_LAYER_STATIC].p || waived != c->settings[waiver].value.text;
-    if (forbidden) strbuf_printf(why, "listener %s: %s", listener, advice.s);
-    else logline(LOG_WARN, listener, "%s", advice.s);
-    strbuf_fini(&advice);
-    return forbidden ? ERR_INVALID_CONFIG : 0;
+    if (is_expected || is_true(c, listener, waiver)) return 0;
+    strbuf_printf(why, "listener %s: tokens that were issued for others could log in; set %s, or %s=true",
+                  listener, conf_def(expected)->name, conf_def(waiver)->name);
+    return ERR_INVALID_CONFIG;
 }
 
 static int by_keys(const struct conf *c, const char *listener, struct jwt_rules *t, struct strbuf *why)
@@ -102,17 +94,14 @@ static int by_keys(const struct conf *c, const char *listener, struct jwt_rules 
     t->scope_claim =
         xstrdup(conf_listener_str(c, listener, "OAUTHBEARER", CONF_SASL_OAUTHBEARER_SCOPE_CLAIM_NAME));
     t->issuer = issuer ? xstrdup(issuer) : NULL;
-    t->same_tenant = !issuer && !is_true(c, listener, CONF_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER);
-    const char *url = setting(c, listener, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL);
-    if (strncmp(url, "http", 4) == 0) t->keys_url = xstrdup(url);
     t->audiences_n = words(setting(c, listener, CONF_SASL_OAUTHBEARER_EXPECTED_AUDIENCE), ",", &t->audiences);
     t->any_audience =
         !t->audiences_n && is_true(c, listener, CONF_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE);
     t->skew_ms = number(c, listener, CONF_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS) * 1000;
-    int rc = claim_check(c, listener, CONF_SASL_OAUTHBEARER_EXPECTED_ISSUER,
+    int rc = claim_check(c, listener, issuer != NULL, CONF_SASL_OAUTHBEARER_EXPECTED_ISSUER,
                          CONF_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER, why);
     return rc ? rc
-              : claim_check(c, listener, CONF_SASL_OAUTHBEARER_EXPECTED_AUDIENCE,
+              : claim_check(c, listener, t->audiences_n > 0, CONF_SASL_OAUTHBEARER_EXPECTED_AUDIENCE,
                             CONF_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE, why);
 }
 

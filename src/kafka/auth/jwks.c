@@ -95,8 +95,7 @@ static EVP_PKEY *curve_key(const struct openssl *o, const struct jansson *j, con
 static int read_key(struct jwks *set, const struct jansson *j, const json_t *k, struct strbuf *why)
 {
     const char *type = member(j, k, "kty"), *use = member(j, k, "use"), *id = member(j, k, "kid"),
-               *curve = member(j, k, "crv"), *algorithm = member(j, k, "alg"),
-               *issuer = member(j, k, "issuer");
+               *curve = member(j, k, "crv"), *algorithm = member(j, k, "alg");
     struct jwk *to = &set->v[set->n];
     *to = (struct jwk){0};
     if (!type) {
@@ -123,7 +122,6 @@ static int read_key(struct jwks *set, const struct jansson *j, const json_t *k, 
     to->fingerprint = hash_bytes(0, number, strlen(number)) | 1;
     to->id = id ? xstrdup(id) : NULL;
     to->algorithm = algorithm ? xstrdup(algorithm) : NULL;
-    to->issuer = issuer ? xstrdup(issuer) : NULL;
     set->n++;
     return 0;
 }
@@ -165,7 +163,6 @@ void jwks_put(struct jwks *k)
     for (int i = 0; i < k->n; i++) {
         free(k->v[i].id);
         free(k->v[i].algorithm);
-        free(k->v[i].issuer);
         k->crypto.EVP_PKEY_free(k->v[i].key);
     }
     free(k->v);

@@ -10,7 +10,7 @@
 #define JWKS_BYTES_MAX (1 << 20)
 
 struct jwk {
-    char *id, *algorithm, *issuer; /* NULL: it does not say */
+    char *id, *algorithm; /* NULL: it does not say */
     EVP_PKEY *key;
     uint64_t fingerprint; /* never 0 */
     int coordinate_bytes; /* of an elliptic curve: 32, 48, 66; 0: RSA */

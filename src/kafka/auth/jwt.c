@@ -22,59 +22,7 @@ void jwt_rules_fini(struct jwt_rules *r)
     free(r->subject_claim);
     free(r->scope_claim);
     free(r->issuer);
-    free(r->keys_url);
     *r = (struct jwt_rules){0};
-}
-
-/* Returns the first segment of a URL's path that is a UUID, as providers name their tenants, or an empty
- * slice. */
-static struct slice tenant_of(const char *url)
-{
-    if (!url) return (struct slice){0};
-    const char *end = url + strcspn(url, "?#");
-    for (const char *p = strchr(url, '/'); p && p < end; p = strchr(p, '/')) {
-        size_t n = strcspn(++p, "/?#");
-        if (n == 36 && strspn(p, "0123456789abcdefABCDEF-") == n && p[8] == '-') return slice_of(p, n);
-    }
-    return (struct slice){0};
-}
-
-static bool tenants_differ(const char *url, const char *other_url)
-{
-    struct slice a = tenant_of(url), b = tenant_of(other_url);
-    return a.n && b.n && strncasecmp((const char *)a.p, (const char *)b.p, a.n) != 0;
-}
-
-/* Microsoft Entra ID signs the tokens of all tenants with the same keys. These are its issuers' hosts. */
-static bool shares_its_keys(const char *issuer)
-{
-    static const char *const hosts[] = {"https://sts.windows.net/", "https://login.microsoftonline.com/",
-                                        "https://login.microsoftonline.us/", "https://sts.chinacloudapi.cn/",
-                                        "https://login.partner.microsoftonline.cn/"};
-    for (size_t i = 0; issuer && i < NELEMS(hosts); i++)
-        if (strncmp(issuer, hosts[i], strlen(hosts[i])) == 0) return true;
-    return issuer && strstr(issuer, ".ciamlogin.com/");
-}
-
-/* Anybody can have an account in this tenant of Entra ID, and other tenants' sets of keys name it too. */
-#define PERSONAL_ACCOUNTS "/9188040d-6c67-4c5b-b112-36a304b66dad"
-
-/* Entra ID serves its keys under each tenant's ID or domain, and may name that tenant as their issuer. A set
- * may hold a key once for each of several. Shared keys prove nothing unless one of the two names a tenant. */
-static const char *wrong_tenant(const struct jwt_rules *r, const struct jwks *keys, uint64_t signer,
-                                const char *issuer)
-{
-    if (tenants_differ(issuer, r->keys_url))
-        return "its iss names another tenant than sasl.oauthbearer.jwks.endpoint.url";
-    bool unproven = shares_its_keys(issuer) && !tenant_of(r->keys_url).n;
-    const char *wrong = "its iss names another tenant than the issuer of its key";
-    for (int i = 0; i < keys->n; i++) {
-        const struct jwk *k = &keys->v[i];
-        if (k->fingerprint != signer || tenants_differ(issuer, k->issuer)) continue;
-        if (!unproven || tenants_differ(k->issuer, PERSONAL_ACCOUNTS)) return NULL;
-        wrong = "every tenant of Entra ID can get such a token; set sasl.oauthbearer.expected.issuer";
-    }
-    return wrong;
 }
 
 /* ---- signatures ---- */
@@ -304,7 +252,7 @@ static const char *missing_scope(const struct jwt_rules *r, const json_t *claims
     return NULL;
 }
 
-static enum jwt_result check_claims(const struct jwt_rules *r, const struct jwks *keys, uint64_t signer,
+static enum jwt_result check_claims(const struct jwt_rules *r, uint64_t signer,
                                     const json_t *claims, int64_t now_ms, struct jwt_bearer *out,
                                     struct strbuf *why)
 {
@@ -317,7 +265,6 @@ static enum jwt_result check_claims(const struct jwt_rules *r, const struct jwks
     if (!wrong && !r->unsecured) {
         if (r->issuer && (!issuer || strcmp(issuer, r->issuer) != 0))
             wrong = r->wrong_issuer ? r->wrong_issuer : "its iss is not sasl.oauthbearer.expected.issuer";
-        if (!wrong && r->same_tenant) wrong = wrong_tenant(r, keys, signer, issuer);
         if (!wrong && !r->any_audience) wrong = wrong_audience(r, claims);
         if (!wrong) wrong = wrong_scopes(r, claims);
     }
@@ -353,7 +300,7 @@ static enum jwt_result check_parts(const struct openssl *o, const struct jwt_rul
         strbuf_add_cstr(why, "the token has no claims");
         got = JWT_REFUSED;
     }
-    if (got == JWT_GOOD) got = check_claims(r, keys, signer, claims, now_ms, out, why);
+    if (got == JWT_GOOD) got = check_claims(r, signer, claims, now_ms, out, why);
     jansson_free(&r->json, header);
     jansson_free(&r->json, claims);
     strbuf_fini(&what);

@@ -12,8 +12,6 @@ struct jwt_rules {
     bool unsecured;
     char *subject_claim, *scope_claim;
     char *issuer;                              /* NULL: any */
-    bool same_tenant;                          /* `iss` names no other tenant than keys_url and the key do */
-    char *keys_url;                            /* NULL: they come from a file */
     char **audiences, **scopes;                /* one of these audiences; all of these scopes, if unsecured */
     int audiences_n, scopes_n;                 /* no audiences: the token must not have any either */
     bool any_audience;                         /* `aud` is not looked at */

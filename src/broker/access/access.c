@@ -1,4 +1,5 @@
 #include "access/access.h"
+#include "auth/policy.h"
 #include "base/props.h"
 #include "kp/access_control_entry_record.h"
 #include "kp/remove_access_control_entry_record.h"
@@ -13,6 +14,12 @@ static bool ends_with(const char *s, const char *tail)
     return n >= m && strcmp(s + n - m, tail) == 0;
 }
 
+const char *access_cluster_arn(const struct conf *c)
+{
+    const char *arn = conf_str(c, CONF_MOLDAU_IAM_CLUSTER_ARN);
+    return arn && *arn ? arn : NULL;
+}
+
 int access_check(const struct conf *c, struct strbuf *why)
 {
     const char *name = conf_str(c, CONF_AUTHORIZER_CLASS_NAME),
@@ -22,6 +29,11 @@ int access_check(const struct conf *c, struct strbuf *why)
                       "authorizer.class.name: %s cannot be loaded; this broker supports only "
                       "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                       name);
+    else if (access_cluster_arn(c) && !policy_cluster_arn_is_valid(access_cluster_arn(c)))
+        strbuf_printf(
+            why,
+            "moldau.iam.cluster.arn: %s is not of the form arn:aws:kafka:REGION:ACCOUNT:cluster/NAME/UUID",
+            access_cluster_arn(c));
     else if (open && !java_says(open, "true") && !java_says(open, "false"))
         strbuf_printf(why, "allow.everyone.if.no.acl.found: %s is neither true nor false", open);
     else

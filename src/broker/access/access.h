@@ -12,6 +12,8 @@ struct access {
     struct acls stored; /* as the metadata log had them when the node started */
     bool has_stored;    /* these decide, since the image may lack every ACL until the node has a quorum */
 };
+/* Returns moldau.iam.cluster.arn, or NULL if it is unset or empty. */
+const char *access_cluster_arn(const struct conf *c);
 /* ERR_INVALID_CONFIG and a sentence for settings that would not mean what they say. */
 int access_check(const struct conf *c, struct strbuf *why) MUST_USE;
 void access_init(struct access *a, const struct conf *c, uint64_t seed);

@@ -80,9 +80,10 @@ static void answered(struct controller_ask *x, struct shard *home)
     reply_when_applied(&f->timer, home);
 }
 
+/* The second text is unused. */
 static void context_write(struct kp_writer *w, struct req_context c)
 {
-    const char *texts[] = {c.cluster_arn, c.region, c.user_agent};
+    const char *texts[] = {c.cluster_arn, NULL, c.user_agent};
     kp_write_i8(w, c.encrypted);
     for (size_t i = 0; i < NELEMS(texts); i++)
         kp_write_string(w, 0,
@@ -243,16 +244,16 @@ static void answer_again(struct req *r, struct slice bytes)
     API_REPLY(r, envelope, &out);
 }
 
-/* A broker of release 0.5.0 sends none, and its own connection then stands in for the client's. */
+/* A broker of Apache Kafka sends none, and its own connection then stands in for the client's. */
 static bool context_read(struct req *r, struct kp_reader *in, struct req_context *c)
 {
-    const char **texts[] = {&c->cluster_arn, &c->region, &c->user_agent};
+    const char **texts[] = {&c->cluster_arn, NULL, &c->user_agent};
     *c = (struct req_context){.encrypted = r->conn->tls != NULL, .cluster_arn = api_context(r).cluster_arn};
     if (in->err || in->p == in->end) return true;
     c->encrypted = kp_read_i8(in) != 0;
     for (size_t i = 0; i < NELEMS(texts); i++) {
         struct slice text = kp_read_string(in, 0);
-        if (text.n) *texts[i] = arena_strndup(&r->arena, text.p, text.n);
+        if (text.n && texts[i]) *texts[i] = arena_strndup(&r->arena, text.p, text.n);
     }
     return !in->err;
 }

@@ -36,10 +36,8 @@ static bool is_identity(const struct req *r)
 
 static struct req_context conn_context(const struct conn *c, const struct sasl_proof *proof)
 {
-    const char *arn = conf_str(&c->net->shard->broker->conf, CONF_MOLDAU_IAM_CLUSTER_ARN);
     return (struct req_context){.encrypted = c->tls != NULL,
-                                .cluster_arn = arn && *arn ? arn : NULL,
-                                .region = proof ? proof->region : NULL,
+                                .cluster_arn = access_cluster_arn(&c->net->shard->broker->conf),
                                 .user_agent = proof ? proof->user_agent : NULL};
 }
 
@@ -57,7 +55,7 @@ static void ask_policies(const struct broker *b, struct req_context context, con
     *out = (struct judgement){.by_policy = true, .identity = who};
     if (!who) return;
     if (!who->policies_n) {
-        out->allowed = !b->access.on;
+        out->allowed = acls_is_super(&b->access.acls, q->principal);
         return;
     }
     if (!action) return;
@@ -68,7 +66,6 @@ static void ask_policies(const struct broker *b, struct req_context context, con
         .cluster = context.cluster_arn,
         .host = q->host,
         .encrypted = context.encrypted,
-        .region = context.region,
         .user_agent = context.user_agent,
         .now_ms = os_wall_ms(b->shard->os),
     };
@@ -113,10 +110,13 @@ static void note(struct req *r, const char *action, const struct acl_ask *q, con
         strbuf_add_cstr(
             &why,
             "its access key is no longer in moldau.iam.credentials.file, or its policies cannot be loaded");
-    else if (!j->identity->policies_n) strbuf_add_cstr(&why, "its access key has no policy");
+    else if (!j->identity->policies_n)
+        strbuf_add_cstr(&why, j->allowed ? "it is listed in super.users" : "its access key has no policy");
     else {
         if (j->file) strbuf_printf(&why, "statement %d of %s applies", j->statement, j->file);
-        else if (action) strbuf_printf(&why, "none of its policies allows kafka-cluster:%s", action);
+        else if (action)
+            strbuf_printf(&why, "none of its policies allows kafka-cluster:%s%s", action,
+                          api_context(r).cluster_arn ? "" : ", and moldau.iam.cluster.arn is not set");
         else strbuf_add_cstr(&why, "IAM has no action for it");
     }
     const struct audit_event e = {

@@ -45,7 +45,7 @@ struct req_file {
 /* The facts that IAM policies can test, as the client's broker has them. A text is NULL if it is unknown. */
 struct req_context {
     bool encrypted;
-    const char *cluster_arn, *region, *user_agent;
+    const char *cluster_arn, *user_agent;
 };
 
 /* Of a request that another node passes on for a client of its own: who that is. */

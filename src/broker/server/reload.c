@@ -153,7 +153,7 @@ static void identities_reload(struct reload *r)
     struct os *os = r->shard->os;
     if (!r->iam || (r->iam_checked && !r->iam_faults.before.n && !iam_changed(os, r->iam))) return;
     r->fresh_iam = secure_iam_load(os, &r->conf, r->iam, &r->iam_faults.now);
-    iam_warn(r->fresh_iam, conf_str(&r->conf, CONF_MOLDAU_IAM_CLUSTER_ARN), &r->iam_warnings.now);
+    iam_warn(r->fresh_iam, access_cluster_arn(&r->conf), &r->iam_warnings.now);
     r->iam_checked = true;
 }
 

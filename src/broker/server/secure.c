@@ -1,4 +1,5 @@
 #include "server/secure.h"
+#include "access/access.h"
 #include "auth/iam.h"
 #include "auth/jaas.h"
 #include "auth/kerberos.h"
@@ -301,11 +302,10 @@ static bool listeners_use_iam(const struct conf *c)
 struct iam *secure_iam_load(struct os *os, const struct conf *c, const struct iam *before,
                             struct strbuf *faults)
 {
-    const struct iam_unrestricted check = {conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS),
-                                           conf_extra(c, "super.users")};
-    bool has_authorizer = *conf_str(c, CONF_AUTHORIZER_CLASS_NAME) != 0;
-    return iam_load(os, conf_str(c, CONF_MOLDAU_IAM_CREDENTIALS_FILE), before, has_authorizer ? NULL : &check,
-                    faults);
+    struct iam *iam = iam_load(os, conf_str(c, CONF_MOLDAU_IAM_CREDENTIALS_FILE), before, faults);
+    /* A controller without such a listener gets the ARN with each request that a broker forwards. */
+    if (listeners_use_iam(c)) iam_check_cluster(iam, access_cluster_arn(c), faults);
+    return iam;
 }
 
 int secure_iam(struct os *os, const struct conf *c, struct iam **out, struct strbuf *faults,

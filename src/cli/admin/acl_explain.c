@@ -73,16 +73,19 @@ static int by_policies(struct admin *a, const struct settings *s, const struct a
         return admin_fail(a, "java.lang.IllegalStateException",
                           "IAM is not enabled on the brokers: moldau.iam.credentials.file is not set");
     struct strbuf faults = {0}, warnings = {0};
-    struct iam *iam = iam_load(NULL, s->keys, NULL, NULL, &faults);
+    struct iam *iam = iam_load(NULL, s->keys, NULL, &faults);
     const struct iam_identity *who = iam_find(iam, arn);
     /* The brokers may still use an earlier version of an identity that cannot be loaded. */
     int rc = !who && faults.n ? ERR_INVALID_CONFIG : 0;
     if (rc) strbuf_add(&a->why, faults.s, faults.n - 1);
     else if (!who) strbuf_printf(why, "%s has no access key for this principal", s->keys);
     else if (!who->policies_n) {
-        *allowed = !s->authorizer;
-        strbuf_printf(why, "its access key names no policy, and authorizer.class.name is %s",
-                      *allowed ? "not set" : "set");
+        struct acls acls;
+        acls_init(&acls, 0);
+        acls_super_users(&acls, s->super_users);
+        *allowed = acls_is_super(&acls, q->principal);
+        strbuf_add_cstr(why, *allowed ? "it is listed in super.users" : "its access key names no policy");
+        acls_fini(&acls);
     } else if (!action) strbuf_add_cstr(why, "IAM has no action for it");
     else {
         struct policy_ask p = {.action = action,
@@ -100,6 +103,7 @@ static int by_policies(struct admin *a, const struct settings *s, const struct a
         else
             strbuf_printf(why, "statement %d of %s covers kafka-cluster:%s", statement, who->files[file],
                           action);
+        iam_check_cluster(iam, s->cluster, &warnings);
         iam_identity_warn(who, s->cluster, &warnings);
         fputs(strbuf_cstr(&warnings), stderr);
     }

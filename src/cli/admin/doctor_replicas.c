@@ -157,17 +157,6 @@ static void standbys_report(const struct kp_describe_quorum_response_replica_sta
                           out);
 }
 
-static void unrestricted_note(const struct exam_broker *b, struct findings *out)
-{
-    if (b->dirs->has_unrestricted_identity)
-        strbuf_printf(
-            &out->notes,
-            "Broker %d gives every right to an IAM identity without a policy, although others have one: "
-            "attach a policy to each identity that its log names, or add it to super.users if it needs every "
-            "right, as the nodes' own login does.\n",
-            b->id);
-}
-
 static void minimum_note(const struct exam *x, const struct exam_broker *b, struct findings *out)
 {
     if (b->dirs->ignored_min_isr > 0)
@@ -192,7 +181,6 @@ void doctor_replicas(const struct exam *x, struct findings *out)
         broker_faults_report(x, &x->brokers[i], out);
         broker_files_report(x, &x->brokers[i], out);
         reload_report("Broker", x->brokers[i].id, x->brokers[i].dirs->reload_failures, out);
-        unrestricted_note(&x->brokers[i], out);
         minimum_note(x, &x->brokers[i], out);
     }
 }

@@ -209,7 +209,7 @@ void fleet_check_keys(struct fleet *f)
     struct strbuf why = {0};
     char path[4400];
     snprintf(path, sizeof path, "%s/" FLEET_KEYS, f->home);
-    iam_put(iam_load(NULL, path, NULL, NULL, &why));
+    iam_put(iam_load(NULL, path, NULL, &why));
     if (why.n && !slice_eq(strbuf_slice(&why), strbuf_slice(&f->wrong_keys)))
         fprintf(stderr, "cannot reload users and policies, keeping the previous ones: %s", strbuf_cstr(&why));
     else if (!why.n && f->wrong_keys.n) fprintf(stderr, "reloaded users and policies\n");

@@ -205,7 +205,7 @@ void acls_drop(struct acls *a, const struct acl_id *id)
 }
 
 /* ---- decisions ---- */
-static bool is_super(const struct acls *a, struct slice principal)
+bool acls_is_super(const struct acls *a, struct slice principal)
 {
     for (int i = 0; i < a->super_users_n; i++)
         if (slice_eq_cstr(principal, a->super_users[i])) return true;
@@ -263,7 +263,7 @@ static void look_up_prefixes(struct search *s)
 struct acl_answer acls_decide(const struct acls *a, const struct acl_ask *q)
 {
     struct search s = {.a = a, .q = q};
-    if (is_super(a, q->principal) || (q->also.p && is_super(a, q->also)))
+    if (acls_is_super(a, q->principal) || (q->also.p && acls_is_super(a, q->also)))
         return (struct acl_answer){true, ACL_BY_SUPER_USER, NULL};
     look_up(&s, ACL_LITERAL, q->name);
     if (!slice_eq_cstr(q->name, "*")) look_up(&s, ACL_LITERAL, slice_cstr("*"));

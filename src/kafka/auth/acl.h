@@ -73,6 +73,7 @@ void acls_init(struct acls *a, uint64_t seed);
 void acls_fini(struct acls *a);
 /* "User:a;User:b", as super.users has it; NULL is none. */
 void acls_super_users(struct acls *a, const char *text);
+bool acls_is_super(const struct acls *a, struct slice principal);
 /* Copies the entry; one of the same id is replaced. */
 void acls_put(struct acls *a, const struct acl_id *id, const struct acl *e);
 void acls_drop(struct acls *a, const struct acl_id *id);

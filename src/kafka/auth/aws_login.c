@@ -286,15 +286,13 @@ static bool accept(struct sasl *s, const struct sasl_world *w, const struct aws_
                    struct strbuf *why)
 {
     const struct aws_key *k = aws_verify(w->access_keys ? w->access_keys : s->rules, q, w->now_ms, why);
-    struct aws_scope scope;
     struct strbuf p;
-    if (!k || !scope_of(q, &scope)) return false;
+    if (!k) return false;
     strbuf_init(&p);
     strbuf_printf(&p, "IAM:%s", k->arn);
     s->principal = p.s;
     s->expires_ms = k->expires_ms;
     s->proof.id = xstrdup(k->id);
-    s->proof.region = claim_copy(scope.region);
     s->proof.user_agent = claim_copy(strbuf_slice(&q->field[AWS_USER_AGENT]));
     look_at_region(s, w->cluster_arn, q);
     return true;

@@ -71,7 +71,6 @@ struct loading {
     const char *path;
     struct iam *iam;
     const struct iam *before;
-    const struct iam_unrestricted *check; /* NULL also if nobody has a policy */
     struct jansson json;
     struct map drafts; /* identities, including broken ones */
     struct strbuf *faults;
@@ -242,61 +241,39 @@ static void keys_load(struct loading *x)
     sasl_rules_fini(&sections);
 }
 
-/* Whether the keys that gave an identity its policies are all still there. */
-static bool policy_keys_remain(const struct loading *x, const char *arn)
+static bool key_has_arn(const void *k, const void *arn)
 {
-    bool any = false;
-    for (int i = 0; i < x->before->keys.keys_n; i++) {
-        const struct aws_key *old = &x->before->keys.keys[i];
-        if (!old->policy_files_n || old->held_back || strcmp(old->arn, arn) != 0) continue;
-        const struct aws_key *k = aws_key_of(&x->iam->keys, slice_cstr(old->id));
-        if (!k || strcmp(k->arn, arn) != 0) return false;
-        any = true;
+    return strcmp(((const struct aws_key *)k)->arn, arn) == 0;
+}
+
+/* If an identity's sections could differ, a Deny might go unnoticed with a key that is removed. */
+static void sections_compare(struct loading *x)
+{
+    struct map firsts = {0};
+    for (int i = 0; i < x->iam->keys.keys_n; i++) {
+        struct aws_key *k = &x->iam->keys.keys[i],
+                       *first = map_get(&firsts, arn_hash(k->arn), k->arn, key_has_arn);
+        struct iam_identity *who = draft_of(x, k->arn);
+        if (!first) map_put(&firsts, arn_hash(k->arn), k);
+        if (!first || who->broken) continue;
+        who->broken =
+            !texts_same(k->policy_files, k->policy_files_n, first->policy_files, first->policy_files_n) ||
+            !texts_same(k->context, k->context_n, first->context, first->context_n);
+        if (who->broken)
+            strbuf_printf(x->faults,
+                          "%s: the sections of %s differ; give them the same policy and context lines\n",
+                          x->path, k->arn);
     }
-    return any;
+    map_fini(&firsts);
 }
 
-static bool identity_is_unrestricted(const struct loading *x, const struct iam_identity *who)
-{
-    if (!x->check || who->policies_n) return false;
-    for (struct slice rest = slice_cstr(x->check->super_users); rest.n;) {
-        struct slice name = java_trim(text_take_until(&rest, ';')), type = text_take_until(&name, ':');
-        if (slice_eq_cstr(type, "IAM") && slice_eq_cstr(name, who->arn)) return false;
-    }
-    return true;
-}
-
-static void unrestricted_describe(const char *arn, const char *end, struct strbuf *out)
-{
-    strbuf_printf(
-        out,
-        "%s has no policy, which grants every right, although policies are in use; attach a "
-        "policy, or if it needs every right, as the nodes' own login does, add IAM:%s to super.users%s\n",
-        arn, arn, end);
-}
-
-/* An identity without a policy may have every right, so removing a key must not leave one behind. */
-static void draft_publish(struct loading *x, struct iam_identity *draft)
+static void draft_publish(struct loading *x, const struct iam_identity *draft)
 {
     const struct iam_identity *old = iam_find(x->before, draft->arn);
-    bool gains = x->before && (!old || old->policies_n); /* a start accepts what earlier releases did */
-    if (!draft->broken && gains && identity_is_unrestricted(x, draft) && x->check->refused) {
-        unrestricted_describe(
-            draft->arn, "; moldau.strict.settings withholds those rights only until a restart", x->faults);
-        draft->broken = true;
-    }
-    if (!draft->broken && !draft->policies_n && old && old->policies_n && !policy_keys_remain(x, old->arn)) {
-        strbuf_printf(x->faults,
-                      "%s no longer names a policy for %s, which keeps its policies only until a restart; "
-                      "add `policy = %s` to its remaining sections\n",
-                      x->path, old->arn, old->files[0]);
-        draft->broken = true;
-    }
     const struct iam_identity *from = draft->broken ? old : draft;
     if (!from) return;
 
     struct iam_identity *who = identity_add(&x->iam->identities, from->arn);
-    who->unrestricted = identity_is_unrestricted(x, from);
     for (int i = 0; i < from->context_n; i++) texts_add(&who->context, &who->context_n, from->context[i]);
     for (int i = 0; i < from->policies_n; i++) {
         if (from == old) identity_load_policy(x, who, from->files[i]);
@@ -304,17 +281,14 @@ static void draft_publish(struct loading *x, struct iam_identity *draft)
     }
 }
 
-struct iam *iam_load(struct os *os, const char *path, const struct iam *before,
-                     const struct iam_unrestricted *check, struct strbuf *faults)
+struct iam *iam_load(struct os *os, const char *path, const struct iam *before, struct strbuf *faults)
 {
     struct iam *iam = xcalloc(1, sizeof *iam);
     struct loading x = {.os = os, .path = path, .iam = iam, .before = before, .faults = faults};
     iam->refs = 1;
     if (openssl_load(&iam->keys.crypto, faults)) strbuf_add_char(faults, '\n');
     else keys_load(&x);
-    iam->had_policies = before && before->had_policies;
-    for (int i = 0; i < iam->keys.keys_n; i++) iam->had_policies |= iam->keys.keys[i].policy_files_n > 0;
-    if (iam->had_policies) x.check = check;
+    sections_compare(&x);
 
     for (int i = 0; i < iam->keys.keys_n; i++) {
         struct aws_key *k = &iam->keys.keys[i];
@@ -324,6 +298,24 @@ struct iam *iam_load(struct os *os, const char *path, const struct iam *before,
     }
     identities_fini(&x.drafts);
     return iam;
+}
+
+void iam_check_cluster(const struct iam *iam, const char *cluster, struct strbuf *faults)
+{
+    if (cluster) return;
+    MAP_FOREACH(it, const struct iam_identity, who, &iam->identities)
+    {
+        for (int i = 0; i < who->policies_n; i++) {
+            if (!policy_needs_cluster(who->policies[i])) continue;
+            strbuf_printf(
+                faults,
+                "%s names clusters, so it allows nothing until this cluster has a name: add "
+                "moldau.iam.cluster.arn=arn:aws:kafka:REGION:ACCOUNT:cluster/NAME/UUID to each node's "
+                "file, with the values that the policies use for it\n",
+                who->files[i]);
+            return;
+        }
+    }
 }
 
 struct iam *iam_get(struct iam *iam)
@@ -361,60 +353,17 @@ void iam_identity_warn(const struct iam_identity *who, const char *cluster, stru
                 "%s uses %s, which %s for %s; to supply it, add `context = %s=VALUE` to that identity in "
                 "the credentials file\n",
                 who->files[i], key,
-                strcasecmp(key, "aws:userid") == 0            ? "has a made-up value"
-                : strcasecmp(key, "aws:RequestedRegion") == 0 ? "the client chooses"
-                                                              : "has no value",
-                who->arn, key);
+                strcasecmp(key, "aws:userid") == 0 ? "has a made-up value" : "has no value", who->arn, key);
     for (int i = 0; i < who->policies_n; i++) {
         struct strbuf lines = {0};
-        policies_warn(who->policies, who->policies_n, i, who->files[i], &q, &lines);
+        policy_warn(who->policies[i], who->files[i], &q, &lines);
         lines_add_once(warnings, &lines);
         strbuf_fini(&lines);
     }
 }
 
-static bool key_has_arn(const void *k, const void *arn)
-{
-    return strcmp(((const struct aws_key *)k)->arn, arn) == 0;
-}
-
-static void sections_warn(const struct sasl_rules *keys, struct strbuf *warnings)
-{
-    struct map firsts = {0};
-    for (int i = 0; i < keys->keys_n; i++) {
-        struct aws_key *k = &keys->keys[i], *first = map_get(&firsts, arn_hash(k->arn), k->arn, key_has_arn);
-        if (!first) map_put(&firsts, arn_hash(k->arn), k);
-        else if (!texts_same(k->policy_files, k->policy_files_n, first->policy_files,
-                             first->policy_files_n) ||
-                 !texts_same(k->context, k->context_n, first->context, first->context_n)) {
-            struct strbuf line = {0};
-            strbuf_printf(&line,
-                          "the sections of %s differ in policy or context, so removing one key changes the "
-                          "rights of the others; give them the same lines\n",
-                          k->arn);
-            lines_add_once(warnings, &line);
-            strbuf_fini(&line);
-        }
-    }
-    map_fini(&firsts);
-}
-
-bool iam_has_unrestricted(const struct iam *iam)
-{
-    if (!iam) return false;
-    MAP_FOREACH(it, const struct iam_identity, who, &iam->identities)
-    {
-        if (who->unrestricted) return true;
-    }
-    return false;
-}
-
 void iam_warn(const struct iam *iam, const char *cluster, struct strbuf *warnings)
 {
-    sections_warn(&iam->keys, warnings);
     MAP_FOREACH(it, const struct iam_identity, who, &iam->identities)
-    {
-        if (who->unrestricted) unrestricted_describe(who->arn, "", warnings);
-        iam_identity_warn(who, cluster, warnings);
-    }
+    iam_identity_warn(who, cluster, warnings);
 }

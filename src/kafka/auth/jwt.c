@@ -252,9 +252,8 @@ static const char *missing_scope(const struct jwt_rules *r, const json_t *claims
     return NULL;
 }
 
-static enum jwt_result check_claims(const struct jwt_rules *r, uint64_t signer,
-                                    const json_t *claims, int64_t now_ms, struct jwt_bearer *out,
-                                    struct strbuf *why)
+static enum jwt_result check_claims(const struct jwt_rules *r, uint64_t signer, const json_t *claims,
+                                    int64_t now_ms, struct jwt_bearer *out, struct strbuf *why)
 {
     const struct jansson *j = &r->json;
     int64_t expires_ms = 0;

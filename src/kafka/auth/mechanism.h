@@ -22,7 +22,7 @@ struct sasl_proof {
     enum sasl_mechanism mechanism;
     char *id;                  /* of an access key or a delegation token; otherwise NULL */
     uint64_t signer;           /* the fingerprint of the key that signed a JSON Web Token; otherwise 0 */
-    char *region, *user_agent; /* of a request that an access key signed; otherwise NULL */
+    char *user_agent;          /* of a request that an access key signed; otherwise NULL */
 };
 void sasl_proof_fini(struct sasl_proof *p);
 

@@ -45,13 +45,14 @@ struct policy_ask {
     const char *action; /* without kafka-cluster: */
     enum acl_resource type;
     struct slice name; /* of the topic, group, id; ACL_CLUSTER has none */
-    /* arn:aws:kafka:REGION:ACCOUNT:cluster/NAME/UUID. NULL: it is whichever cluster a document names. */
+    /* arn:aws:kafka:REGION:ACCOUNT:cluster/NAME/UUID. NULL allows nothing to an identity with a policy that
+     * needs it. */
     const char *cluster;
     const char *principal; /* the ARN of who asks */
     struct slice host;
     bool encrypted;
     int64_t now_ms;
-    const char *region, *user_agent; /* of the login; NULL: unknown */
+    const char *user_agent;          /* of the login; NULL: unknown */
     char *const *context;            /* KEY=VALUE; these override the keys that follow from the rest */
     int context_n;
 };
@@ -63,10 +64,13 @@ struct policy_ask {
 /* Walks the keys that p uses, and for which neither q nor a connection has a real value. *it starts at 0.
  * Returns NULL at the end. */
 const char *policy_next_missing_key(const struct policy *p, const struct policy_ask *q, int *it);
-/* Adds a line for each resource of v[file] that is ambiguous or covers nothing. v has all of an identity's
- * policies. Only the cluster, principal and context of q count. */
-void policies_warn(struct policy *const *v, int n, int file, const char *path, const struct policy_ask *q,
-                   struct strbuf *warnings);
+/* Whether a decision by p depends on the cluster's ARN. */
+bool policy_needs_cluster(const struct policy *p);
+bool policy_cluster_arn_is_valid(const char *arn);
+/* Adds a line for each resource that covers nothing, and for each restriction that concerns only other
+ * clusters. Only the cluster, principal and context of q count. */
+void policy_warn(const struct policy *p, const char *path, const struct policy_ask *q,
+                 struct strbuf *warnings);
 /* The time until the clock passes the next date in a condition; INT64_MAX if there is none. */
 int64_t policy_stable_ms(const struct policy *p, int64_t now_ms);
 

@@ -65,8 +65,7 @@ static void principal_id_add(const struct principal *p, struct strbuf *out)
 static bool principal_value(const struct policy_ask *q, struct slice key, struct strbuf *out)
 {
     const struct principal p = principal_split(q->principal);
-    if (key_is(key, "aws:PrincipalAccount") || key_is(key, "aws:ResourceAccount"))
-        return value_set(out, p.arn[ARN_ACCOUNT]);
+    if (key_is(key, "aws:PrincipalAccount")) return value_set(out, p.arn[ARN_ACCOUNT]);
     if (key_is(key, "aws:PrincipalType")) return value_set(out, slice_cstr(principal_type(&p)));
     if (key_is(key, "aws:username")) return slice_eq_cstr(p.kind, "user") && value_set(out, p.last);
     if (key_is(key, "aws:userid")) principal_id_add(&p, out);
@@ -91,9 +90,8 @@ static bool request_value(const struct policy_ask *q, struct slice key, struct s
         return value_set(out, slice_cstr(q->encrypted ? "true" : "false"));
     if (key_is(key, "aws:ViaAWSService") || key_is(key, "aws:PrincipalIsAWSService"))
         return value_set(out, slice_cstr("false"));
-    if (key_is(key, "aws:RequestedRegion"))
-        return value_set(out, cluster[ARN_REGION]) || value_set(out, slice_cstr(q->region));
-    if (key_is(key, "aws:ResourceAccount") && value_set(out, cluster[ARN_ACCOUNT])) return true;
+    if (key_is(key, "aws:RequestedRegion")) return value_set(out, cluster[ARN_REGION]);
+    if (key_is(key, "aws:ResourceAccount")) return value_set(out, cluster[ARN_ACCOUNT]);
     if (key_is(key, "aws:CurrentTime"))
         return value_set(
             out, slice_of(text, strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&now, &tm))));
@@ -137,22 +135,15 @@ const char *policy_next_missing_key(const struct policy *p, const struct policy_
 }
 
 /* ---- conditions ---- */
-/* Also reads a month, and a day such as June 31, which released brokers take for July 1. */
+/* A month, such as 2026-06, stands for its first day. */
 static bool date_read(const char *text, struct date *out)
 {
-    if (date_parse(slice_cstr(text), out)) return out->parts & DATE_DAY;
-    const char *month = strchr(text, '-'), *at = month ? strchr(month + 1, '-') : NULL;
-    struct strbuf first = {0};
-    int64_t day = 1;
-    if (at) at += 1 + strspn(at + 1, " \t\r\n");
-    if (at && text_i64(slice_of(at, strnlen(at, 2)), &day) && day > 28 && day <= 31)
-        strbuf_printf(&first, "%.*s01%s", (int)(at - text), text, at + 2);
-    else if (!at && strlen(text) == strlen("2026-06")) strbuf_printf(&first, "%s-01", text);
-    bool valid = first.n && date_parse(strbuf_slice(&first), out);
-    strbuf_fini(&first);
-    if (!valid) return false;
-    out->seconds += (day - 1) * 86400;
-    return out->parts & DATE_DAY;
+    char first[sizeof "2026-06-01"];
+    if (strlen(text) == strlen("2026-06")) {
+        snprintf(first, sizeof first, "%s-01", text);
+        text = first;
+    }
+    return date_parse(slice_cstr(text), out) && out->parts & DATE_DAY;
 }
 
 bool policy_number(enum comparison comparison, const char *text, double *out)

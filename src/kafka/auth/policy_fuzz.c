@@ -21,12 +21,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         q.context_n = NELEMS(context);
         for (int it = 0; policy_next_missing_key(p, &q, &it);) {
         }
-        policies_warn(&p, 1, 0, "file", &q, &why);
         (void)policy_stable_ms(p, 0);
         q.host = slice_cstr("10.0.0.1");
         (void)policy_decide(p, &q, NULL);
-        (void)policy_decide_any(p, &q);
         q.cluster = "arn:aws:kafka:us-east-1:123456789012:cluster/c/u";
+        policy_warn(p, "file", &q, &why);
+        (void)policy_decide_any(p, &q);
         (void)policy_decide(p, &q, NULL);
     }
     policy_put(p);

@@ -41,7 +41,6 @@ struct policy {
     int n;
     char account[13];        /* POLICY_ACCOUNT_MEMBER, or empty */
     struct strings keys;     /* of its conditions and variables */
-    struct strings clusters; /* the NAME of each allowed cluster/NAME */
 };
 
 /* ---- policy.c ---- */
@@ -49,6 +48,8 @@ struct policy {
 uint32_t policy_actions_matching(const char *text);
 
 /* ---- policy_read.c ---- */
+bool arn_region_is_valid(struct slice region);
+bool arn_account_is_valid(struct slice account);
 bool arn_is_foreign(const char *arn);
 /* Whether it has the service of MSK's actions, kafka-cluster, where MSK's resources have kafka. */
 bool arn_is_misnamed(struct slice arn);

@@ -41,7 +41,6 @@ void policy_put(struct policy *p)
         free(s->conditions);
     }
     strings_free(&p->keys);
-    strings_free(&p->clusters);
     free(p->v);
     free(p);
 }
@@ -114,6 +113,19 @@ static bool is_wild(const char *s, size_t n)
 {
     return memchr(s, '*', n) || memchr(s, '?', n);
 }
+
+bool arn_region_is_valid(struct slice region)
+{
+    return region.n && memchr(region.p, '-', region.n);
+}
+
+bool arn_account_is_valid(struct slice account)
+{
+    bool valid = account.n == 12;
+    for (size_t i = 0; i < account.n; i++) valid &= account.p[i] >= '0' && account.p[i] <= '9';
+    return valid;
+}
+
 /* arn:aws:kafka:REGION:ACCOUNT:TYPE/…; what is still to be filled in would fit no resource, and nobody would
  * know why. */
 static int check_arn(const struct reading *r, const char *arn)
@@ -122,16 +134,15 @@ static int check_arn(const struct reading *r, const char *arn)
     if (strcmp(arn, "*") == 0) return 0;
     for (int i = 0; i < ARN_RESOURCE; i++) {
         size_t n = strcspn(at, ":");
-        bool wild = is_wild(at, n), digits = n == 12, last = at[n] == 0;
+        bool wild = is_wild(at, n), last = at[n] == 0;
         if (memmem(at, n, "${", 2)) return refuse(r, arn, "%s: a variable must follow the fifth colon", arn);
         if (wild && last) return 0;
         if (last || (i == 0 && (n != 3 || memcmp(at, "arn", 3) != 0)))
             return refuse(r, arn, "%s is not an ARN: arn:aws:kafka:REGION:ACCOUNT:topic/CLUSTER/UUID/TOPIC",
                           arn);
-        for (size_t k = 0; k < n; k++) digits &= at[k] >= '0' && at[k] <= '9';
-        if (i == ARN_REGION && !wild && !memchr(at, '-', n))
+        if (i == ARN_REGION && !wild && !arn_region_is_valid(slice_of(at, n)))
             return refuse(r, arn, "`%.*s` is not a region, such as ap-northeast-1", (int)n, at);
-        if (i == ARN_ACCOUNT && !wild && !digits)
+        if (i == ARN_ACCOUNT && !wild && !arn_account_is_valid(slice_of(at, n)))
             return refuse(r, arn, "`%.*s` is not a 12-digit account id", (int)n, at);
         at += n + 1;
     }
@@ -156,15 +167,14 @@ static int read_resources(const struct reading *r, struct statement *s)
 {
     bool relevant = s->not_resource;
     for (int i = 0; i < s->resources.n; i++) {
-        const char *arn = s->resources.v[i], *cluster = strstr(arn, ":cluster/");
-        relevant |= arn_is_misnamed(slice_cstr(arn));
+        const char *arn = s->resources.v[i];
+        bool misnamed = arn_is_misnamed(slice_cstr(arn));
+        if (misnamed && s->allows == s->not_resource)
+            return refuse(r, arn, "%s would restrict nothing; begin it with arn:aws:kafka:", arn);
+        relevant |= misnamed;
         if (arn_is_foreign(arn)) continue;
         relevant = true;
         if (read_variables(r, arn) || check_arn(r, arn)) return ERR_INVALID_CONFIG;
-        if (!cluster || !s->allows || s->not_resource) continue;
-        cluster += strlen(":cluster/");
-        size_t n = strcspn(cluster, "/$");
-        if (n) strings_add_once(&r->policy->clusters, slice_of(cluster, n));
     }
     if (!relevant) s->actions = 0;
     return 0;
@@ -228,8 +238,7 @@ static bool read_operator(const char *name, struct condition *c)
     return false;
 }
 
-/* Rewrites the text as cidr.h wants it. A malformed IPv6 range matches nothing; it is not refused, because
- * released brokers start with it. */
+/* Rewrites the text as cidr.h wants it. */
 static int read_range(const struct reading *r, char **text)
 {
     struct strbuf range = {0};
@@ -237,7 +246,7 @@ static int read_range(const struct reading *r, char **text)
     for (const char *p = *text; *p; p++)
         if (!strchr(" \t+", *p)) strbuf_add_char(&range, *p);
     if (!strchr(*text, '/')) strbuf_add_cstr(&range, v6 ? "/128" : "/32");
-    int rc = (v6 && !strstr(*text, "${")) || cidr_valid(strbuf_slice(&range))
+    int rc = cidr_valid(strbuf_slice(&range))
                  ? 0
                  : refuse(r, *text, "%s is not an address or network, such as 10.1.0.0/16", *text);
     free(*text);

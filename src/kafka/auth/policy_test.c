@@ -121,9 +121,6 @@ TEST(conditions_hold_or_the_statement_does_not_count)
         {"\"DateGreaterThanEquals\":{\"aws:CurrentTime\":\"2026-01-01T00:00:00Z\"}", "allow"},
         {"\"DateEquals\":{\"aws:CurrentTime\":\"2026-01-01T09:00:00+09:00\"}", "allow"},
         {"\"DateEquals\":{\"aws:EpochTime\":\"2026-01\"}", "allow"},
-        {"\"DateLessThan\":{\"aws:CurrentTime\":\"2026-06-31\"}", "allow"},
-        {"\"DateLessThan\":{\"aws:CurrentTime\":\"2027-6-31\"}", "allow"},
-        {"\"DateLessThan\":{\"aws:CurrentTime\":\"2025-2- 30T9:0:0Z\"}", "silent"},
         {"\"NumericEquals\":{\"aws:EpochTime\":\"1767225600\"}", "allow"},
         {"\"IpAddress\":{\"aws:SourceIp\":\"::/0\"}", "silent"},
         {"\"StringLike\":{\"aws:userid\":\"AIDA*\"}", "allow"},
@@ -167,83 +164,48 @@ TEST(any_topic_will_do_for_who_produces_without_an_id)
         policy_put(p);
     }
 }
-TEST(a_policy_for_another_cluster_serves_where_the_own_one_has_no_arn)
+static enum policy_verdict verdict_without_arn(const char *text)
 {
     char why[300];
-    struct policy *p = policy_of(guide, why);
+    struct policy *p = policy_of(text, why);
     struct policy_ask q = ask;
     q.cluster = NULL;
     q.action = "ReadData";
     q.type = ACL_TOPIC;
     q.name = slice_cstr("t");
-    CHECK_INT(policy_decide(p, &q, NULL), POLICY_ALLOWS);
-    q.action = "Connect";
-    q.type = ACL_CLUSTER;
-    CHECK_INT(policy_decide(p, &q, NULL), POLICY_ALLOWS);
-    q.action = "DeleteGroup";
-    q.type = ACL_GROUP;
-    CHECK_INT(policy_decide(p, &q, NULL), POLICY_SILENT);
+    enum policy_verdict v = policy_decide(p, &q, NULL);
     policy_put(p);
+    return v;
 }
-static bool covers_without_arn(const char *effect, const char *resource, const char *name)
+#define EVERYTHING ONE("Allow", "\"*\"", "\"*\"", "")
+TEST(without_the_clusters_arn_a_policy_that_depends_on_it_allows_nothing)
 {
-    char text[1000], why[300];
-    struct policy_ask q = ask;
-    snprintf(text, sizeof text,
-             DOCUMENT(ONE("Allow", "\"*\"", "\"" REGION "cluster/shop-1/*\"", "") "," ONE("%s", "\"*\"",
-                                                                                          "\"%s%s\"", "")),
-             effect, strchr(resource, ':') ? "" : REGION, resource);
-    struct policy *p = policy_of(text, why);
-    q.cluster = NULL;
-    q.type = *resource == 'g' ? ACL_GROUP : ACL_TOPIC;
-    q.action = policy_action(q.type, ACL_READ);
-    q.name = slice_cstr(name);
-    bool covers = policy_decide(p, &q, NULL) != POLICY_SILENT;
-    policy_put(p);
-    return covers;
+    CHECK_INT(verdict_without_arn(DOCUMENT(EVERYTHING)), POLICY_ALLOWS);
+    CHECK_INT(verdict_without_arn(DOCUMENT(EVERYTHING "," ONE("Deny", "\"*\"", "\"arn:aws:s3:::b\"", ""))),
+              POLICY_ALLOWS);
+    CHECK_INT(verdict_without_arn(guide), POLICY_SILENT);
+    CHECK_INT(verdict_without_arn(DOCUMENT(EVERYTHING "," ONE("Deny", "\"*\"", "\"" REGION "topic/*\"", ""))),
+              POLICY_SILENT);
+    CHECK_INT(
+        verdict_without_arn(DOCUMENT(EVERYTHING "," ONE(
+            "Deny", "\"*\"", "\"*\"", ",\"Condition\":{\"StringLike\":{\"aws:RequestedRegion\":\"*\"}}"))),
+        POLICY_SILENT);
 }
-#define UUID "abcd1234-0123-abcd-5678-1234abcd5678-1"
-TEST(without_an_arn_no_wildcard_stands_in_for_a_name)
+TEST(a_clusters_arn_has_every_part)
 {
-    static const struct {
-        const char *resource, *covered, *other;
-    } table[] = {
-        {"topic/*/orders*", "orders", "pay"},
-        {"topic/*/orders", "orders", "pay"},
-        {"topic/*/*/orders*", "orders-1", "pay"},
-        {"topic/*orders*", "my-orders", "pay"},
-        {"topic/shop/*orders*", "my-orders", "pay"},
-        {"topic/shop/orders*", NULL, "pay"},
-        {"topic/shop/id/orders", "orders", "pay"},
-        {"topic/*/20260101-*", "20260101-a", "pay"},
-        {"topic/*/" UUID "/*", "pay", NULL},
-        {"topic/shop/abcd1234-*", "pay", NULL},
-        {"topic/other/*", "pay", NULL},
-        {"topic/shop*", "pay", NULL},
-        {"*/other/*", "pay", NULL},
-        {"*/orders*", "orders", "pay"},
-        {"*orders*", "orders", "pay"},
-        {"group/*/team/*", "team/a", "pay"},
-        {"group/*/" UUID "/team/*", "team/a", "pay"},
-        {"arn:aws:kafka:*", "pay", NULL},
-        {"arn:aws-cn:kafka:cn-north-1:*", "pay", NULL},
-        {"arn:aws:kafka:*:topic/*/orders*", "orders", "pay"},
-        {"arn:aws:sqs:us-east-1:123456789012:*", NULL, "pay"},
-        {"arn:aws:s3:::*", NULL, "pay"},
-    };
-    for (size_t i = 0; i < 2 * NELEMS(table); i++) {
-        const char *effect = i % 2 ? "Deny" : "Allow", *resource = table[i / 2].resource;
-        bool right = (!table[i / 2].covered || covers_without_arn(effect, resource, table[i / 2].covered)) &&
-                     (!table[i / 2].other || !covers_without_arn(effect, resource, table[i / 2].other));
-        CHECK_STR(right ? "" : resource, "");
-    }
-}
-TEST(without_an_arn_an_ambiguous_resource_gives_no_access)
-{
-    CHECK(!covers_without_arn("Allow", "topic/orders*", "pay"));
-    CHECK(!covers_without_arn("Allow", "topic/*/orders/*", "pay"));
-    CHECK(covers_without_arn("Deny", "topic/prod*", "pay"));
-    CHECK(covers_without_arn("Deny", "topic/*/id/*", "pay"));
+    static const char *const wrong[] = {"",
+                                        "Tutorial",
+                                        REGION "cluster/Tutorial",
+                                        REGION "cluster//0d1e-3",
+                                        REGION "cluster/Tutorial/*",
+                                        REGION "cluster/Tutorial/0d1e-3/x",
+                                        REGION "topic/Tutorial/0d1e-3",
+                                        "arn:aws:kafka:REGION:123456789012:cluster/a/b",
+                                        "arn:aws:kafka:us-east-1:ACCOUNT:cluster/a/b",
+                                        "arn:aws:kafka-cluster:us-east-1:123456789012:cluster/a/b"};
+    CHECK(policy_cluster_arn_is_valid(CLUSTER));
+    for (size_t i = 0; i < NELEMS(wrong); i++)
+        CHECK_STR(policy_cluster_arn_is_valid(wrong[i]) ? wrong[i] : "-", "-");
 }
 TEST(what_would_not_mean_what_it_says_is_refused_by_line)
 {
@@ -271,6 +233,14 @@ TEST(what_would_not_mean_what_it_says_is_refused_by_line)
         {DOCUMENT(ONE("Allow", "\"*\"", "\"arn:aws:kafka:*:*:topic/${name}/*\"", "")),
          "line 1: arn:aws:kafka:*:*:topic/${name}/* has a placeholder that is not a policy variable, such as "
          "${aws:username}"},
+        {DOCUMENT(ONE("Deny", "\"*\"", "\"arn:aws:kafka-cluster:*:*:topic/*\"", "")),
+         "line 1: arn:aws:kafka-cluster:*:*:topic/* would restrict nothing; begin it with arn:aws:kafka:"},
+        {DOCUMENT(ONE("Deny", "\"*\"", "\"*\"",
+                      ",\"Condition\":{\"IpAddress\":{\"aws:SourceIp\":\"2001:db8::/320\"}}")),
+         "line 1: 2001:db8::/320 is not an address or network, such as 10.1.0.0/16"},
+        {DOCUMENT(ONE("Deny", "\"*\"", "\"*\"",
+                      ",\"Condition\":{\"DateLessThan\":{\"aws:CurrentTime\":\"2026-06-31\"}}")),
+         "line 1: 2026-06-31 is not a date, such as 2026-01-31T12:00:00Z"},
         {"{\"Statement\":[]", "line 1: '}' expected near end of file"},
         {"[]", "line 1: a policy must be an object with a Statement"},
     };

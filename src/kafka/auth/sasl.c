@@ -134,7 +134,6 @@ void sasl_proof_take(struct sasl *s, struct sasl_proof *out)
 void sasl_proof_fini(struct sasl_proof *p)
 {
     free(p->id);
-    free(p->region);
     free(p->user_agent);
 }
 bool sasl_has_user(const struct sasl_rules *r, const char *name)

@@ -4,7 +4,6 @@ rackByZone: true
 
 settings:
   auto.create.topics.enable: false
-  moldau.close.revoked.connections: true
   moldau.protected.topics: __*,_schemas
   moldau.scrub.bytes.per.second: 1048576
 

@@ -83,11 +83,11 @@ class Site:
             login + "sasl.enabled.mechanisms": "SCRAM-SHA-256,PLAIN,OAUTHBEARER,GSSAPI",
             login + "plain.sasl.jaas.config": f"{SECURITY}plain.PlainLoginModule required ${{file:{self.dir}/plain:users}};",
             login + "oauthbearer.sasl.oauthbearer.jwks.endpoint.url": self.provider.keys, login + "oauthbearer.sasl.oauthbearer.expected.audience": "kafka",
+            login + "oauthbearer.sasl.oauthbearer.expected.issuer": "https://id",
             login + "gssapi.sasl.jaas.config": module(Realm.keytab("kafka/localhost"), "kafka/localhost@" + REALM),
             "listener.name.iam.sasl.enabled.mechanisms": "AWS_MSK_IAM,OAUTHBEARER", "moldau.iam.credentials.file": self.dir + "/iam",
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:node",
             "delegation.token.secret.key": "secret", "moldau.strict.settings": "true", "auto.create.topics.enable": "false",
-            "moldau.close.revoked.connections": "true",
             "default.replication.factor": 3, "min.insync.replicas": 2, "offsets.topic.num.partitions": 6, "transaction.state.log.num.partitions": 6,
             "share.coordinator.state.topic.num.partitions": 6, "group.initial.rebalance.delay.ms": 0, "broker.heartbeat.interval.ms": 200,
             "controller.quorum.election.timeout.ms": 1000}

@@ -50,6 +50,7 @@ struct create {
     struct kp_create_delegation_token_request in;
     struct kp_create_delegation_token_response out;
     struct slice owner, requester;
+    bool needs_password;
     uint8_t hmac[TOKEN_HMAC_BYTES];
 };
 static void create_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
@@ -68,6 +69,7 @@ static void create_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
     for (; t.renewers_n < x->in.renewers_n; t.renewers_n++)
         t.renewers[t.renewers_n] = principal_text(x->r, x->in.renewers[t.renewers_n].principal_type,
                                                   x->in.renewers[t.renewers_n].principal_name);
+    t.needs_password = x->needs_password;
     t.issue_timestamp = now_ms;
     t.max_timestamp = now_ms + life_ms;
     t.expiration_timestamp =
@@ -128,6 +130,7 @@ void api_create_delegation_token(struct req *r)
         API_REPLY(r, create_delegation_token, &x->out);
         return;
     }
+    x->needs_password = req_by_plain(r) && slice_eq(x->owner, x->requester);
     x->op.build = create_build;
     x->op.done = create_done;
     api_submit(r, &x->op);
@@ -214,9 +217,8 @@ static void change_begin(struct req *r, bool expire, struct slice hmac, int64_t 
         change_answer(x);
         return;
     }
-    x->any_owner = expire && period_ms < 0 &&
-                   conf_bool(&req_broker(r)->conf, CONF_MOLDAU_CLOSE_REVOKED_CONNECTIONS) &&
-                   api_may(r, ACL_ALTER, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
+    x->any_owner =
+        expire && period_ms < 0 && api_may(r, ACL_ALTER, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
     x->op.build = change_build;
     x->op.done = change_done;
     api_submit(r, &x->op);

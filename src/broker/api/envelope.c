@@ -10,6 +10,7 @@
 #include "api/handlers.h"
 #include "controller/controller.h"
 #include "api/passed.h"
+#include "auth/policy.h"
 #include "base/ip.h"
 #include "membership/ask.h"
 #include "kp/default_principal_data.h"
@@ -106,7 +107,8 @@ static struct slice principal_data(struct req *r)
     os_entropy(r->net->shard->os, &id, sizeof id);
     kp_write_string(&w, 0, slice_cstr(req_also(r) ? req_also(r) : ""));
     kp_write_uuid(&w, id);
-    if (slice_eq_cstr(p.type, "IAM")) context_write(&w, api_context(r));
+    context_write(&w, api_context(r));
+    kp_write_i8(&w, req_by_plain(r));
     struct slice s = arena_slice_dup(&r->arena, kp_writer_slice(&w));
     kp_writer_fini(&w);
     return s;
@@ -255,10 +257,12 @@ static bool context_read(struct req *r, struct kp_reader *in, struct req_context
         struct slice text = kp_read_string(in, 0);
         if (text.n && texts[i]) *texts[i] = arena_strndup(&r->arena, text.p, text.n);
     }
+    if (c->cluster_arn && !policy_cluster_arn_is_valid(c->cluster_arn)) c->cluster_arn = NULL;
     return !in->err;
 }
 
-/* Behind Kafka's data: the principal's old name, the request's id, and the context of an AWS identity. */
+/* Behind Kafka's data: the principal's old name, the request's id, the context of an AWS identity, and
+ * whether the login was PLAIN. */
 static bool read_principal(struct req *r, struct slice data, struct req_origin *o, struct uuid *id)
 {
     struct kp_reader in = kp_reader_of(data);
@@ -272,7 +276,9 @@ static bool read_principal(struct req *r, struct slice data, struct req_origin *
     struct slice also = in.p < in.end ? kp_read_string(&in, 0) : (struct slice){0};
     if (in.p < in.end) *id = kp_read_uuid(&in);
     if (!in.err && also.n) o->also = arena_printf(&r->arena, "%.*s", (int)also.n, (const char *)also.p);
-    return context_read(r, &in, &o->context);
+    if (!context_read(r, &in, &o->context)) return false;
+    o->by_plain = in.p < in.end && kp_read_i8(&in);
+    return true;
 }
 
 static bool read_host(struct req *r, struct slice a, struct req_origin *o)

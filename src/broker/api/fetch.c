@@ -268,11 +268,27 @@ static void fill(struct fetch *f, struct kp_fetch_response *out)
     }
 }
 
+/* The response to a fetch that has lost a right is empty, and the client's next request gets the error. */
+static bool fetch_is_forbidden(struct fetch *f)
+{
+    struct req *r = f->r;
+    if (f->forbidden || !req_rights_outdated(r)) return f->forbidden;
+    if (f->reader.replica >= 0) return f->forbidden = f->set->parts_n && !api_is_node(r);
+    LIST_FOREACH(l, &f->set->topics)
+    {
+        const struct fetch_topic *t = LIST_ENTRY(l, struct fetch_topic, link);
+        const struct image_topic *now = t->parts_n ? image_topic_by_id(&req_broker(r)->image, t->id) : NULL;
+        f->forbidden |= now && !api_may(r, ACL_READ, ACL_TOPIC, slice_cstr(now->name));
+    }
+    return f->forbidden;
+}
+
 /* held: a quota keeps the records back, and what the session has told stays as it was. */
 static void tell(struct fetch *f, bool held)
 {
     struct req *r = f->r;
     struct kp_fetch_response out;
+    held |= fetch_is_forbidden(f);
     bool heard = !r->conn->closing, unmade = held && f->session_id && !f->incremental;
     kp_fetch_response_init(&out);
     if (heard && !held) fill(f, &out);
@@ -337,6 +353,7 @@ static void wait_more(struct fetch *f, int64_t lacking)
     f->state = WAITING;
     f->r->cancel = cancel;
     f->r->may_hurry = f->reader.replica >= 0;
+    f->r->reviews = true;
     f->r->cancel_arg = f;
     timer_set(f->r->net->shard, &f->timer, f->wake_ns);
     f->away_n = f->subsets_n;
@@ -346,7 +363,7 @@ static void wait_more(struct fetch *f, int64_t lacking)
 static bool enough(struct fetch *f, int64_t total)
 {
     bool pending = false;
-    if (f->r->conn->closing || f->set->parts_n == 0 || has_errors(f)) return true;
+    if (f->r->conn->closing || f->set->parts_n == 0 || has_errors(f) || fetch_is_forbidden(f)) return true;
     if (f->state == OVERDUE) return false;
     if (f->r->hurried && f->reader.replica >= 0) return true;
     for (int s = 0; s < f->subsets_n; s++) {

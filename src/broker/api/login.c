@@ -8,6 +8,7 @@
  * Until a connection has authenticated (conn_known), net.c limits its time, requests and memory, and wipes
  * what it sent. */
 #include "api/handlers.h"
+#include "api/revoked.h"
 #include "auth/iam.h"
 #include "auth/jwks.h"
 #include "auth/sasl.h"
@@ -59,8 +60,8 @@ static bool find_credential(void *arg, enum sasl_mechanism m, struct slice user,
 {
     struct req *r = arg;
     const struct tokens *ts = &req_broker(r)->tokens;
-    struct token *k = token ? tokens_find(ts, user) : NULL;
-    if (token && (!k || token_expired(k, os_wall_ms(r->net->shard->os)))) {
+    struct token *k = token ? login_token(req_broker(r), user) : NULL;
+    if (token && !k) {
         static const uint8_t salt[TOKEN_SALT_BYTES];
         out->salt = slice_of(salt, sizeof salt); /* as long as those of tokens */
         return false;

@@ -235,7 +235,7 @@ static void alter_build(struct ctl_op *op, struct broker *zero, struct ctl_now *
     for (int32_t i = 0; i < x->in.upsertions_n; i++)
         if (x->records[i].salt.p && !result_of(x, x->in.upsertions[i].name)->error_code)
             ctl_put(rs, &kp_user_scram_credential_record_message, 0, &x->records[i]);
-    if (conf_bool(&zero->conf, CONF_MOLDAU_CLOSE_REVOKED_CONNECTIONS)) tokens_remove(x, zero, rs);
+    tokens_remove(x, zero, rs);
 }
 static void alter_done(struct ctl_op *op, struct shard *home)
 {

@@ -265,11 +265,23 @@ static void tour_warmed(struct log_warm *w, void *owner)
     tour_on(&CONTAINER_OF(w, struct share_request, warm)->tour, owner);
 }
 
+/* The response to a fetch that has lost a right is empty, and the client's next request gets the error. */
+static bool share_is_forbidden(struct share_request *x)
+{
+    if (!req_rights_outdated(x->r)) return false;
+    bool forbidden = !api_may(x->r, ACL_READ, ACL_GROUP, x->user.group);
+    for (int32_t i = 0; i < x->stops_n && !forbidden; i++) {
+        const struct image_topic *t = image_topic_by_id(&req_broker(x->r)->image, x->stops[i]->m.part.topic);
+        forbidden = t && !api_may(x->r, ACL_READ, ACL_TOPIC, slice_cstr(t->name));
+    }
+    return forbidden;
+}
+
 static void tour_begin(struct share_request *x)
 {
     struct shard *home = x->r->net->shard;
     x->waiting = x->woken = x->awaits_lease = false;
-    if (!x->stops_n || x->visitor.dismissed || x->r->conn->closing) {
+    if (!x->stops_n || x->visitor.dismissed || x->r->conn->closing || share_is_forbidden(x)) {
         share_answer(x);
         return;
     }
@@ -531,6 +543,7 @@ static void session_visited(struct os_msg *m, void *owner)
     queue_settings(b, x->user.group, &x->settings);
     r->cancel_arg = &x->visitor;
     r->cancel = share_cancel;
+    r->reviews = true;
     x->warm.again = tour_warmed;
     x->deadline_ns = os_mono_ns(b->shard->os) + wait_ms * 1000000;
     x->bytes_max =

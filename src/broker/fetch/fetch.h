@@ -24,6 +24,7 @@ struct fetch {
     struct fetch_session *session;
     struct fetch_set *set; /* the session's */
     bool incremental;
+    bool forbidden;     /* its client has lost a right since it arrived, and gets no records */
     int32_t session_id; /* 0: the client has no session */
     struct fetch_subset **subsets;
     int subsets_n;

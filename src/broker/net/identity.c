@@ -32,6 +32,11 @@ void conn_known(struct conn *c)
     if (c->tls) tls_guard(c->tls, false);
     conn_review(c);
 }
+bool req_by_plain(const struct req *r)
+{
+    if (r->origin) return r->origin->by_plain;
+    return r->conn->login && r->conn->login->proof.mechanism == SASL_PLAIN;
+}
 /* Strangers have little memory for all of them together. */
 bool conn_login_fits(struct conn *c, uint32_t frame_bytes)
 {

@@ -428,6 +428,7 @@ static bool start_request(struct conn *c, struct buf *b, const uint8_t *frame, s
     }
     r->body = slice_of(in.p, (size_t)(in.end - in.p));
     r->started_ns = os_mono_ns(c->net->shard->os);
+    r->rights_version = c->net->rights_version;
     list_push_back(&c->reqs, &r->in_conn);
     c->reqs_n++;
     c->reqs_bytes += (int64_t)r->body.n;
@@ -881,10 +882,11 @@ void conn_adopt(struct os_msg *m, void *owner)
     list_init(&c->in_parked);
     list_init(&c->in_strangers);
     list_init(&c->in_review);
+    if (c->known && !p->tls) list_push_back(&n->reviewed, &c->in_review);
     if (p->tls) {
         c->tls = tls_new(p->tls, NULL);
         tls_guard(c->tls, true);
-        if (n->revoked) tls_keep_chain(c->tls);
+        tls_keep_chain(c->tls);
         c->shaking = true;
         tls_context_put(p->tls);
     }

@@ -54,6 +54,7 @@ struct req_origin {
     const char *also;            /* as conn.also */
     struct slice host;           /* as conn_host */
     bool by_token;               /* as login.by_token */
+    bool by_plain;               /* the client has logged in with PLAIN */
     struct req_context context;
     void (*seal)(struct req *r); /* gives the complete answer the form in which it travels back */
     void (*lost)(struct req *r); /* the answer is complete, and its connection is gone */
@@ -94,6 +95,8 @@ struct req {
     void *cancel_arg;
     bool hurried;   /* another request waits behind it */
     bool may_hurry; /* cancel is called then, too */
+    bool reviews;   /* and when req_rights_outdated may have become true */
+    uint32_t rights_version; /* the net's, when the request was last authorized */
     /* If set, req_reply calls it once instead of sending the response; it then calls req_reply or req_kill.
      */
     void (*intercept)(struct req *r);
@@ -228,10 +231,11 @@ struct net {
     struct sasl_rules *sasl[NET_LISTENERS_MAX]; /* of the listeners, by index */
     struct jwks *token_keys[NET_LISTENERS_MAX]; /* likewise; NULL: none */
     struct iam *iam;                            /* NULL: the node has no credentials file */
-    /* Returns why a connection's login no longer holds, or NULL. If it is not set, nothing is reviewed. */
+    /* Returns why a connection's login no longer holds, or NULL. */
     const char *(*revoked)(struct conn *c);
     struct tls_context *trust[NET_LISTENERS_MAX]; /* NULL: unchanged since the start */
     struct list reviewed, unreviewed;
+    uint32_t rights_version; /* counts the calls of net_review */
     struct timer review, review_again;
     int64_t review_again_ms;
     struct list dirty, free_reqs;
@@ -274,8 +278,12 @@ void net_set_token_keys(struct net *n, int listener, struct jwks *keys);
 /* These two take the caller's reference as well. */
 void net_set_iam(struct net *n, struct iam *iam);
 void net_set_trust(struct net *n, int listener, struct tls_context *context);
-/* A credential may have been removed: checks all connections in the next turns, if `revoked` is set. */
+/* Whether the client has logged in with PLAIN, here or at the broker that has forwarded the request. */
+bool req_by_plain(const struct req *r);
+/* A credential or a right may have been removed: checks all connections in the next turns. */
 void net_review(struct net *n);
+/* Returns true once if net_review was called since the request arrived, or since this last returned true. */
+bool req_rights_outdated(struct req *r);
 void net_review_within(struct net *n, int64_t ms);
 /* Limits of doors or of a listener's door were changed, or connections ended. Shard 0. */
 void net_limits_changed(struct net *n);

@@ -1,4 +1,5 @@
-/* Closes the connections whose credentials have been removed. Without net.revoked, none of this runs.
+/* Closes the connections whose credentials have been removed, and has the waiting fetches of the
+ * others check their rights again.
  *
  *   conn_review --> unreviewed --net_review_due--> reviewed --net_review--> unreviewed
  *                                      \--> closed
@@ -15,7 +16,7 @@ static void review_soon(struct net *n)
 
 void conn_review(struct conn *c)
 {
-    if (!c->net->revoked || c->closing) return;
+    if (c->closing) return;
     list_remove(&c->in_review);
     list_push_back(&c->net->unreviewed, &c->in_review);
     review_soon(c->net);
@@ -23,9 +24,27 @@ void conn_review(struct conn *c)
 
 void net_review(struct net *n)
 {
-    if (!n->revoked) return;
+    n->rights_version++;
     list_splice(&n->unreviewed, &n->reviewed);
     review_soon(n);
+}
+
+bool req_rights_outdated(struct req *r)
+{
+    bool outdated = r->rights_version != r->net->rights_version;
+    r->rights_version = r->net->rights_version;
+    return outdated;
+}
+
+static void requests_review(struct conn *c)
+{
+    c->pins++;
+    LIST_FOREACH(l, &c->reqs)
+    {
+        struct req *r = LIST_ENTRY(l, struct req, in_conn);
+        if (r->reviews && r->cancel && r->rights_version != c->net->rights_version) r->cancel(r);
+    }
+    c->pins--;
 }
 
 static void review_again(struct timer *t, struct shard *s)
@@ -53,7 +72,10 @@ void net_review_due(struct timer *t, struct shard *s)
         list_push_back(&n->reviewed, &c->in_review);
         const char *why =
             trust && !tls_peer_trusted(c->tls, trust) ? "it has no trusted certificate" : n->revoked(c);
-        if (!why) continue;
+        if (!why) {
+            requests_review(c);
+            continue;
+        }
         conn_tell(c, "%.200s has lost its access: %s", conn_principal(c), why);
         c->of_node = false; /* the node has not hung up, and may return with a new credential */
         conn_close(c);

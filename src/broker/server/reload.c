@@ -216,7 +216,7 @@ static void listener_swap(struct reload *r, struct reload_listener *l)
             logline(LOG_INFO, name, "reloaded the trust store, and kept the previous key");
         if (!old_key && (changed || l->certificate_faults.before.n))
             logline(LOG_INFO, name, "reloaded the certificates for new connections");
-        if (changed && b->net.revoked) update_send(r, (struct update){.listener = index, .trust = l->fresh});
+        if (changed) update_send(r, (struct update){.listener = index, .trust = l->fresh});
         tls_context_put(l->listener->tls);
         l->listener->tls = l->fresh;
         l->fresh = NULL;
@@ -261,7 +261,7 @@ static void reload_done(struct os_job *j, void *owner)
     const struct catch_up done = r->outdated ? r->catch_up : (struct catch_up){0};
     if (done.then) r->catch_up = (struct catch_up){0};
     if (r->again) reload_now(r, &b->conf, r->again_forced);
-    else timer_set_ms(r->shard, &r->timer, secure_reload_ms(&r->conf));
+    else timer_set_ms(r->shard, &r->timer, SECURE_RELOAD_MS);
     if (done.then) done.then(done.arg);
 }
 static void begin(struct reload *r, bool forced)
@@ -333,11 +333,11 @@ struct reload *reload_new(struct shard *s, const struct conf *c, bool damaged, c
     r->iam = iam_get(s->net->iam);
     r->job.run = reload_run;
     r->job.done = reload_done;
-    /* A removal has a deadline then, and must not wait behind a slow disk. */
-    r->job.lengthy = conf_bool(c, CONF_MOLDAU_CLOSE_REVOKED_CONNECTIONS);
+    /* A removal has a deadline, and must not wait behind a slow disk. */
+    r->job.lengthy = true;
     r->timer.fire = due;
     /* The first check notes the placeholders' values, and logs the warnings. */
-    timer_set_ms(s, &r->timer, damaged || r->iam || conf_has_placeholders(c) ? 0 : secure_reload_ms(c));
+    timer_set_ms(s, &r->timer, damaged || r->iam || conf_has_placeholders(c) ? 0 : SECURE_RELOAD_MS);
     return r;
 }
 

@@ -322,11 +322,6 @@ int secure_iam(struct os *os, const struct conf *c, struct iam **out, struct str
     return rc;
 }
 
-int64_t secure_reload_ms(const struct conf *c)
-{
-    return conf_bool(c, CONF_MOLDAU_CLOSE_REVOKED_CONNECTIONS) ? 3000 : 10000;
-}
-
 /* The file's key may stand in for a stored one. Its trust store may not, since the stored one may have
  * retired an authority. */
 static int tls_load_damaged(struct os *os, const struct conf *c, const struct secure_damage *damaged,

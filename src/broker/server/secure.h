@@ -43,7 +43,7 @@ int secure_iam(struct os *os, const struct conf *c, struct iam **out, struct str
 struct iam *secure_iam_load(struct os *os, const struct conf *c, const struct iam *before,
                             struct strbuf *faults);
 /* How often files are checked. A removal has to close connections within ten seconds. */
-int64_t secure_reload_ms(const struct conf *c);
+#define SECURE_RELOAD_MS 3000
 
 /* Checks regularly whether the files of key and trust stores, of access keys and of policies have
  * changed, and at once when a setting of the broker is written (kafka-configs --alter with the same file

@@ -233,7 +233,7 @@ static int keys_open(struct os *os, const struct conf *c, const struct net_liste
     }
     if (http) k->url = xstrdup(url);
     k->refresh_ms =
-        k->is_file ? secure_reload_ms(c) : number(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS);
+        k->is_file ? SECURE_RELOAD_MS : number(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS);
     k->backoff_ms = max_i64(number(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS), 1);
     k->backoff_ms_max = number(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MAX_MS);
     int rc = http ? trust(k, c, why) : 0;

@@ -81,7 +81,7 @@ static void fact_changed(void *arg, enum image_kind kind, struct slice key)
     struct broker *b = arg;
     if (kind == IMAGE_ACL) access_changed(&b->access, &b->image, key);
     if (kind == IMAGE_TOKEN) tokens_changed(&b->tokens, &b->image, key);
-    if (kind == IMAGE_TOKEN || kind == IMAGE_SCRAM) net_review(&b->net);
+    if (kind == IMAGE_ACL || kind == IMAGE_TOKEN || kind == IMAGE_SCRAM) net_review(&b->net);
 }
 
 static void configure_background(struct broker *b)
@@ -344,7 +344,7 @@ void broker_init(struct broker *b, struct shard *s, const struct node *node, con
     int64_t held = conf_i64(conf, CONF_QUEUED_MAX_REQUEST_BYTES);
     net_init(&b->net, s, dispatch, (size_t)conf_i64(conf, CONF_SOCKET_REQUEST_MAX_BYTES),
              held > 0 ? max_i64(1, held / s->n) : REQUEST_BYTES);
-    if (conf_bool(conf, CONF_MOLDAU_CLOSE_REVOKED_CONNECTIONS)) b->net.revoked = login_revoked;
+    b->net.revoked = login_revoked;
     b->net.strangers_max = (int)max_i64(files_max / 2, 16);
     b->quotas = quotas_new(b);
     list_init(&b->pid_waiters);

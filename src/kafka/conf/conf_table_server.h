@@ -136,9 +136,9 @@
     X(MOLDAU_DISK_FORECAST_WINDOW_MS, "moldau.disk.forecast.window.ms", LONG, "1800000", RANGE(1000, 604800000), READ_ONLY, EFFECT, "Time over which the growth of each disk is measured, to predict when it will be full.") \
     X(MOLDAU_AUDIT_LOG, "moldau.audit.log", STRING, NULL, ANY, READ_ONLY, EFFECT, "File to which a line of JSON is appended for each request that is denied, and for each login. If unset, denials go to the broker's log, at most one per second.") \
     X(MOLDAU_AUDIT_EVENTS, "moldau.audit.events", STRING, "denied", ONE_OF("denied, all"), READ_ONLY, EFFECT, "Whether moldau.audit.log records only denied events, or allowed events as well.") \
-    X(MOLDAU_CLOSE_REVOKED_CONNECTIONS, "moldau.close.revoked.connections", BOOLEAN, "false", ANY, READ_ONLY, EFFECT, "Whether the open connections of a removed user, access key, token or certificate authority are closed.") \
+    X(MOLDAU_CLOSE_REVOKED_CONNECTIONS, "moldau.close.revoked.connections", BOOLEAN, "false", ANY, READ_ONLY, NONE(ALWAYS), "Whether the open connections of a removed user, access key, token or certificate authority are closed.") \
     X(MOLDAU_MIRROR_AWS_SOURCES, "moldau.mirror.aws.sources", STRING, NULL, ANY, READ_ONLY, EFFECT, "The addresses at which mirrors may log in with this broker's own AWS credentials, as a list of HOST:PORT or *.DOMAIN:PORT, or none. If unset, they may do so anywhere.") \
-    X(MOLDAU_IAM_CLUSTER_ARN, "moldau.iam.cluster.arn", STRING, NULL, ANY, READ_ONLY, EFFECT, "This cluster's ARN in IAM policies: arn:aws:kafka:REGION:ACCOUNT:cluster/NAME/UUID. If unset, any cluster in a policy's ARNs matches.") \
+    X(MOLDAU_IAM_CLUSTER_ARN, "moldau.iam.cluster.arn", STRING, NULL, ANY, READ_ONLY, EFFECT, "This cluster's ARN in IAM policies: arn:aws:kafka:REGION:ACCOUNT:cluster/NAME/UUID. Required once a policy names a resource.") \
     X(MOLDAU_IAM_CREDENTIALS_FILE, "moldau.iam.credentials.file", STRING, NULL, ANY, READ_ONLY, EFFECT, "File of access keys for AWS_MSK_IAM and the tokens of Amazon MSK's signers: an AWS credentials file with a line arn = ... in each section.")
 /* clang-format on */
 

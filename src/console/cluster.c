@@ -66,7 +66,7 @@ static void waiting_release(struct timer *t, struct shard *s)
     for (struct list *l; (l = list_pop_front(&c->waiting));) ask_proceed(LIST_ENTRY(l, struct ask, queued));
 }
 
-/* A mistyped prefix leaves the topic that was meant in the clear. */
+/* A mistyped prefix leaves the keys and the plain values of the topic that was meant in the clear. */
 static void masks_check(const struct cluster *c)
 {
     const struct setup *s = c->console->setup;

@@ -131,10 +131,7 @@ static int console_init(struct console *c, struct strbuf *why)
     int rc = os_self_path(c->program, sizeof c->program);
     if (rc) strbuf_printf(why, "the program cannot find its own file: %s", os_why());
     for (size_t i = 0; i < s->masks_n; i++)
-        if (s->masks[i].fault)
-            logline(LOG_ERROR, "console", "%s; the records of its topics are hidden entirely",
-                    s->masks[i].fault);
-        else if (s->masks[i].spaced)
+        if (s->masks[i].spaced)
             logline(LOG_WARN, "console",
                     "[mask.%s]: \"%s\" is read as one name; list several as [\"a\", \"b\"], or "
                     "join the words of one with _",

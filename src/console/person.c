@@ -58,10 +58,12 @@ const struct mask *person_mask(const struct person *p, const struct setup *s, co
     all->fields = arena_zalloc(a, n, sizeof *all->fields);
     for (size_t i = 0; i < s->masks_n; i++) {
         const struct setup_mask *m = &s->masks[i];
-        if (!setup_mask_covers(m, s, c, topic)) continue;
+        bool named = setup_mask_covers(m, s, c, topic);
+        /* Dead letters and restores carry the fields into topics of any name. */
+        if (!named && !(m->fields.n && setup_mask_covers(m, s, c, NULL))) continue;
         any = true;
-        all->key |= m->key;
-        all->all |= m->fault != NULL;
+        all->key |= named && m->key;
+        all->nameless |= named;
         for (size_t k = 0; k < m->fields.n; k++) {
             const char *dot = strrchr(m->fields.v[k], '.'),
                        *slash = strrchr(m->fields.v[k], '/'); /* it may be a path */

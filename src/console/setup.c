@@ -122,6 +122,7 @@ static const char *mask_field_fault(const char *field)
 {
     struct slice name = slice_cstr(field);
     const char *dot = strrchr(field, '.'), *last = dot ? dot + 1 : field;
+    if (strpbrk(field, "*[")) return "must be the name of a field, not a pattern";
     if (!last[strspn(last, "_-")]) return "is not a name";
     if (strpbrk(field, ",;|\"'") || strstr(field, "，") || strstr(field, "、"))
         return "must be one name; list several as [\"a\", \"b\"]";
@@ -132,20 +133,9 @@ static const char *mask_field_fault(const char *field)
     return NULL;
 }
 
-/* These mistakes do not stop the console. The mask hides more than was meant instead. */
-static void mask_find_fault(struct form *x, const struct toml *t, struct setup_mask *m)
+static const char *mask_quoted(struct form *x, const char *text)
 {
-    const char *subject = "", *fault = m->fields.n || m->key ? NULL : "lists no fields";
-    for (size_t i = 0; !fault && i < m->fields.n; i++) fault = mask_field_fault(subject = m->fields.v[i]);
-    for (size_t i = 0; i < m->topics.n; i++) {
-        if (!m->topics.v[i][strspn(m->topics.v[i], TOPIC_CHARACTERS)]) continue;
-        subject = m->topics.v[i];
-        fault = "cannot begin a topic's name, so it covers all topics";
-        m->topics.n = 0;
-    }
-    if (!fault) return;
-    if (m->fields.n || *subject) fault = arena_printf(x->arena, "has \"%s\", which %s", subject, fault);
-    m->fault = arena_printf(x->arena, "%s:%d: [mask.%s] %s", x->path, t->line, m->name, fault);
+    return arena_printf(x->arena, "\"%s\"", text);
 }
 
 static void mask_check(struct form *x, const struct toml *t, void *element)
@@ -154,11 +144,16 @@ static void mask_check(struct form *x, const struct toml *t, void *element)
     for (size_t i = 0; i < m->clusters.n; i++)
         if (!setup_cluster(x->owner, m->clusters.v[i]))
             form_fail(x, t, m->clusters.v[i], "is not a cluster of this file");
-    for (size_t i = 0; i < m->topics.n; i++) form_check_prefix(x, t, m->topics.v[i]);
-    for (size_t i = 0; i < m->fields.n; i++)
-        if (strpbrk(m->fields.v[i], "*["))
-            form_fail(x, t, m->fields.v[i], "must be the name of a field, not a pattern");
-    mask_find_fault(x, t, m);
+    for (size_t i = 0; i < m->topics.n; i++) {
+        form_check_prefix(x, t, m->topics.v[i]);
+        if (m->topics.v[i][strspn(m->topics.v[i], TOPIC_CHARACTERS)])
+            form_fail(x, t, mask_quoted(x, m->topics.v[i]), "cannot begin a topic's name");
+    }
+    if (!m->fields.n && !m->key) form_fail(x, t, "the mask", "lists no fields, and lacks key = true");
+    for (size_t i = 0; i < m->fields.n; i++) {
+        const char *fault = mask_field_fault(m->fields.v[i]);
+        if (fault) form_fail(x, t, mask_quoted(x, m->fields.v[i]), fault);
+    }
     for (size_t i = 0; i < m->fields.n; i++)
         for (const char *p = m->fields.v[i]; *p && !m->spaced; p++)
             if (text_space_bytes(slice_cstr(p))) m->spaced = m->fields.v[i];

@@ -33,7 +33,6 @@ struct setup_mask {
     const char *name;
     struct form_texts clusters, topics, fields;
     bool key;
-    const char *fault;  /* why it cannot work as it is written, so that it hides whole records; or NULL */
     const char *spaced; /* a field with a space, which may be meant as several; or NULL */
 };
 struct setup_oidc {

@@ -112,12 +112,10 @@ void writing_upload(struct ask *a)
     upload_fini(&u);
 }
 
+/* The masks of a cluster's topics have the same fields. */
 static bool mask_is_weaker(const struct mask *m, const struct mask *than)
 {
-    bool weaker = than && (!m || (than->key && !m->key) || (than->all && !m->all));
-    for (size_t i = 0; than && !weaker && i < than->fields_n; i++)
-        weaker = !mask_covers_field(m, than->fields[i]);
-    return weaker;
+    return than && (!m || (than->key && !m->key) || (than->nameless && !m->nameless));
 }
 
 static const char *target_refusal(void *arg, const char *topic)
@@ -130,7 +128,7 @@ static const char *target_refusal(void *arg, const char *topic)
         person_mask(&a->person, a->console->setup, a->cluster->setup, topic, &a->arena);
     bool reveals = mask_is_weaker(there, r->scan.topics[0].mask);
     mask_fini(there);
-    return reveals ? "their masked fields would be visible in that topic" : NULL;
+    return reveals ? "what is masked here could be visible in that topic" : NULL;
 }
 
 static void chosen_read(struct reading *r, struct send_back *b)

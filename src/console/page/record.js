@@ -131,7 +131,7 @@ export function recordDetails(page, record, { last, terms: { pattern } }, one) {
       ...(failure && { From: originLink(page, failure) }),
     }),
     failure?.reason && notice(failure.reason, "bad"),
-    record.masked && notice("Some fields of this topic are masked."),
+    record.masked && notice("A mask applies to this record."),
     record.truncated && notice("Only the beginning of this record is shown. The download has all of it.", "warn"),
     partBox(record, "key", "Key", pattern),
     partBox(record, "value", "Value", pattern),

@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct filter *s = filter_new(text, &why);
     ASSERT(s || why.n);
     record_try(s, slice_of(data + first, n - first), NULL);
-    struct mask mask = {.fields = (const char *[]){"a"}, .fields_n = 1};
+    struct mask mask = {.fields = (const char *[]){"a"}, .fields_n = 1, .nameless = true};
     mask_init(&mask);
     record_try(s, slice_of(data + first, n - first), &mask);
     mask_fini(&mask);

@@ -7,8 +7,6 @@
 #include <stdlib.h>
 
 #define ESCAPE_LEVELS_MAX 8
-/* Scripts without case also go without spaces, so their letters do not continue a word. */
-#define LETTER "\\p{L&}\\p{Nd}"
 /* Spaces, dashes and dots of all kinds. This is also a character class, so the hyphen comes last. */
 #define SEPARATORS                                                                                           \
     " \t\r\n_./\\\\:+~\u00a0\u00ad\u00b7\u2002\u2003\u2007\u2009\u200a\u200b\u2010\u2011\u2012\u2013"        \
@@ -17,9 +15,11 @@
  * It is defined once, because the size of a pattern is limited. */
 #define GAP_DEFINITION "(?(DEFINE)((?:_x0020_|&nbsp;|%2[0bdef]|%5f|%c2%a0|[" SEPARATORS "])*))"
 #define GAP "(?1)"
-#define JOINERS "[_-]*+" /* with these, a longer name goes on: "old_iban" is another field */
-#define WORD_START "(?:(?<![" LETTER "_-])|(?<=%[0-9a-f]{2}))" JOINERS
-#define WORD_END JOINERS "(?![" LETTER "])"
+/* A word ends where letters with case end, or where the case changes, as in oldIban and SEPAIban. Scripts
+ * without case also go without spaces, so their letters do not continue a word. */
+#define CASE_CHANGE "(?-i:(?<=\\p{Ll})(?=\\p{Lu})|(?<=\\p{Lu})(?=\\p{Lu}\\p{Ll}))"
+#define WORD_START "(?:(?<!\\p{L&})|(?<=%[0-9a-f]{2})|" CASE_CHANGE ")"
+#define WORD_END "(?:(?!\\p{L&})|" CASE_CHANGE ")"
 
 /* Takes the next character that is not a separator. */
 static bool character_take(struct slice *rest, struct slice *out)
@@ -56,6 +56,7 @@ void mask_init(struct mask *m)
                         PATTERN_SEARCH | PATTERN_CASELESS | PATTERN_BULK, &m->words, NULL))
         m->all = true;
     m->key |= m->all;
+    m->nameless |= m->all;
     strbuf_fini(&pattern);
 }
 
@@ -85,15 +86,6 @@ bool mask_found_in(const struct mask *m, struct slice text)
     }
     strbuf_fini(&held);
     return found;
-}
-
-bool mask_covers_field(const struct mask *m, const char *field)
-{
-    struct strbuf joined = {0};
-    for (struct slice rest = slice_cstr(field), c; character_take(&rest, &c);) strbuf_add_slice(&joined, c);
-    bool covers = mask_found_in(m, strbuf_slice(&joined));
-    strbuf_fini(&joined);
-    return covers;
 }
 
 bool mask_hides_name(const struct mask *m, struct slice name)

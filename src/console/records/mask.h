@@ -1,6 +1,6 @@
-/* Hides the values of named fields. A name is found as a word, whatever syntax surrounds it, and ignoring
- * case and whatever separates its words. Whatever cannot be decided is hidden. A mask serves one thread at a
- * time. */
+/* Hides the values of named fields. A name is found as a word, whatever syntax or other words surround it,
+ * and ignoring case and whatever separates its words. Whatever cannot be decided is hidden. A mask serves one
+ * thread at a time. */
 #ifndef MOLDAU_MASK_H
 #define MOLDAU_MASK_H
 
@@ -11,8 +11,9 @@
 struct mask {
     const char **fields;
     size_t fields_n;
-    bool key; /* the whole key is hidden, too */
-    bool all; /* so are the whole value and all headers */
+    bool key;      /* the whole key is hidden, too */
+    bool nameless; /* so is a value without named fields, and a binary key or header */
+    bool all;      /* so are the whole value and all headers, since the names could not be compiled */
     struct pattern *words;
 };
 
@@ -23,8 +24,6 @@ void mask_fini(const struct mask *m);
 
 /* Whether a member's or header's name, or any other text, mentions a field. */
 bool mask_found_in(const struct mask *m, struct slice text);
-/* Whether the mask hides this field of another mask, in all its spellings. */
-bool mask_covers_field(const struct mask *m, const char *field);
 /* Whether the name of a member or header must be hidden itself, because it may hold a field's value. */
 bool mask_hides_name(const struct mask *m, struct slice name);
 /* Whether the whole value of the header with this name is hidden. */

@@ -183,10 +183,9 @@ static bool part_detect(struct record_view_part *p)
     return part_decode_as(p, real ? VIEW_FLOAT : VIEW_INTEGER);
 }
 
-static void part_decode(struct record_view *v, struct record_view_part *p, struct slice bytes)
+static void part_decode(struct record_view *v, struct record_view_part *p, struct slice bytes,
+                        enum record_view_format wanted)
 {
-    /* Another format would show the same bytes without the names that a mask goes by. */
-    enum record_view_format wanted = v->mask ? VIEW_AUTO : p->wanted;
     p->bytes = p->text = bytes;
     p->size = bytes.n;
     p->format = VIEW_TEXT;
@@ -222,25 +221,43 @@ static bool has_named_fields(struct slice json, bool msgpack)
     return true;
 }
 
-/* A value is shown only if its fields have names. Keys and headers may also be text, numbers or lists. */
-static void part_mask(struct record_view_part *p, const struct mask *m, enum record_view_which which,
-                      bool whole)
+/* Returns false if it leaves the part alone. With m->nameless, a value is shown only if its fields have
+ * names, while keys and headers may also be text, numbers or lists. */
+static bool part_mask(struct record_view_part *p, const struct mask *m, bool is_value, bool whole)
 {
+    static const char hidden[] = "\"" MASK_TEXT "\"";
     struct slice json;
-    if (!p->bytes.p) return;
-    p->bytes = slice_of(NULL, 0);
-    bool nameless = p->format == VIEW_HEX || (p->format == VIEW_PROTOBUF && p->schema_id < 0);
-    nameless |= p->problem.n || p->may_have_schema; /* its schema may name a hidden field */
     bool fields = json_text_valid(p->text, &json) && (json_text_is(json, '{') || json_text_is(json, '['));
-    nameless |= fields && which == VIEW_VALUE && !has_named_fields(json, p->format == VIEW_MSGPACK);
+    bool nameless = p->format == VIEW_HEX || (p->format == VIEW_PROTOBUF && p->schema_id < 0) ||
+                    (is_value && !(fields && has_named_fields(json, p->format == VIEW_MSGPACK)));
+    /* The decoder has hidden a field that it knows by another name. */
+    bool by_schema = p->schema_id >= 0 && memmem(p->text.p, p->text.n, hidden, strlen(hidden));
+    whole |= p->problem.n || p->may_have_schema; /* its schema may name a hidden field */
+    whole |= nameless && (m->nameless || by_schema || mask_found_in(m, p->bytes));
+
     if (fields && !whole && !nameless) {
         strbuf_reset(&p->masked);
         mask_json(m, json, &p->masked);
+        if (!m->nameless && !by_schema && slice_eq(strbuf_slice(&p->masked), json)) return false;
         p->text = strbuf_slice(&p->masked);
-    } else if (whole || nameless || which == VIEW_VALUE || mask_found_in(m, p->text)) {
+    } else if (whole || mask_found_in(m, p->text)) {
         p->format = VIEW_TEXT;
         p->text = slice_cstr(MASK_TEXT);
+    } else if (!m->nameless) return false;
+    p->bytes = slice_of(NULL, 0);
+    return true;
+}
+
+/* A format that is asked for could show the same bytes without the names that a mask goes by. */
+static void part_show(struct record_view *v, struct record_view_part *p, struct slice bytes, bool whole)
+{
+    if (v->mask) {
+        part_decode(v, p, bytes, VIEW_AUTO);
+        bool masked = bytes.p && part_mask(p, v->mask, p == &v->parts[VIEW_VALUE], whole);
+        v->masked |= masked;
+        if (masked || p->wanted == VIEW_AUTO) return;
     }
+    part_decode(v, p, bytes, p->wanted);
 }
 
 /* ---- a record ---- */
@@ -261,6 +278,7 @@ void record_view_set(struct record_view *v, const char *topic, int32_t partition
     v->partition = partition;
     v->record = r;
     v->mask = mask;
+    v->masked = mask && mask->nameless;
     v->parts[VIEW_KEY].ready = v->parts[VIEW_VALUE].ready = false;
 }
 
@@ -277,8 +295,7 @@ const struct record_view_part *record_view_part(struct record_view *v, enum reco
     struct record_view_part *p = &v->parts[which];
     bool key = which == VIEW_KEY;
     if (p->ready) return p;
-    part_decode(v, p, key ? v->record->key : v->record->value);
-    if (v->mask) part_mask(p, v->mask, which, key ? v->mask->key : v->mask->all);
+    part_show(v, p, key ? v->record->key : v->record->value, v->mask && (key ? v->mask->key : v->mask->all));
     p->ready = true;
     return p;
 }
@@ -287,14 +304,15 @@ const struct record_view_part *record_view_header(struct record_view *v, struct 
                                                   struct slice value)
 {
     struct record_view_part *p = &v->parts[VIEW_HEADER];
-    part_decode(v, p, value);
-    if (v->mask) part_mask(p, v->mask, VIEW_HEADER, mask_hides_header(v->mask, name));
+    part_show(v, p, value, v->mask && mask_hides_header(v->mask, name));
     return p;
 }
 
-struct slice record_view_header_name(const struct record_view *v, struct slice name)
+struct slice record_view_header_name(struct record_view *v, struct slice name)
 {
-    return v->mask && mask_hides_name(v->mask, name) ? slice_cstr(MASK_TEXT) : name;
+    bool hidden = v->mask && mask_hides_name(v->mask, name);
+    v->masked |= hidden;
+    return hidden ? slice_cstr(MASK_TEXT) : name;
 }
 
 /* ---- printing ---- */
@@ -357,5 +375,5 @@ void record_view_print(struct record_view *v, size_t bytes_max, struct strbuf *o
         strbuf_add_char(out, '}');
     }
     strbuf_printf(out, "]%s%s}", truncated || n < v->record->headers_n ? ",\"truncated\":true" : "",
-                  v->mask ? ",\"masked\":true" : "");
+                  v->masked ? ",\"masked\":true" : "");
 }

@@ -50,6 +50,7 @@ struct record_view {
     int32_t partition;
     const struct record *record;
     const struct mask *mask; /* may be NULL */
+    bool masked;             /* the mask applies to one of the parts that were decoded so far */
 };
 void record_view_fini(struct record_view *v);
 void record_view_set(struct record_view *v, const char *topic, int32_t partition, const struct record *r,
@@ -60,7 +61,7 @@ const struct record_view_part *record_view_part(struct record_view *v, enum reco
 const struct record_view_part *record_view_header(struct record_view *v, struct slice name,
                                                   struct slice value);
 /* The name as it may be shown. */
-struct slice record_view_header_name(const struct record_view *v, struct slice name);
+struct slice record_view_header_name(struct record_view *v, struct slice name);
 /* The value of the first header of this name; null if there is none. */
 struct slice record_view_header_bytes(const struct record *r, const char *name);
 

@@ -87,7 +87,7 @@ class Site:
             login + "gssapi.sasl.jaas.config": module(Realm.keytab("kafka/localhost"), "kafka/localhost@" + REALM),
             "listener.name.iam.sasl.enabled.mechanisms": "AWS_MSK_IAM,OAUTHBEARER", "moldau.iam.credentials.file": self.dir + "/iam",
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:node",
-            "delegation.token.secret.key": "secret", "moldau.strict.settings": "true", "auto.create.topics.enable": "false",
+            "delegation.token.secret.key": "secret", "auto.create.topics.enable": "false",
             "default.replication.factor": 3, "min.insync.replicas": 2, "offsets.topic.num.partitions": 6, "transaction.state.log.num.partitions": 6,
             "share.coordinator.state.topic.num.partitions": 6, "group.initial.rebalance.delay.ms": 0, "broker.heartbeat.interval.ms": 200,
             "controller.quorum.election.timeout.ms": 1000}

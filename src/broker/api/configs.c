@@ -3,6 +3,7 @@
 #include "base/props.h"
 #include "auth/jaas.h"
 #include "base/topic_name.h"
+#include "conf/conf_guard.h"
 #include "controller/controller.h"
 #include "membership/cordons.h"
 #include "ctl/elect.h"
@@ -423,7 +424,7 @@ static int check_all(struct broker *zero, struct altering *al, struct alter_reso
         return rc;
     default:
         for (size_t i = 0; i < n && rc == 0; i++)
-            rc = conf_set_check(&zero->conf, o[i].name, o[i].value, layer_of(x->name), why);
+            rc = conf_set_check(o[i].name, o[i].value, layer_of(x->name), why);
         return rc;
     }
 }
@@ -499,14 +500,12 @@ static int login_check(const struct conf_override *set, struct strbuf *why)
 
 /* Apache Kafka may have stored names and values that are not valid here. They are ignored, and must not keep
  * the resource's other settings from changing. */
-static bool is_in_effect(const struct broker *zero, const struct alter_resource *x,
-                         const struct conf_override *o)
+static bool is_in_effect(const struct alter_resource *x, const struct conf_override *o)
 {
     struct strbuf ignored = {0};
-    int rc = x->type == RESOURCE_TOPIC ? conf_topic_validate(o->name, o->value, &ignored)
-             : x->type == RESOURCE_BROKER
-                 ? conf_set_check(&zero->conf, o->name, o->value, layer_of(x->name), &ignored)
-                 : 0;
+    int rc = x->type == RESOURCE_TOPIC    ? conf_topic_validate(o->name, o->value, &ignored)
+             : x->type == RESOURCE_BROKER ? conf_set_check(o->name, o->value, layer_of(x->name), &ignored)
+                                          : 0;
     strbuf_fini(&ignored);
     return rc == 0;
 }
@@ -589,7 +588,7 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
                           set[i].name);
     }
     for (size_t i = 0; i < old_n && !x->replace; i++)
-        if (seen_find(&seen, old[i].name, 0) < 0 && is_in_effect(zero, x, &old[i])) after[n++] = old[i];
+        if (seen_find(&seen, old[i].name, 0) < 0 && is_in_effect(x, &old[i])) after[n++] = old[i];
     for (size_t i = 0; i < old_n && x->replace; i++)
         if (seen_find(&seen, old[i].name, 0) < 0 && must_stay(zero, x, old[i].name)) after[n++] = old[i];
     int rc = check_all(zero, al, x, after, n, why);
@@ -612,15 +611,27 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
     return 0;
 }
 
+static int guard_check(const struct conf *node, struct change c, struct strbuf *why)
+{
+    if (conf_value_support(conf_def_of_resource(RESOURCE_BROKER, c.name), c.name, c.value, why) ==
+        CONF_UNSUPPORTED)
+        return ERR_INVALID_CONFIG;
+    strbuf_reset(why);
+    return conf_guard_check(node, c.name, c.value, why);
+}
+
 /* An Apache Kafka controller stores a broker's settings unchecked, and protects no topic. Only the broker
  * itself knows the names of its log directories. */
 static int change_check_here(const struct broker *b, int8_t type, struct slice resource, struct change c,
                              struct strbuf *why)
 {
     if (type != RESOURCE_BROKER || (c.op != OP_SET && c.op != OP_APPEND)) return 0;
+    int64_t id;
+    bool is_own = text_i64(resource, &id) && id == b->node->id;
+    if (guard_check(is_own ? &b->conf : NULL, c, why)) return ERR_INVALID_REQUEST;
     if (!conf_alone(&b->conf) && c.op == OP_SET && c.value.p) {
         const struct conf_override set = {c.name, c.value};
-        int rc = conf_set_check(&b->conf, c.name, c.value, layer_of(resource), why);
+        int rc = conf_set_check(c.name, c.value, layer_of(resource), why);
         if (rc || (rc = login_check(&set, why)) != 0) return rc;
     }
     if (slice_eq_cstr(c.name, "moldau.protected.topics") && c.value.n && !b->conf.is_controller &&
@@ -629,8 +640,7 @@ static int change_check_here(const struct broker *b, int8_t type, struct slice r
                       "%s protects nothing while the controllers run Apache Kafka or an earlier moldau.",
                       c.name);
 
-    int64_t id;
-    if (!text_i64(resource, &id) || id != b->node->id || !b->conf.is_broker) return 0;
+    if (!is_own || !b->conf.is_broker) return 0;
     return slice_eq_cstr(c.name, CORDONED_LOG_DIRS) ? cordons_check(b, c.value, why) : 0;
 }
 

@@ -1,6 +1,7 @@
 #include "server/listener_settings.h"
 #include "auth/jaas_file.h"
 #include "auth/sasl.h"
+#include "conf/conf_guard.h"
 #include "conf/conf_listener.h"
 
 #include <ctype.h>
@@ -98,7 +99,7 @@ void listener_advise_tokens(struct strbuf *out, const char *listener)
 }
 
 static void listener_take_logins(struct conf *c, const char *listener, const struct jaas_file *f,
-                                 struct strbuf *warnings, struct strbuf *conflicts)
+                                 struct strbuf *warnings, struct strbuf *errors)
 {
     struct strbuf own = {0};
     enum conf_security security;
@@ -116,13 +117,12 @@ static void listener_take_logins(struct conf *c, const char *listener, const str
             if (conf_set(c, strbuf_slice(&name), strbuf_slice(&login), CONF_LAYER_STATIC, warnings))
                 strbuf_add_char(warnings, '\n');
         } else if (applies && listener_enables(c, listener, mechanism) &&
-                   !strstr(strbuf_cstr(conflicts), name.s))
+                   !strstr(strbuf_cstr(errors), name.s))
             strbuf_printf(
-                conflicts,
+                errors,
                 "sasl.jaas.config without a mechanism's prefix overrides %s of the JAAS file, although "
-                "Apache Kafka would ignore it; remove it, or write it as %s%s\n",
-                section, name.s,
-                conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS) ? " (moldau.strict.settings=true)" : "");
+                "Apache Kafka would ignore it; remove it, or write it as %s\n",
+                section, name.s);
         if (login.n) explicit_bzero(login.s, login.n);
         strbuf_fini(&login);
         strbuf_fini(&name);
@@ -132,7 +132,6 @@ static void listener_take_logins(struct conf *c, const char *listener, const str
 
 int listeners_take_jaas_file(struct conf *c, struct strbuf *warnings, struct strbuf *errors)
 {
-    struct strbuf *conflicts = conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS) ? errors : warnings;
     size_t errors_before = errors->n;
     struct jaas_file f;
     size_t n;
@@ -141,60 +140,20 @@ int listeners_take_jaas_file(struct conf *c, struct strbuf *warnings, struct str
     char *controller = n ? xstrndup(controllers[0].p, controllers[0].n) : NULL;
     if (jaas_file_load(&f, warnings)) strbuf_add_char(warnings, '\n');
     for (size_t i = 0; i < c->listeners_n; i++)
-        listener_take_logins(c, c->listeners[i].name, &f, warnings, conflicts);
-    if (controller) listener_take_logins(c, controller, &f, warnings, conflicts);
+        listener_take_logins(c, c->listeners[i].name, &f, warnings, errors);
+    if (controller) listener_take_logins(c, controller, &f, warnings, errors);
     jaas_file_fini(&f);
     free(controller);
     return errors->n > errors_before ? ERR_INVALID_CONFIG : 0;
 }
 
-/* Whether the node has this listener, or connects to it on other nodes. */
-static bool listener_is_used(const struct conf *c, const char *listener)
-{
-    size_t n;
-    const struct slice *controllers = conf_list(c, CONF_CONTROLLER_LISTENER_NAMES, &n);
-    for (size_t i = 0; i < n; i++)
-        if (controllers[i].n == strlen(listener) &&
-            strncasecmp((const char *)controllers[i].p, listener, controllers[i].n) == 0)
-            return true;
-    for (size_t i = 0; i < c->listeners_n; i++)
-        if (strcasecmp(c->listeners[i].name, listener) == 0) return true;
-    return c->inter_broker_listener && strcasecmp(c->inter_broker_listener, listener) == 0;
-}
-
-/* Returns why the prefix of this name keeps the setting from having an effect, or NULL. */
-static const char *prefix_fault(const struct conf *c, const char *name, const struct conf_def *d)
-{
-    name += strlen("listener.name.");
-    char *listener = xstrndup(name, strlen(name) - d->name_n - 1), *mechanism = strchr(listener, '.');
-    for (char *p = listener; *p; p++) *p = (char)toupper((unsigned char)*p);
-    if (mechanism) *mechanism++ = 0;
-
-    const char *fault = NULL;
-    enum conf_prefix longest = conf_prefix_of(d->id);
-    if (longest == CONF_PREFIX_NONE) fault = "this setting applies to the whole node, and takes no prefix";
-    else if (!listener_is_used(c, listener)) fault = "no listener of this node has that name";
-    else if (mechanism && longest == CONF_PREFIX_LISTENER)
-        fault = "this setting takes no mechanism in its prefix";
-    else if (mechanism && sasl_mechanism_find(slice_cstr(mechanism)) < 0)
-        fault = "no mechanism has that name";
-    free(listener);
-    return fault;
-}
-
 void listener_setting_warn(const struct conf *c, const char *name, bool running, struct strbuf *warnings)
 {
-    const struct conf_def *d = conf_def_prefixed(slice_of(name, strlen(name)));
-    struct strbuf lower = {0};
+    const struct conf_def *d = conf_def_prefixed(slice_cstr(name));
     if (!d) return;
-    const char *fault = d->flags & CONF_EFFECT ? prefix_fault(c, name, d) : NULL;
-    lower_add(&lower, name);
-    if (strcmp(name, strbuf_cstr(&lower)) != 0)
-        strbuf_printf(warnings, "%s is ignored, as in Apache Kafka; write it as %s\n", name, lower.s);
-    else if (fault) strbuf_printf(warnings, "%s is ignored: %s\n", name, fault);
+    if (conf_prefix_is_ignored(c, slice_cstr(name), warnings)) strbuf_add_char(warnings, '\n');
     else if (running && (d->id == CONF_SSL_PRINCIPAL_MAPPING_RULES || strstr(d->name, ".jwks.endpoint.")))
         strbuf_printf(warnings, "%s takes effect at the next start\n", name);
-    strbuf_fini(&lower);
 }
 
 void listeners_warn(const struct conf *c, struct strbuf *warnings)

@@ -15,7 +15,7 @@ const char *listener_setting(const struct conf *c, const char *listener, const c
                              enum conf_id id);
 
 /* Takes each sasl.jaas.config that is not set from the JAAS file of KAFKA_OPTS. Call it after conf_finish.
- * With strict settings, it fails if a setting that Apache Kafka ignores overrides the file. Blocks. */
+ * It fails if a setting that Apache Kafka ignores overrides the file. Blocks. */
 int listeners_take_jaas_file(struct conf *c, struct strbuf *warnings, struct strbuf *errors) MUST_USE;
 /* Appends a line for each setting that does less than it seems to. */
 void listeners_warn(const struct conf *c, struct strbuf *warnings);

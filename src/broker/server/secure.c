@@ -40,15 +40,13 @@ static bool given(const char *text)
 int secure_trust_check(const struct conf *c, const char *listener, const struct tls_context *context,
                        struct strbuf *why)
 {
-    static const char text[] =
-        "moldau trusts certificates in it that Apache Kafka ignores, such as the issuers of a key; use a "
-        "trust store with only the certificates to trust, as PEM or from keytool -importcert";
     if (!store_trusts_more_than_java(context)) return 0;
-    const char *store = conf_listener_str(c, listener, NULL, CONF_SSL_TRUSTSTORE_LOCATION);
-    bool strict = conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS);
-    if (strict) strbuf_printf(why, "%s: %s (moldau.strict.settings=true)", store, text);
-    else logline(LOG_WARN, listener, "%s: %s", store, text);
-    return strict ? ERR_INVALID_CONFIG : 0;
+    strbuf_printf(why,
+                  "%s has certificates that Apache Kafka ignores, such as the issuers of a key; set "
+                  "ssl.truststore.location to a file with only the certificates to trust, as PEM or from "
+                  "keytool -importcert",
+                  conf_listener_str(c, listener, NULL, CONF_SSL_TRUSTSTORE_LOCATION));
+    return ERR_INVALID_CONFIG;
 }
 
 static void tls_settings_warn(const char *listener, const struct tls_conf *t)
@@ -66,43 +64,17 @@ static void tls_settings_warn(const char *listener, const struct tls_conf *t)
                 "TLSv1.3 to ssl.enabled.protocols");
 }
 
-static bool is_set_at_run_time(const struct conf *c, const char *listener, enum conf_id id)
+static int tls_stores_check(const char *listener, const struct tls_conf *t, struct strbuf *why)
 {
-    struct strbuf name = {0};
-    bool is = false;
-    listener_setting_name(&name, listener, NULL, id);
-    for (size_t i = 0; i < c->extras_n; i++)
-        for (int layer = CONF_LAYER_DYNAMIC_DEFAULT; layer < CONF_LAYERS; layer++)
-            is |= c->extras[i].text[layer].n && strcmp(c->extras[i].name, name.s) == 0;
-    strbuf_fini(&name);
-    return is;
-}
-
-/* A text wins over a file. A change of the file must not seem to succeed then. */
-static int tls_tie_check(const struct conf *c, const char *listener, enum conf_id file, const char *fault,
-                         struct strbuf *why)
-{
-    bool refuses = conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS) || is_set_at_run_time(c, listener, file);
-    if (refuses) strbuf_printf(why, "listener %s: %s", listener, fault);
-    else logline(LOG_WARN, listener, "%s; the file has no effect", fault);
-    return refuses ? ERR_INVALID_CONFIG : 0;
-}
-
-static int tls_stores_check(const struct conf *c, const char *listener, const struct tls_conf *t,
-                            struct strbuf *why)
-{
-    int rc = 0;
+    const char *fault = NULL;
+    bool key_is_text = !t->key_from && given(t->key);
     if (given(t->truststore) && given(t->trusted))
-        rc = tls_tie_check(c, listener, CONF_SSL_TRUSTSTORE_LOCATION,
-                           "set either ssl.truststore.location or ssl.truststore.certificates", why);
-    if (rc || t->key_from || !given(t->key)) return rc;
-    if (!given(t->chain)) {
-        strbuf_printf(why, "listener %s: ssl.keystore.key needs ssl.keystore.certificate.chain", listener);
-        return ERR_INVALID_CONFIG;
-    }
-    return given(t->keystore) ? tls_tie_check(c, listener, CONF_SSL_KEYSTORE_LOCATION,
-                                              "set either ssl.keystore.location or ssl.keystore.key", why)
-                              : 0;
+        fault = "set either ssl.truststore.location or ssl.truststore.certificates";
+    else if (key_is_text && !given(t->chain)) fault = "ssl.keystore.key needs ssl.keystore.certificate.chain";
+    else if (key_is_text && given(t->keystore))
+        fault = "set either ssl.keystore.location or ssl.keystore.key";
+    if (fault) strbuf_printf(why, "listener %s: %s", listener, fault);
+    return fault ? ERR_INVALID_CONFIG : 0;
 }
 
 static struct tls_conf tls_conf_of(const struct conf *c, const char *l, const struct tls_context *key_from)
@@ -133,7 +105,7 @@ int secure_tls(struct os *os, const struct conf *c, const char *l, const struct 
 {
     const struct tls_conf t = tls_conf_of(c, l, key_from);
     struct tls_context *context = NULL;
-    int rc = tls_stores_check(c, l, &t, why);
+    int rc = tls_stores_check(l, &t, why);
     if (rc == 0) rc = tls_context_new(os, &t, true, &context, why);
     if (rc == 0 && t.client_auth != TLS_CLIENT_NONE) rc = secure_trust_check(c, l, context, why);
     if (rc == 0 && !key_from) tls_settings_warn(l, &t);

@@ -183,52 +183,28 @@ void settings_log_file(const struct conf *c)
     if (r.unneeded_names.n)
         logline(LOG_INFO, "config", "moldau has no need of %s; `moldau settings` says why",
                 r.unneeded_names.s);
-    for (const char *p = strbuf_cstr(&r.unsupported); *p; p += strcspn(p, "\n") + 1)
-        logline(LOG_ERROR, "config", "%.*s", (int)strcspn(p, "\n"), p);
     conf_report_fini(&r);
 }
 
 void settings_log_stored(const struct broker *b)
 {
-    enum { TOPIC = 2, BROKER = 4 };
-    struct {
-        const struct image_configs *first;
-        const struct image_config *setting;
-        int n;
-    } *found = xcalloc(CONF_COUNT + 1, sizeof *found);
+    enum { BROKER = 4 };
     struct strbuf why = {0};
     char self[16];
     snprintf(self, sizeof self, "%d", b->node->id);
-    MAP_FOREACH(it, struct image_configs, c, &b->image.configs)
-    {
-        if (c->type == BROKER && c->resource.n && !slice_eq_cstr(c->resource, self)) continue;
-        for (int i = 0; i < c->n && (c->type == TOPIC || c->type == BROKER); i++) {
-            const struct conf_def *d = conf_def_of_resource(c->type, c->v[i].name);
-            size_t at = d ? d->id : CONF_COUNT;
-            if (at == CONF_LISTENERS || at == CONF_LISTENER_SECURITY_PROTOCOL_MAP)
+    const char *const resources[] = {"", self};
+    for (size_t r = 0; r < NELEMS(resources); r++) {
+        const struct image_configs *c = image_configs(&b->image, BROKER, slice_cstr(resources[r]));
+        for (int i = 0; c && i < c->n; i++) {
+            const struct conf_def *d = conf_def_of_resource(BROKER, c->v[i].name);
+            if (d && (d->id == CONF_LISTENERS || d->id == CONF_LISTENER_SECURITY_PROTOCOL_MAP))
                 logline(LOG_ERROR, "config", "the stored value of %s has no effect; that of the file applies",
                         d->name);
             strbuf_reset(&why);
-            if (conf_value_support(d, c->v[i].name, c->v[i].value, &why) != CONF_UNSUPPORTED || found[at].n++)
-                continue;
-            found[at].first = c;
-            found[at].setting = &c->v[i];
+            if (conf_value_support(d, c->v[i].name, c->v[i].value, &why) == CONF_UNSUPPORTED)
+                logline(LOG_ERROR, "config", "%s (set for %s%s)", why.s, r ? "broker " : "all brokers",
+                        resources[r]);
         }
     }
-    for (size_t at = 0; at <= CONF_COUNT; at++) {
-        const struct image_configs *c = found[at].first;
-        if (!c) continue;
-        strbuf_reset(&why);
-        (void)conf_value_support(conf_def_of_resource(c->type, found[at].setting->name),
-                                 found[at].setting->name, found[at].setting->value, &why);
-        strbuf_printf(&why, " (set for %s%.*s",
-                      c->type == TOPIC ? "topic "
-                      : c->resource.n  ? "broker "
-                                       : "all brokers",
-                      (int)c->resource.n, (const char *)c->resource.p);
-        if (found[at].n > 1) strbuf_printf(&why, " and %d more", found[at].n - 1);
-        logline(LOG_ERROR, "config", "%s)", why.s);
-    }
     strbuf_fini(&why);
-    free(found);
 }

@@ -29,7 +29,7 @@ int settings_try_security(struct os *os, const struct conf *c, struct strbuf *wa
 
 /* Logs the settings of the file that have no effect. */
 void settings_log_file(const struct conf *c);
-/* Logs the stored settings of brokers and topics that cannot be honoured. */
+/* Logs the stored settings that cannot be honoured. */
 void settings_log_stored(const struct broker *b);
 
 #endif

@@ -17,6 +17,16 @@ static void entry_match(void *arg, const struct conf_entry *e)
     if (slice_eq_cstr(x->name, e->name)) strbuf_add_slice(x->out, e->value);
 }
 
+/* A guard that would be ignored stops the start on purpose. Its value must still be read as in Kafka. */
+static bool finishes(struct conf *c, struct strbuf *why)
+{
+    if (conf_finish(c, why) == 0) return true;
+    bool is_guard = strchr(why->s, '\n') == why->s + why->n - 1 &&
+                    (strstr(why->s, " cannot be honoured: ") || strstr(why->s, "takes no prefix"));
+    if (is_guard) strbuf_reset(why);
+    return is_guard;
+}
+
 /* Appends the effective value, or the reason for a refusal. */
 static void meaning_of(const struct conf *base, struct slice of, struct slice text, struct strbuf *out)
 {
@@ -25,7 +35,7 @@ static void meaning_of(const struct conf *base, struct slice of, struct slice te
     const struct conf_def *plain = conf_def_broker(name), *d = plain ? plain : conf_def_prefixed(name);
     conf_copy(&c, base);
     if (!d) strbuf_add_cstr(out, "(an unknown setting)");
-    else if (conf_set(&c, name, text, CONF_LAYER_STATIC, out) == 0 && conf_finish(&c, out) == 0) {
+    else if (conf_set(&c, name, text, CONF_LAYER_STATIC, out) == 0 && finishes(&c, out)) {
         if (of.n) conf_describe_topic(&c, NULL, 0, &(struct lookup){of, out}, entry_match);
         else strbuf_add_cstr(out, conf_listener_str(&c, "PLAINTEXT", "PLAIN", d->id));
     }

@@ -1,7 +1,6 @@
 /* moldau configs: what kafka-configs.sh of Apache Kafka 4.4 does, with its options and its text. */
 #include "admin/configs_int.h"
 #include "admin/group_state.h"
-#include "admin/unsupported.h"
 #include "output/report.h"
 #include "conf/conf.h"
 #include "kp/describe_cluster.h"
@@ -290,11 +289,7 @@ static int alter(struct configs *c)
     for (int32_t i = 0; rc == 0 && i < resp.responses_n; i++)
         if (resp.responses[i].error_code)
             rc = admin_fail_code(&c->a, resp.responses[i].error_code, resp.responses[i].error_message);
-    if (rc) return rc;
-    for (int i = 0; i < c->changes_n; i++)
-        if (c->changes[i].value)
-            unsupported_warn(&c->a, r.resource_type, r.configs[i].name, r.configs[i].value);
-    return 0;
+    return rc;
 }
 
 /* Users, clients and addresses. */

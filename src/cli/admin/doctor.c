@@ -68,10 +68,8 @@ static struct slice *topic_keys(struct admin *a, int32_t *n)
                                          "remote.storage.enable",
                                          "retention.ms",
                                          "retention.bytes"};
-    struct slice *keys = room(a, NELEMS(always) + CONF_TOPIC_END - CONF_BROKER_COUNT, sizeof *keys);
+    struct slice *keys = room(a, NELEMS(always), sizeof *keys);
     for (*n = 0; *n < (int32_t)NELEMS(always); ++*n) keys[*n] = slice_cstr(always[*n]);
-    for (enum conf_id id = CONF_BROKER_COUNT; id < CONF_TOPIC_END; id++)
-        if (conf_def_support(conf_def(id)) == CONF_UNSUPPORTED) keys[(*n)++] = slice_cstr(conf_def(id)->name);
     return keys;
 }
 

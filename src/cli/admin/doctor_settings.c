@@ -1,6 +1,7 @@
-/* Finds settings that cannot be honoured, and replication throttles that outlived their reassignment. */
+/* Finds stored settings that cannot be honoured, and replication throttles that outlived their reassignment.
+ */
 #include "admin/doctor_int.h"
-#include "admin/unsupported.h"
+#include "cli/tools.h"
 #include "base/text.h"
 #include "conf/conf.h"
 
@@ -20,7 +21,8 @@ static const entry *entry_named(const resource *r, const char *name)
 
 bool doctor_is_moldau(const struct exam_broker *b)
 {
-    const entry *mark = entry_named(b->settings, UNSUPPORTED_MARK);
+    /* Apache Kafka lists names from its file that it does not know, but hides their values. */
+    const entry *mark = entry_named(b->settings, "moldau.shards");
     return mark && mark->value.p;
 }
 
@@ -69,9 +71,7 @@ static void judge_support(const struct exam *x, const resource *r, int8_t source
             continue;
         }
         strbuf_add_cstr(&line, "; if you can do without it, ");
-        if (source == CONF_SOURCE_STATIC)
-            strbuf_add_cstr(&line, "remove it from the broker's file and restart.");
-        else add_removal(x, &line, r, source, e->name);
+        add_removal(x, &line, r, source, e->name);
         line_end(&line, &f->text);
         f->counts[PROBLEM_SETTING]++;
     }
@@ -139,11 +139,8 @@ void doctor_settings(const struct exam *x, struct findings *out)
         if (!doctor_is_moldau(&x->brokers[i])) continue;
         if (!moldau) judge_support(x, r, CONF_SOURCE_DYNAMIC_DEFAULT, out);
         judge_support(x, r, CONF_SOURCE_DYNAMIC_BROKER, out);
-        judge_support(x, r, CONF_SOURCE_STATIC, out);
         moldau = true;
     }
-    for (int32_t i = 0; i < x->topic_settings_n; i++) {
+    for (int32_t i = 0; i < x->topic_settings_n; i++)
         if (idle) note_throttle(x, &x->topic_settings[i], CONF_SOURCE_TOPIC, out);
-        if (moldau) judge_support(x, &x->topic_settings[i], CONF_SOURCE_TOPIC, out);
-    }
 }

@@ -8,13 +8,23 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static void settings_from_env(struct strbuf *out)
+static void lines_complain(const char *level, struct strbuf *lines)
 {
-    struct strbuf warnings = {0};
-    conf_print_env(environ, out, &warnings);
-    for (const char *p = strbuf_cstr(&warnings); *p; p += strcspn(p, "\n") + 1)
-        fprintf(stderr, "moldau: warning: %.*s\n", (int)strcspn(p, "\n"), p);
-    strbuf_fini(&warnings);
+    for (const char *p = strbuf_cstr(lines); *p; p += strcspn(p, "\n") + 1)
+        fprintf(stderr, "moldau: %s%.*s\n", level, (int)strcspn(p, "\n"), p);
+    strbuf_fini(lines);
+}
+
+/* Returns the exit code. Without one of its guards, the file must not be used, so out stays empty. */
+static int settings_from_env(struct strbuf *out)
+{
+    struct strbuf warnings = {0}, errors = {0};
+    conf_print_env(environ, out, &warnings, &errors);
+    int code = errors.n > 0;
+    if (code) strbuf_reset(out);
+    lines_complain("warning: ", &warnings);
+    lines_complain("", &errors);
+    return code;
 }
 
 static void settings_report(json_t *rows)
@@ -45,11 +55,12 @@ int settings_main(int argc, char **argv)
     cli_parse(argc, argv, "moldau settings: prints the reference of all settings as Markdown", options, NULL,
               NULL);
     strbuf_init(&b);
+    int code = 0;
     json_t *rows = report_begin(cli_value(options, "output"), !cli_given(options, "from-env"));
     if (rows) settings_report(rows);
-    else if (cli_given(options, "from-env")) settings_from_env(&b);
+    else if (cli_given(options, "from-env")) code = settings_from_env(&b);
     else conf_print_reference(&b);
     fwrite(strbuf_cstr(&b), 1, b.n, stdout);
     strbuf_fini(&b);
-    return 0;
+    return code;
 }

@@ -1,5 +1,4 @@
 /* moldau topics: what kafka-topics.sh of Apache Kafka 4.4 does, with its options and its text. */
-#include "admin/unsupported.h"
 #include "base/props.h"
 #include "output/report.h"
 #include "rebalance/rebalance.h"
@@ -261,8 +260,6 @@ static int create(struct topics *t)
         return admin_fail_code(&t->a, code,
                                resp.topics_n == 1 ? resp.topics[0].error_message : (struct slice){0});
     printf("Created topic %s.\n", name);
-    for (int32_t i = 0; i < topic.configs_n; i++)
-        unsupported_warn(&t->a, RESOURCE_TOPIC, topic.configs[i].name, topic.configs[i].value);
     return 0;
 }
 

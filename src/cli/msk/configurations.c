@@ -53,7 +53,7 @@ bool msk_properties(const struct msk *m, const char *arn, long revision, struct 
 }
 
 /* MSK's clusters run Kafka 3, whose configurations may have these. The brokers log them as unknown. */
-static bool has_unknown(const struct conf *conf, struct strbuf *warnings)
+static bool has_unusable(const struct conf *conf, struct strbuf *warnings)
 {
     static const char *const removed[] = {
         "zookeeper.connection.timeout.ms", "zookeeper.session.timeout.ms", "log.message.format.version",
@@ -64,6 +64,10 @@ static bool has_unknown(const struct conf *conf, struct strbuf *warnings)
         for (size_t k = 0; k < NELEMS(removed); k++) known |= strcmp(conf->extras[i].name, removed[k]) == 0;
         if (!known) conf_warn_unknown(slice_cstr(conf->extras[i].name), warnings);
     }
+    struct conf_report r; /* the brokers would not start with these */
+    conf_report_init(&r, conf);
+    strbuf_add_slice(warnings, strbuf_slice(&r.unsupported));
+    conf_report_fini(&r);
     return warnings->n > 0;
 }
 
@@ -79,7 +83,7 @@ static bool check(const struct msk_call *c, struct msk_reply *out)
         memchr(strbuf_cstr(&text), 0, text.n))
         msk_refuse(out, BAD, "serverProperties", "Server properties must be a base64 string.");
     else if (conf_load_file(&conf, strbuf_cstr(&text), text.n, &errors, &warnings) ||
-             has_unknown(&conf, &warnings))
+             has_unusable(&conf, &warnings))
         msk_refuse(out, BAD, "serverProperties", "Invalid server properties: %s",
                    strbuf_cstr(errors.n ? &errors : &warnings));
     for (size_t i = 0; i < NELEMS(ours) && !out->error; i++) {

@@ -223,11 +223,9 @@ static int hidden_range_check(const struct conf_def *d, const struct conf_value 
     return ERR_INVALID_CONFIG;
 }
 
-int conf_set_check(const struct conf *c, struct slice name, struct slice value, enum conf_layer layer,
-                   struct strbuf *err)
+int conf_set_check(struct slice name, struct slice value, enum conf_layer layer, struct strbuf *err)
 {
     const struct conf_def *d = conf_def_broker(name), *base = d ? d : conf_def_prefixed(name);
-    if (layer != CONF_LAYER_STATIC && conf_strict_check(c, base, name, value, err)) return ERR_INVALID_REQUEST;
     if (!base) return 0;
     int rc = 0;
     if (layer != CONF_LAYER_STATIC) rc = dynamic_name_check(name, base, !d, layer, err);
@@ -322,7 +320,7 @@ bool conf_has_placeholders(const struct conf *c)
 int conf_set(struct conf *c, struct slice name, struct slice value, enum conf_layer layer, struct strbuf *err)
 {
     if (c->defers && layer == CONF_LAYER_STATIC && defer(c, name, value)) return 0;
-    int rc = conf_set_check(c, name, value, layer, err);
+    int rc = conf_set_check(name, value, layer, err);
     if (rc) return rc;
     const struct conf_def *d = conf_def_broker(name);
     if (d) {
@@ -351,14 +349,18 @@ bool conf_authorizer_has(struct slice name)
     return slice_eq_cstr(name, "super.users") || slice_eq_cstr(name, "allow.everyone.if.no.acl.found");
 }
 
-void conf_warn_unknown(struct slice name, struct strbuf *warnings)
+bool conf_name_is_known(struct slice name)
 {
     static const char *const families[] = {"rsm.config.", "rlmm.config.", "metrics.context.",
                                            "config.providers.", "moldau.mirror.source."};
-    if (conf_def_broker(name) || conf_def_prefixed(name)) return;
     for (size_t i = 0; i < NELEMS(families); i++)
-        if (starts_with(name, families[i])) return;
-    if (conf_authorizer_has(name)) return;
+        if (starts_with(name, families[i])) return true;
+    return conf_def_broker(name) || conf_def_prefixed(name) || conf_authorizer_has(name);
+}
+
+void conf_warn_unknown(struct slice name, struct strbuf *warnings)
+{
+    if (conf_name_is_known(name)) return;
     const struct conf_def *near = conf_def_nearest(name);
     strbuf_printf(warnings, "%.*s is not a broker setting", (int)name.n, (const char *)name.p);
     if (near) strbuf_printf(warnings, "; did you mean %s?", near->name);

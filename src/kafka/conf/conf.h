@@ -221,8 +221,7 @@ int conf_load_file(struct conf *c, const char *text, size_t n, struct strbuf *er
 int conf_set(struct conf *c, struct slice name, struct slice value, enum conf_layer layer,
              struct strbuf *err) MUST_USE;
 /* The same without the change: what AlterConfigs with validate_only asks. */
-int conf_set_check(const struct conf *c, struct slice name, struct slice value, enum conf_layer layer,
-                   struct strbuf *err) MUST_USE;
+int conf_set_check(struct slice name, struct slice value, enum conf_layer layer, struct strbuf *err) MUST_USE;
 /* Appends text with its placeholders replaced to out, or returns an error with a sentence in why. */
 typedef int conf_resolve_cb(void *arg, const char *text, struct strbuf *out, struct strbuf *why);
 /* Sets the deferred settings, which stay noted, so that a later call finds their current values. Replaces the

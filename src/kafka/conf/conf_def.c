@@ -135,16 +135,15 @@ const struct conf_def *conf_def_prefixed(struct slice name)
     return NULL;
 }
 
-/* Levenshtein's distance, or limit when it is not below. */
-static size_t distance(struct slice a, const char *b, size_t bn, size_t limit)
+size_t conf_name_distance(struct slice a, struct slice b, size_t limit)
 {
-    size_t row[128];
+    size_t row[128], bn = b.n;
     if (bn >= NELEMS(row) || (a.n > bn ? a.n - bn : bn - a.n) >= limit) return limit;
     for (size_t j = 0; j <= bn; j++) row[j] = j;
     for (size_t i = 0; i < a.n; i++) {
         size_t diagonal = row[0], best = row[0] = i + 1;
         for (size_t j = 0; j < bn; j++) {
-            size_t replace = diagonal + (a.p[i] != (uint8_t)b[j]);
+            size_t replace = diagonal + (a.p[i] != b.p[j]);
             diagonal = row[j + 1];
             row[j + 1] = min_size(replace, min_size(row[j], row[j + 1]) + 1);
             best = min_size(best, row[j + 1]);
@@ -159,7 +158,7 @@ const struct conf_def *conf_def_nearest(struct slice name)
     const struct conf_def *nearest = NULL;
     size_t limit = name.n / 4 + 2;
     for (int i = 0; i < CONF_BROKER_COUNT; i++) {
-        size_t d = distance(name, defs[i].name, strlen(defs[i].name), limit);
+        size_t d = conf_name_distance(name, slice_of(defs[i].name, defs[i].name_n), limit);
         if (d < limit) {
             limit = d;
             nearest = &defs[i];

@@ -1,6 +1,7 @@
 #include "conf/conf_env.h"
 #include "base/props.h"
-#include "conf/conf.h"
+#include "conf/conf_guard.h"
+#include "conf/conf_int.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
@@ -61,18 +62,34 @@ static void env_join_listener(struct strbuf *name)
         rest[-1] = '_';
 }
 
+/* The reverse of env_to_name, for names without underscores and dashes. */
+static void env_add_variable(struct strbuf *out, const char *prefix, const char *name)
+{
+    strbuf_add_cstr(out, prefix);
+    for (; *name; name++) strbuf_add_char(out, (char)(*name == '.' ? '_' : toupper((unsigned char)*name)));
+}
+
 static void env_warn(const char *variable, const char *prefix, struct slice name, struct strbuf *warnings)
 {
     const struct conf_def *near = conf_def_nearest(name);
     strbuf_printf(warnings, "%s is not a broker setting and is ignored", variable);
     if (strstr(variable, "_ZOOKEEPER_")) strbuf_add_cstr(warnings, "; moldau does not use ZooKeeper");
     else if (near) {
-        strbuf_printf(warnings, "; did you mean %s", prefix);
-        for (const char *p = near->name; *p; p++)
-            strbuf_add_char(warnings, (char)(*p == '.' ? '_' : toupper((unsigned char)*p)));
+        strbuf_add_cstr(warnings, "; did you mean ");
+        env_add_variable(warnings, prefix, near->name);
         strbuf_add_char(warnings, '?');
     }
     strbuf_add_char(warnings, '\n');
+}
+
+static void env_refuse(const char *variable, const char *prefix, const char *meant, struct strbuf *errors)
+{
+    strbuf_printf(errors, "%s is not a broker setting, but looks like a safeguard; %s", variable,
+                  *meant ? "write " : "correct it");
+    if (*meant) env_add_variable(errors, prefix, meant);
+    if (strstr(meant, ".NAME."))
+        strbuf_add_cstr(errors, " (within a name, __ is an underscore and ___ a dash)");
+    strbuf_add_cstr(errors, ", or remove it\n");
 }
 
 static void env_add_escaped(struct strbuf *out, const char *p)
@@ -118,16 +135,16 @@ static bool env_add_property_value(struct strbuf *out, const char *text)
     return single;
 }
 
-static void env_add(const char *entry, const char *prefix, struct strbuf *out, struct strbuf *warnings)
+static void env_add(const char *entry, const char *prefix, struct strbuf *out, struct strbuf *warnings,
+                    struct strbuf *errors)
 {
     const char *eq = strchr(entry, '=');
     if (!eq) return;
-    struct strbuf variable = {0}, name = {0}, unknown = {0};
+    struct strbuf variable = {0}, name = {0}, meant = {0};
     strbuf_add(&variable, entry, (size_t)(eq - entry));
     env_to_name(variable.s + strlen(prefix), &name);
     if (strcmp(prefix, "KAFKA_CFG_") == 0) env_join_listener(&name);
-    conf_warn_unknown(strbuf_slice(&name), &unknown);
-    if (!unknown.n) {
+    if (conf_name_is_known(strbuf_slice(&name))) {
         env_add_escaped(out, strbuf_cstr(&name));
         strbuf_add_char(out, '=');
         if (!env_has_escapes(strbuf_cstr(&name), eq + 1) || !env_add_property_value(out, eq + 1)) {
@@ -137,17 +154,21 @@ static void env_add(const char *entry, const char *prefix, struct strbuf *out, s
                               variable.s);
         }
         strbuf_add_char(out, '\n');
-    } else if (!env_is_foreign(variable.s)) env_warn(variable.s, prefix, strbuf_slice(&name), warnings);
+    } else if (!env_is_foreign(variable.s)) {
+        if (eq[1] && conf_guard_is_missed(strbuf_slice(&name), &meant))
+            env_refuse(variable.s, prefix, strbuf_cstr(&meant), errors);
+        else env_warn(variable.s, prefix, strbuf_slice(&name), warnings);
+    }
     strbuf_fini(&variable);
     strbuf_fini(&name);
-    strbuf_fini(&unknown);
+    strbuf_fini(&meant);
 }
 
-void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings)
+void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings, struct strbuf *errors)
 {
     for (char *const *e = env; *e; e++)
         if (strncmp(*e, "KAFKA_", 6) == 0 && strncmp(*e, "KAFKA_CFG_", 10) != 0)
-            env_add(*e, "KAFKA_", out, warnings);
+            env_add(*e, "KAFKA_", out, warnings, errors);
     for (char *const *e = env; *e; e++)
-        if (strncmp(*e, "KAFKA_CFG_", 10) == 0) env_add(*e, "KAFKA_CFG_", out, warnings);
+        if (strncmp(*e, "KAFKA_CFG_", 10) == 0) env_add(*e, "KAFKA_CFG_", out, warnings, errors);
 }

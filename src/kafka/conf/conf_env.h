@@ -5,7 +5,7 @@
 #include "base/strbuf.h"
 
 /* The KAFKA_ and then the KAFKA_CFG_ variables of env, as a server.properties. A variable that names no
- * setting is left out, with a line in warnings. */
-void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings);
+ * setting is left out, with a line in warnings, or in errors if it resembles a guard (conf_guard.h). */
+void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings, struct strbuf *errors);
 
 #endif

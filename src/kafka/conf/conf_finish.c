@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "base/err.h"
 #include "base/ip.h"
+#include "conf/conf_guard.h"
 #include "conf/protect.h"
 #include <ctype.h>
 #include <stdlib.h>
@@ -476,14 +477,17 @@ void conf_check_cross(const struct conf *c, struct strbuf *errors)
         strbuf_add_cstr(errors, "group.coordinator.rebalance.protocols must include classic\n");
 }
 
-static void strict_check(const struct conf *c, struct strbuf *errors)
+/* listeners_known: they have been parsed without an error. */
+static void guards_check(const struct conf *c, bool listeners_known, struct strbuf *errors)
 {
     struct conf_report r;
-    if (!conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS)) return;
     conf_report_init(&r, c);
-    for (const char *p = strbuf_cstr(&r.unsupported); *p; p += strcspn(p, "\n") + 1)
-        strbuf_printf(errors, "%.*s (moldau.strict.settings=true)\n", (int)strcspn(p, "\n"), p);
+    strbuf_add_slice(errors, strbuf_slice(&r.unsupported));
     conf_report_fini(&r);
+    for (size_t i = 0; i < c->extras_n; i++)
+        if (conf_guard_check(listeners_known ? c : NULL, slice_cstr(c->extras[i].name),
+                             c->extras[i].text[CONF_LAYER_STATIC], errors))
+            strbuf_add_char(errors, '\n');
 }
 
 static void forget(struct conf *c)
@@ -590,9 +594,9 @@ int conf_finish(struct conf *c, struct strbuf *errors)
             strbuf_printf(errors, "early.start.listeners: %s is not one of the listeners\n", name);
         free(name);
     }
+    guards_check(c, errors->n == before, errors);
     metrics_check(c, errors);
     check_mirror_aws_sources(c, errors);
-    strict_check(c, errors);
     if (protect_check(c, errors)) strbuf_add_char(errors, '\n');
     conf_check_cross(c, errors);
     return errors->n > before ? ERR_INVALID_CONFIG : 0;

@@ -27,9 +27,10 @@ const enum conf_id *conf_family(enum conf_id id, int *n);
 /* Recomputes the value in force of one setting. */
 void conf_refresh(struct conf *c, enum conf_id id);
 struct conf_extra *conf_extra_find(const struct conf *c, struct slice name);
-/* With moldau.strict.settings, returns ERR_INVALID_CONFIG for a value that cannot be honoured. */
-int conf_strict_check(const struct conf *c, const struct conf_def *d, struct slice name, struct slice value,
-                      struct strbuf *err) MUST_USE;
+/* Whether the name is a broker's setting, or belongs to a family of names that a plug-in reads. */
+bool conf_name_is_known(struct slice name);
+/* Levenshtein's distance, or limit if it is not below. */
+size_t conf_name_distance(struct slice a, struct slice b, size_t limit);
 /* Checks that concern several settings. */
 void conf_check_cross(const struct conf *c, struct strbuf *errors);
 /* Those of them that concern the store of tiered storage. */

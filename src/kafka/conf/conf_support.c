@@ -29,7 +29,7 @@ static const struct {
     {CONF_SSL_TRUSTSTORE_TYPE, "JKS, PKCS12, PEM"},
     {CONF_SASL_SERVER_CALLBACK_HANDLER_CLASS,
      "OAuthBearerValidatorCallbackHandler, OAuthBearerUnsecuredValidatorCallbackHandler, "
-     "PlainServerCallbackHandler"},
+     "PlainServerCallbackHandler, ScramServerCallbackHandler"},
     {CONF_SASL_CLIENT_CALLBACK_HANDLER_CLASS, "IAMClientCallbackHandler, IAMOAuthBearerLoginCallbackHandler"},
     {CONF_SASL_LOGIN_CALLBACK_HANDLER_CLASS,
      "OAuthBearerLoginCallbackHandler, OAuthBearerUnsecuredLoginCallbackHandler, "
@@ -108,11 +108,18 @@ static const char *support_verb(enum conf_support support)
     return support == CONF_UNNEEDED ? " is not needed: " : " cannot be honoured: ";
 }
 
+/* Assignors and replica selectors only spread the load. Any other class may protect something. */
+static enum conf_support other_class_support(const struct conf_def *d)
+{
+    return d && (strstr(d->name, ".assignors") || d->id == CONF_REPLICA_SELECTOR_CLASS) ? CONF_UNNEEDED
+                                                                                        : CONF_UNSUPPORTED;
+}
+
 enum conf_support conf_value_support(const struct conf_def *d, struct slice name, struct slice value,
                                      struct strbuf *why)
 {
     const char *names = d ? conf_def_built_in(d) : is_provider_class(name) ? PROVIDERS : NULL;
-    enum conf_support support = names ? CONF_UNSUPPORTED : d ? conf_def_support(d) : CONF_WORKS;
+    enum conf_support support = names ? other_class_support(d) : d ? conf_def_support(d) : CONF_WORKS;
     if (support == CONF_WORKS || !value.p || (names ? all_are_built_in(value, names) : is_default(d, value)))
         return CONF_WORKS;
     strbuf_add_slice(why, name);
@@ -132,27 +139,24 @@ const struct conf_def *conf_def_of_resource(int8_t resource_type, struct slice n
     return d ? d : conf_def_prefixed(name);
 }
 
-int conf_strict_check(const struct conf *c, const struct conf_def *d, struct slice name, struct slice value,
-                      struct strbuf *err)
-{
-    struct strbuf why = {0};
-    bool refused = conf_bool(c, CONF_MOLDAU_STRICT_SETTINGS) &&
-                   conf_value_support(d, name, value, &why) == CONF_UNSUPPORTED;
-    if (refused) strbuf_printf(err, "%s (moldau.strict.settings=true)", why.s);
-    strbuf_fini(&why);
-    return refused ? ERR_INVALID_CONFIG : 0;
-}
-
 static void report_one(const struct conf *c, const struct conf_def *d, const char *name, struct slice value,
                        struct conf_report *out)
 {
     struct strbuf why = {0};
     const char *reason;
     enum conf_support support = conf_value_support(d, slice_cstr(name), value, &why);
+    bool of_tiers = d && strncmp(d->name, "remote.log.", strlen("remote.log.")) == 0;
     if (support == CONF_WORKS && !d && value.p &&
-        (support = conf_plugin_support(c, name, value, &reason)) != CONF_WORKS)
+        (support = conf_plugin_support(c, name, value, &reason)) != CONF_WORKS) {
         strbuf_printf(&why, "%s%s%s", name, support_verb(support), reason);
-    if (support == CONF_UNSUPPORTED) strbuf_printf(&out->unsupported, "%s\n", why.s);
+        of_tiers = true;
+    }
+    if (support == CONF_UNSUPPORTED && of_tiers && !conf_bool(c, CONF_REMOTE_LOG_STORAGE_SYSTEM_ENABLE)) {
+        support = CONF_UNNEEDED;
+        strbuf_reset(&why);
+        strbuf_printf(&why, "%s%stiered storage is not enabled", name, support_verb(support));
+    }
+    if (support == CONF_UNSUPPORTED) strbuf_printf(&out->unsupported, "%s; remove the line\n", why.s);
     if (support == CONF_UNNEEDED) {
         strbuf_printf(&out->unneeded, "%s\n", why.s);
         strbuf_printf(&out->unneeded_names, "%s%s", out->unneeded_names.n ? ", " : "", name);

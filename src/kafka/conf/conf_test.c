@@ -534,12 +534,18 @@ TEST(variables_of_the_environment_become_settings)
                             "KAFKA_ZOOKEEPER_CONNECT=z",
                             "KAFKA_HEAP_OPTS=-Xmx1G",
                             "KAFKA_PORT_9092_TCP=x",
+                            "KAFKA_CFG_SSL_CLIENT_AUHT=required",
+                            "KAFKA_MOLDAU_SERVICE_HOST=10.0.0.1",
                             "KAFKA_NO_VALUE",
                             "NUM_PARTITIONS=6"};
     char *env[NELEMS(variables) + 1] = {0};
-    struct strbuf out = {0}, warnings = {0};
+    struct strbuf out = {0}, warnings = {0}, errors = {0};
     for (size_t i = 0; i < NELEMS(variables); i++) env[i] = variables[i];
-    conf_print_env(env, &out, &warnings);
+    conf_print_env(env, &out, &warnings, &errors);
+    CHECK_STR(strbuf_cstr(&errors),
+              "KAFKA_CFG_SSL_CLIENT_AUHT is not a broker setting, but looks like a safeguard; "
+              "write KAFKA_CFG_SSL_CLIENT_AUTH, or remove it\n");
+    strbuf_fini(&errors);
     CHECK_STR(strbuf_cstr(&out), "num.partitions=3\n"
                                  "listener.name.a_b-c.ssl.key.password=a\\u005cb\\u000ac=d\n"
                                  "num.partitions=4\n");
@@ -779,15 +785,15 @@ TEST(settings_without_effect_are_named)
     CHECK_INT(load(&f, "ssl.provider=x\nnum.io.threads=9\nnum.network.threads=3\nmetric.reporters=\n"
                        "ssl.keystore.type=pem\nlistener.name.a.principal.builder.class=com.example.B\n"),
               0);
-    CHECK_INT(finish(&f), 0);
+    CHECK_INT(finish(&f), ERR_INVALID_CONFIG);
     conf_report_init(&r, &f.c);
     CHECK_STR(strbuf_cstr(&r.unsupported),
-              "ssl.provider cannot be honoured: moldau loads no Java classes\n"
-              "listener.name.a.principal.builder.class cannot be honoured: moldau loads no Java classes\n");
+              "ssl.provider cannot be honoured: moldau loads no Java classes; remove the line\n"
+              "listener.name.a.principal.builder.class cannot be honoured: moldau loads no Java classes; "
+              "remove the line\n");
+    CHECK_STR(strbuf_cstr(&f.errors), r.unsupported.s);
     CHECK_STR(strbuf_cstr(&r.unneeded_names), "num.io.threads");
     conf_report_fini(&r);
-    CHECK_INT(load(&f, "moldau.strict.settings=true\n"), 0);
-    CHECK_INT(finish(&f), ERR_INVALID_CONFIG);
     for (enum conf_id id = 0; id < CONF_COUNT; id++)
         CHECK(!conf_def_reason(conf_def(id)) == !!(conf_def(id)->flags & CONF_EFFECT));
     teardown(&f);

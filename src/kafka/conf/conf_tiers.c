@@ -75,11 +75,11 @@ static const struct {
     {"storage.s3.api.call.", NULL, CONF_UNNEEDED, "moldau retries a request that makes no progress"},
     {"storage.aws.checksum.", NULL, CONF_UNNEEDED, "moldau sends a checksum with every object"},
     {"storage.overwrite.", NULL, CONF_UNNEEDED, "moldau never uses a key for two segments"},
-    {"compression.heuristic.", "false", CONF_UNSUPPORTED, "moldau compresses either all segments or none"},
+    {"compression.heuristic.", "false", CONF_UNNEEDED, "moldau compresses either all segments or none"},
     {"key.prefix.mask", "false", CONF_UNSUPPORTED, "moldau logs whole keys"},
-    {"custom.metadata.", "", CONF_UNSUPPORTED, "moldau reads custom metadata, but writes none"},
-    {"upload.rate.limit.", "", CONF_UNSUPPORTED, "use remote.log.manager.copy.max.bytes.per.second instead"},
-    {"storage.aws.certificate.check.", "true", CONF_UNSUPPORTED,
+    {"custom.metadata.", "", CONF_UNNEEDED, "moldau reads custom metadata, but writes none"},
+    {"upload.rate.limit.", "", CONF_UNNEEDED, "use remote.log.manager.copy.max.bytes.per.second instead"},
+    {"storage.aws.certificate.check.", "true", CONF_UNNEEDED,
      "moldau always checks the server's certificate; AWS_CA_BUNDLE may name its issuer"},
     {"storage.aws.credentials.", "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider",
      CONF_UNSUPPORTED, "moldau uses the key in its settings, or AWS's default credential chain"},
@@ -241,9 +241,6 @@ enum conf_support conf_plugin_support(const struct conf *c, const char *name, st
     }
     *reason = "moldau's brokers read and write the metadata topic without Kafka's clients";
     if (!rest) return name_after(c, OF_TOPIC, name) ? CONF_UNNEEDED : CONF_WORKS;
-    *reason = "moldau writes no custom metadata, and a segment can be read without its remote size";
-    if (strcmp(rest, "custom.metadata.fields.include") == 0 && text_is(value, "REMOTE_SIZE"))
-        return CONF_UNNEEDED;
     for (size_t i = 0; i < NELEMS(others); i++) {
         if (strncmp(rest, others[i].name, strlen(others[i].name)) != 0) continue;
         if (others[i].harmless && text_is(value, others[i].harmless)) break;

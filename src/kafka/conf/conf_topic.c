@@ -268,8 +268,6 @@ int conf_topic_check(const struct conf *c, const struct conf_override *overrides
     int rc = 0;
     for (size_t i = 0; i < n && !rc; i++)
         rc = conf_topic_validate(overrides[i].name, overrides[i].value, err);
-    for (size_t i = 0; i < n && !rc; i++)
-        rc = conf_strict_check(c, conf_def_topic(overrides[i].name), overrides[i].name, overrides[i].value, err);
     if (!rc) rc = remote_check(c, &s, err);
     return rc ? rc : conf_msk_check(c, overrides, n, err);
 }

@@ -147,14 +147,30 @@ class Node {
         return p != null && p.isAlive();
     }
 
+    /** Leaves out the lines that moldau refuses because it would ignore them. Most tests of such a class do not depend on them. */
+    static void store(Properties p, Path file) throws Exception {
+        for (boolean changed = true; changed;) {
+            try (var out = Files.newOutputStream(file)) {
+                p.store(out, null);
+            }
+            Process check;
+            synchronized (Node.class) { // see start
+                check = new ProcessBuilder(Main.SERVER, "server", "--check", file.toString()).redirectErrorStream(true).start();
+            }
+            changed = false;
+            for (String line : new String(check.getInputStream().readAllBytes()).split("\n"))
+                if (line.matches("moldau: \\S+ (cannot be honoured|has no effect|is not a broker setting, but).*"))
+                    changed |= p.remove(line.split(" ")[1]) != null;
+            check.waitFor();
+        }
+    }
+
     void start(boolean broker) throws Exception {
         synchronized (this) {
             if (!alive()) {
                 Files.createDirectories(owner.folder);
                 Path file = owner.folder.resolve(config.nodeId() + ".properties");
-                try (var out = Files.newOutputStream(file)) {
-                    settings().store(out, null);
-                }
+                store(settings(), file);
                 storeDirectoryId();
                 log = owner.folder.resolve(config.nodeId() + "-" + owner.starts.incrementAndGet() + ".log");
                 var builder = new ProcessBuilder(Main.SERVER, "server", file.toString(), "--kafka-log-lines");

@@ -101,14 +101,13 @@ static bool topic_keeps_less(const struct broker *zero, struct slice name, const
 
 int protected_broker_check(const struct broker *zero, const struct settings_change *c, struct strbuf *why)
 {
-    size_t patterns_n;
-    bool is_set = has(c->after, c->after_n, PROTECTED_TOPICS);
-    conf_list(&zero->conf, CONF_MOLDAU_PROTECTED_TOPICS, &patterns_n);
-    if (!patterns_n && !is_set) return 0;
-    if (is_set && c->resource.n) {
-        strbuf_add_cstr(why, PROTECTED_TOPICS " applies to the whole cluster. Set it with --entity-default.");
+    static const char *const cluster_wide[] = {PROTECTED_TOPICS, DELETE_INTERNAL_TOPICS};
+    for (size_t i = 0; i < NELEMS(cluster_wide) && c->resource.n; i++) {
+        if (!has(c->after, c->after_n, cluster_wide[i])) continue;
+        strbuf_printf(why, "%s applies to the whole cluster. Set it with --entity-default.", cluster_wide[i]);
         return ERR_INVALID_CONFIG;
     }
+    if (!protect_has_any(&zero->conf) && !has(c->after, c->after_n, PROTECTED_TOPICS)) return 0;
     struct conf *confs = xcalloc(2, sizeof *confs);
     settings_with(zero, c->resource, c->before, c->before_n, &confs[0]);
     settings_with(zero, c->resource, c->after, c->after_n, &confs[1]);

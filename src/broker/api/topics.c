@@ -258,6 +258,17 @@ static bool any_topic_is_tiered(const struct image *im)
     return false;
 }
 
+/* Returns the rest of a sentence about the topic, or NULL if no setting keeps it from being deleted. */
+static const char *deletion_refusal(const struct conf *c, const char *topic)
+{
+    if (protect_has(c, slice_cstr(topic))) return "is in " PROTECTED_TOPICS;
+    bool internal = topic_is_internal(slice_cstr(topic)) || strcmp(topic, TIERED_TOPIC) == 0 ||
+                    strcmp(topic, "_schemas") == 0;
+    if (!internal || conf_bool(c, CONF_MOLDAU_DELETE_INTERNAL_TOPICS_ENABLE)) return NULL;
+    return "holds state that other topics and their clients depend on. To delete it, first run "
+           "`moldau configs --alter --broker-defaults --add-config " DELETE_INTERNAL_TOPICS "=true`";
+}
+
 static void delete_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
 {
     (void)now;
@@ -282,10 +293,10 @@ static void delete_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
             o->error_message =
                 slice_cstr(TIERED_TOPIC " cannot be deleted while a topic has remote.storage.enable=true.");
             continue;
-        } else if (protect_has(&zero->conf, slice_cstr(found[i]->name))) {
+        } else if (deletion_refusal(&zero->conf, found[i]->name)) {
             o->error_code = d->r->version < 3 ? KERR_INVALID_REQUEST : KERR_TOPIC_DELETION_DISABLED;
-            o->error_message = slice_cstr(
-                arena_printf(&d->r->arena, "Topic %s is in " PROTECTED_TOPICS ".", found[i]->name));
+            o->error_message = slice_cstr(arena_printf(&d->r->arena, "Topic %s %s.", found[i]->name,
+                                                       deletion_refusal(&zero->conf, found[i]->name)));
             continue;
         } else if (!quota_changes_allow(&d->quota, zero, found[i]->parts_n))
             o->error_code = KERR_THROTTLING_QUOTA_EXCEEDED;

@@ -22,7 +22,6 @@
 #include "host/unopened.h"
 #include "tier/tier.h"
 #include "base/hash.h"
-#include "conf/protect.h"
 #include "ctl/feature.h"
 #include "ctl/mirrors.h"
 #include "host/preferred_dirs.h"
@@ -160,21 +159,6 @@ static void minimum_check(const struct broker *zero)
         (long long)wanted, (long long)effective, (long long)wanted);
 }
 
-/* A list that is set for the cluster replaces the file's, although it may be meant to extend it. */
-static void protection_check(const struct conf *c)
-{
-    struct slice left = c->settings[CONF_MOLDAU_PROTECTED_TOPICS].text[CONF_LAYER_STATIC];
-    if (conf_source(c, CONF_MOLDAU_PROTECTED_TOPICS) != CONF_SOURCE_DYNAMIC_DEFAULT || !left.n) return;
-    char *list = xstrndup(left.p, left.n), *save;
-    for (char *name = strtok_r(list, ", ", &save); name; name = strtok_r(NULL, ", ", &save))
-        if (!protect_has(c, slice_cstr(name)))
-            logline(LOG_WARN, "config",
-                    "%s is not protected: the cluster's " PROTECTED_TOPICS
-                    " replaces the list in this node's file",
-                    name);
-    free(list);
-}
-
 /* Dynamic broker settings: the image's overrides become this shard's layer. */
 void broker_apply_dynamic(struct broker *b, struct slice resource)
 {
@@ -195,7 +179,6 @@ void broker_apply_dynamic(struct broker *b, struct slice resource)
     }
     apply_prefixed(b, c, layer, &err);
     strbuf_fini(&err);
-    if (b->shard->id == 0 && !resource.n) protection_check(&b->conf);
     if (!b->serving) return;
     groups_configure(b);
     txns_configure(b);

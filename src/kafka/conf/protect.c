@@ -1,5 +1,7 @@
 #include "conf/protect.h"
 #include "base/err.h"
+#include "base/props.h"
+#include "base/text.h"
 
 #include <ctype.h>
 
@@ -41,12 +43,19 @@ static bool matches(struct slice pattern, struct slice name)
     return true;
 }
 
+/* A list that is set at run time adds to that of the file, instead of replacing it. */
 bool protect_has(const struct conf *c, struct slice topic)
 {
-    size_t n;
-    const struct slice *v = conf_list(c, CONF_MOLDAU_PROTECTED_TOPICS, &n);
-    for (size_t i = 0; i < n; i++)
-        if (matches(v[i], topic)) return true;
+    for (int layer = 0; layer < CONF_LAYERS; layer++)
+        for (struct slice list = c->settings[CONF_MOLDAU_PROTECTED_TOPICS].text[layer]; list.n;)
+            if (matches(java_trim(text_take_until(&list, ',')), topic)) return true;
+    return false;
+}
+
+bool protect_has_any(const struct conf *c)
+{
+    for (int layer = 0; layer < CONF_LAYERS; layer++)
+        if (c->settings[CONF_MOLDAU_PROTECTED_TOPICS].text[layer].n) return true;
     return false;
 }
 

@@ -5,10 +5,12 @@
 #include "conf/conf.h"
 
 #define PROTECTED_TOPICS "moldau.protected.topics"
+#define DELETE_INTERNAL_TOPICS "moldau.delete.internal.topics.enable"
 
 /* Returns ERR_INVALID_CONFIG if a pattern could match no topic, as most regular expressions would not. */
 int protect_check(const struct conf *c, struct strbuf *why) MUST_USE;
 bool protect_has(const struct conf *c, struct slice topic);
+bool protect_has_any(const struct conf *c);
 /* Whether a topic with the second settings deletes records that it keeps with the first. */
 bool protect_keeps_less(const struct conf_topic *was, const struct conf_topic *now);
 

@@ -48,6 +48,7 @@ class Node {
     /** These defaults of Apache Kafka take effect in moldau only when they are written out. */
     static void stateDefaults(Properties p) {
         String test = Main.current.folder.toString();
+        p.put("moldau.delete.internal.topics.enable", "true");
         if (test.matches(".*(GroupHeartbeatRequest|ConsumerProtocolMigration)Test.*"))
             for (String kind : List.of("consumer", "share")) p.putIfAbsent("group." + kind + ".assignment.interval.ms", "1000");
         if (test.contains("SaslOAuthBearerSsl"))

@@ -570,6 +570,10 @@ int conf_finish(struct conf *c, struct strbuf *errors)
     if (!conf_has(c, CONF_PROCESS_ROLES))
         strbuf_add_cstr(errors,
                         "process.roles is missing; it must be broker, controller, or broker,controller\n");
+    if (!c->solo && !in_file(c, CONF_LISTENERS))
+        strbuf_add_cstr(errors,
+                        "listeners is missing; for Apache Kafka's default, which admits every machine "
+                        "without a login, add listeners=PLAINTEXT://:9092\n");
     c->is_broker = has_role(c, "broker");
     c->is_controller = has_role(c, "controller");
 

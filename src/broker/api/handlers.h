@@ -128,5 +128,12 @@ bool login_allows(struct req *r);
 struct kp_user_scram_credential_record;
 int scram_record_read(struct arena *a, struct slice record,
                       struct kp_user_scram_credential_record *c) MUST_USE;
+/* Builds the records of a change that the active controller makes on its own behalf. The response lives in a.
+ */
+struct kp_alter_user_scram_credentials_request;
+struct kp_alter_user_scram_credentials_response;
+void scram_alter_own(struct broker *zero, struct arena *a,
+                     const struct kp_alter_user_scram_credentials_request *in,
+                     struct kp_alter_user_scram_credentials_response *out, struct ctl_records *rs);
 
 #endif

@@ -102,7 +102,8 @@ static const char no_such[] = "Attempt to delete a user credential that does not
 typedef struct kp_alter_user_scram_credentials_response_result altered;
 struct alter {
     struct ctl_op op;
-    struct req *r;
+    struct req *r; /* NULL in scram_alter_own */
+    struct arena *arena;
     struct kp_alter_user_scram_credentials_request in;
     struct kp_alter_user_scram_credentials_response out;
     struct seen users;                               /* to their results */
@@ -112,7 +113,7 @@ struct alter {
 static const struct image_fact *credential_of(struct alter *x, const struct image *im, int8_t mechanism,
                                               struct slice user)
 {
-    uint8_t *key = arena_alloc(&x->r->arena, user.n + 1);
+    uint8_t *key = arena_alloc(x->arena, user.n + 1);
     key[0] = (uint8_t)mechanism;
     if (user.n) memcpy(key + 1, user.p, user.n);
     return image_fact(im, IMAGE_SCRAM, slice_of(key, user.n + 1));
@@ -135,14 +136,13 @@ static void refuse(altered *o, int16_t error, const char *message)
     o->error_message = slice_cstr(message);
 }
 /* What is wrong with the request by itself. */
-static void judge(struct alter *x)
+static void judge(struct alter *x, struct broker *b, bool may)
 {
     struct seen seen;
     const struct kp_alter_user_scram_credentials_request *in = &x->in;
     int32_t n = in->deletions_n + in->upsertions_n;
-    bool may = api_authorize_cluster(x->r, ACL_ALTER);
-    seen_init(&x->users, &x->r->arena, 0, prng_next(&req_broker(x->r)->prng));
-    seen_init(&seen, &x->r->arena, 0, prng_next(&req_broker(x->r)->prng));
+    seen_init(&x->users, x->arena, 0, prng_next(&b->prng));
+    seen_init(&seen, x->arena, 0, prng_next(&b->prng));
     for (int32_t i = 0; i < n; i++) {
         bool up = i >= in->deletions_n;
         int32_t k = up ? i - in->deletions_n : i, iterations = up ? in->upsertions[k].iterations : 0;
@@ -162,8 +162,7 @@ static void judge(struct alter *x)
             refuse(o, KERR_UNACCEPTABLE_CREDENTIAL, "Too few iterations");
         else if (up && iterations > ITERATIONS_MAX)
             refuse(o, KERR_UNACCEPTABLE_CREDENTIAL, "Too many iterations");
-        else if (!up && !credential_of(x, &req_broker(x->r)->image, m, user))
-            refuse(o, KERR_RESOURCE_NOT_FOUND, no_such);
+        else if (!up && !credential_of(x, &b->image, m, user)) refuse(o, KERR_RESOURCE_NOT_FOUND, no_such);
         if (!o->error_code && seen_note(&seen, user, m, i) >= 0)
             refuse(o, KERR_DUPLICATE_RESOURCE,
                    "A user credential cannot be altered twice in the same request");
@@ -181,7 +180,7 @@ static bool make_keys(struct alter *x)
         const struct kp_alter_user_scram_credentials_request_scram_credential_upsertion *u =
             &x->in.upsertions[i];
         if (result_of(x, u->name)->error_code) continue;
-        uint8_t *keys = arena_alloc(&x->r->arena, 128);
+        uint8_t *keys = arena_alloc(x->arena, 128);
         size_t n = scram_keys(&o, u->mechanism == 1 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512,
                               u->salted_password, keys, keys + 64);
         x->records[i] = (struct kp_user_scram_credential_record){
@@ -199,7 +198,7 @@ static bool make_keys(struct alter *x)
 /* Removes the delegation tokens of the users who lose their last credential. */
 static void tokens_remove(struct alter *x, const struct broker *zero, struct ctl_records *rs)
 {
-    int *left = arena_zalloc(&x->r->arena, (size_t)x->out.results_n, sizeof *left);
+    int *left = arena_zalloc(x->arena, (size_t)x->out.results_n, sizeof *left);
     for (int32_t i = 0; i < x->out.results_n; i++)
         for (int m = 1; m <= MECHANISMS_N; m++)
             left[i] += credential_of(x, &zero->image, (int8_t)m, x->out.results[i].user) ? 1 : 0;
@@ -248,17 +247,36 @@ static void alter_done(struct ctl_op *op, struct shard *home)
     }
     API_REPLY(x->r, alter_user_scram_credentials, &x->out);
 }
+
+/* Returns false if the keys cannot be made. */
+static bool alter_prepare(struct alter *x, struct broker *b, bool may)
+{
+    kp_alter_user_scram_credentials_response_init(&x->out);
+    x->out.results =
+        arena_zalloc(x->arena, (size_t)(x->in.deletions_n + x->in.upsertions_n), sizeof *x->out.results);
+    x->records = arena_zalloc(x->arena, (size_t)x->in.upsertions_n, sizeof *x->records);
+    judge(x, b, may);
+    return make_keys(x);
+}
+
+void scram_alter_own(struct broker *zero, struct arena *a,
+                     const struct kp_alter_user_scram_credentials_request *in,
+                     struct kp_alter_user_scram_credentials_response *out, struct ctl_records *rs)
+{
+    struct alter x = {.arena = a, .in = *in};
+    if (alter_prepare(&x, zero, true)) alter_build(&x.op, zero, NULL, rs);
+    else refuse(&x.out.results[0], KERR_UNKNOWN_SERVER_ERROR, NULL);
+    *out = x.out;
+}
+
 void api_alter_user_scram_credentials(struct req *r)
 {
     struct alter *x = arena_zalloc(&r->arena, 1, sizeof *x);
     x->r = r;
+    x->arena = &r->arena;
     if (!API_READ(r, alter_user_scram_credentials, &x->in)) return;
-    kp_alter_user_scram_credentials_response_init(&x->out);
-    x->out.results =
-        arena_zalloc(&r->arena, (size_t)(x->in.deletions_n + x->in.upsertions_n), sizeof *x->out.results);
-    x->records = arena_zalloc(&r->arena, (size_t)x->in.upsertions_n, sizeof *x->records);
-    judge(x);
-    if (!make_keys(x)) x->op.err = ERR_UNKNOWN_SERVER_ERROR;
+    if (!alter_prepare(x, req_broker(r), api_authorize_cluster(r, ACL_ALTER)))
+        x->op.err = ERR_UNKNOWN_SERVER_ERROR;
     if (x->op.err) {
         alter_done(&x->op, r->net->shard);
         return;

@@ -18,6 +18,7 @@
 #include "access/old_names.h"
 #include "server/founding.h"
 #include "server/peers.h"
+#include "server/scram_users.h"
 #include "server/secure.h"
 #include "server/settings.h"
 #include "server/token_keys.h"
@@ -93,9 +94,21 @@ static void ready(struct server *sv)
     if (sv->on_ready) sv->on_ready(sv);
 }
 
+static void users_applied(void *arg, bool applied)
+{
+    struct server *sv = arg;
+    if (sv->stop_asked) return;
+    if (!applied) {
+        sv->failed = true;
+        server_stop(&sv->stop, &sv->shards[0]);
+    } else if (sv->conf.is_broker && listeners_open(sv, false)) ready(sv);
+}
+
+/* A password that the file has replaced must not work on this node, not even for a moment. */
 static void listen_all(struct server *sv)
 {
-    if (listeners_open(sv, false)) ready(sv);
+    if (sv->scram_users) scram_users_apply(sv->scram_users, &sv->brokers[0], users_applied, sv);
+    else users_applied(sv, true);
 }
 
 static void listen_reloaded(void *arg)
@@ -346,7 +359,9 @@ static void join(struct server *sv)
     b->on_metadata = metadata_came;
     b->on_metadata_arg = sv;
     kraft_start(b);
-    if (!sv->conf.is_broker) ready(sv);
+    if (sv->conf.is_broker) return;
+    ready(sv);
+    if (sv->scram_users) scram_users_apply(sv->scram_users, b, users_applied, sv);
 }
 
 void server_open_shard(struct server *sv, int i)
@@ -454,6 +469,7 @@ int server_open(struct server *sv, struct os **loops, int n, struct strbuf *why)
     if (rc == 0) rc = listeners_advertise(sv, loops[0], why);
     if (rc) return rc;
     rc = storage_check(loops[0], &sv->conf, &sv->node, &st, why);
+    if (rc == 0) rc = scram_users_open(loops[0], &sv->conf, sv->node.meta_dir, &sv->scram_users, why);
     if (rc == 0) rc = tiers_open(&sv->tiers, loops[0], &sv->conf, &sv->node, why);
     if (rc) {
         storage_undo(loops[0], st);
@@ -492,6 +508,7 @@ void server_fini(struct server *sv, struct os *os)
 {
     server_disarm_timers(sv);
     lifecycle_free(sv->lifecycle); /* before the timers of shard 0 */
+    scram_users_free(sv->scram_users);
     log_ends_fini(&sv->log_ends);
     sizes_fini(&sv->sizes);
     for (int i = 0; sv->shards && i < sv->shards_n; i++) {

@@ -60,6 +60,7 @@ struct server {
     struct sasl_rules *logins[NET_LISTENERS_MAX]; /* until the shards have them */
     struct iam *iam;                              /* likewise */
     struct reload *reload;
+    struct scram_users *scram_users;   /* NULL: the file lists none */
     struct introduction *introduction; /* of a controller among others */
     struct log_ends log_ends;
     struct sizes sizes;

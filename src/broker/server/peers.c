@@ -52,7 +52,7 @@ static int record_skip(void *arg, struct slice value, int64_t offset, int contro
     return 0;
 }
 
-static bool node_has_run(struct os *os, const struct conf *c)
+bool node_has_run(struct os *os, const struct conf *c)
 {
     size_t n;
     const char *meta = conf_str(c, CONF_METADATA_LOG_DIR);

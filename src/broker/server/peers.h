@@ -17,6 +17,8 @@ enum peers_refusal {
 int peers_security(struct os *os, const struct conf *c, enum peers_refusal refusal,
                    struct client_security **brokers, struct client_security **controllers,
                    struct strbuf *why) MUST_USE;
+/* Whether the metadata log of this node has been written to. Blocks. */
+bool node_has_run(struct os *os, const struct conf *c);
 /* Appends a line if this is a new controller that would need SCRAM to elect the first leader. Blocks. */
 void peers_check_scram(struct os *os, const struct conf *c, struct strbuf *problems, struct strbuf *warnings);
 /* Appends a line for each listener of this node that would refuse the mechanism that nodes use there. */

@@ -18,6 +18,7 @@
 #include "server/peers.h"
 #include "server/probes.h"
 #include "server/sandbox.h"
+#include "server/scram_users.h"
 #include "server/settings.h"
 #include "server/storage.h"
 #include "web/web.h"
@@ -364,7 +365,8 @@ static int options_check(const struct options *o, struct conf *c)
     listeners_warn(c, &unknown);
     peers_check_mechanisms(c, conf_alone(c) ? &unknown : &r.unsupported);
     peers_check_scram(NULL, c, c->voters_n ? &r.unsupported : &unknown, &unknown);
-    if (access_check(c, &why) || tokens_check(c, &why) || settings_try_security(NULL, c, &unknown, &why))
+    if (access_check(c, &why) || tokens_check(c, &why) || scram_users_check(c, &why) ||
+        settings_try_security(NULL, c, &unknown, &why))
         strbuf_printf(&r.unsupported, "%s\n", strbuf_cstr(&why));
     mirror_sources_check(NULL, c, &r.unsupported);
     directories_inspect(c, &(struct inspection){.problems = &r.unsupported, .notes = &unknown});

@@ -1,27 +1,9 @@
-"""What programs rely on beyond option names: abbreviations, the routes of the registry and the console, and the fixtures' APIs."""
+"""What programs rely on beyond option names: the routes of the registry and the console, and the fixtures' APIs."""
 import ast
 import re
 from pathlib import Path
 
-import offered
 import registry
-
-
-def abbreviations(binary, command, options):
-    """{option: its shortest accepted abbreviation}, for the options that have one."""
-    out = {}
-    for name, takes_value in options.items():
-        unique = [name[:n] for n in range(3, len(name)) if sum(o.startswith(name[:n]) for o in options if o not in ("--help", "--version")) == 1]
-        if unique and not refusal(binary, command, name, unique[0], takes_value):
-            out[name] = unique[0]
-    return out
-
-
-def refusal(binary, command, name, shortest, takes_value):
-    """The error message for an option that is given in every length from its shortest; empty if all are accepted."""
-    words = [name[:n] + ("=1" if takes_value else "") for n in range(len(shortest), len(name))]
-    code, text = offered.asked(binary, *offered.invocation(command), *words, "--help")
-    return text if code else ""
 
 
 def registry_routes(folder):

@@ -108,7 +108,7 @@ static void connector_read(struct connector *c, const char *path, const struct p
     else if (!setting(p, "topics") == !setting(p, "topics.regex"))
         cli_die("%s: exactly one of topics and topics.regex is required.", path);
     const char *regex = c->is_source ? NULL : setting(p, "topics.regex");
-    if (regex && !(c->pattern = pattern_of_setting(regex, PATTERN_JAVA, PATTERN_LENIENT, &why)))
+    if (regex && !(c->pattern = pattern_of_setting(regex, PATTERN_JAVA, 0, &why)))
         cli_die("%s: topics.regex: %s", path, strbuf_cstr(&why));
     c->skips_errors = tolerance && strcmp(tolerance, "all") == 0;
     if (tolerance && !c->skips_errors && strcmp(tolerance, "none") != 0)

@@ -113,8 +113,7 @@ static void payload_make_letters(struct producer_perf *p)
 static void payload_read_file(struct producer_perf *p, const char *path, const char *delimiter)
 {
     struct pattern *pattern;
-    if (pattern_compile(slice_cstr(delimiter), PATTERN_JAVA, PATTERN_SEARCH | PATTERN_LENIENT | PATTERN_BYTES,
-                        &pattern, NULL))
+    if (pattern_compile(slice_cstr(delimiter), PATTERN_JAVA, PATTERN_SEARCH | PATTERN_BYTES, &pattern, NULL))
         usage_error("--payload-delimiter is not a valid regular expression.");
     char *absolute = realpath(path, NULL);
     printf("Reading payloads from: %s\n", absolute ? absolute : path);

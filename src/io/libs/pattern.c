@@ -158,12 +158,7 @@ static int dialect_compile(struct pattern *p, struct strbuf *why)
     if (p->dialect == PATTERN_JSON_SCHEMA) return json_schema_compile(p, why);
     if (p->dialect == PATTERN_LITERAL) p->flags |= PATTERN_SEARCH;
     if (p->dialect == PATTERN_LITERAL || p->dialect == PATTERN_PCRE) return verbatim_compile(p, why);
-
-    int rc = translated_compile(p, why);
-    if (rc == 0 || p->dialect != PATTERN_JAVA || !(p->flags & PATTERN_LENIENT)) return rc;
-    p->flags |= PATTERN_BYTES;
-    source_set(p, strbuf_slice(&p->text));
-    return source_compile(p, 0, PCRE2_NEWLINE_LF) ? rc : 0;
+    return translated_compile(p, why);
 }
 
 /* With PCRE2_MATCH_INVALID_UTF, the compiled \D, \S and \W of PCRE2 10.42 match nothing outside ASCII. */

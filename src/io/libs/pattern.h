@@ -17,8 +17,8 @@ enum pattern_dialect {
 enum {
     PATTERN_SEARCH = 1,    /* it matches anywhere; otherwise only the whole text matches */
     PATTERN_UNTRUSTED = 2, /* it comes from a client, so it gets tighter bounds */
-    PATTERN_TOPICS = 4,    /* the texts are names of topics, so \< and \> can be the edges of a word */
-    PATTERN_LENIENT = 8,   /* Java: an invalid pattern is read as PCRE's. RE2: any repetition is accepted */
+    PATTERN_TOPICS = 4,    /* the texts are names of topics, so \< and \> are mistakes */
+    PATTERN_LENIENT = 8,   /* RE2: any repetition is accepted */
     PATTERN_BYTES = 16,    /* each byte is a character */
     /* These two are for PATTERN_PCRE and PATTERN_LITERAL. */
     PATTERN_CASELESS = 32,

@@ -475,10 +475,9 @@ static enum pattern_token_kind token_take(struct pattern_lexer *x, struct patter
         if (lexer_at(x, 1, x->java ? "bBAzZG" : "bBAz")) return token_copy(x, 2, TOKEN_ANCHOR);
         if (x->java && lexer_at(x, 1, "RX")) return token_copy(x, 2, TOKEN_OTHER);
         if (x->java && (lexer_at(x, 1, "123456789") || lexer_sees(x, "\\k<"))) return reference_take(x, t);
-        if (x->flags & PATTERN_TOPICS && lexer_at(x, 1, "<>")) {
-            strbuf_add_cstr(&t->pcre, lexer_advance(x, 2).p[1] == '<' ? "\\b(?=\\w)" : "\\b(?!\\w)");
-            return TOKEN_ANCHOR;
-        }
+        /* They would match no name, so that an exclusion would silently exclude nothing. */
+        if (x->flags & PATTERN_TOPICS && lexer_at(x, 1, "<>"))
+            lexer_fail(x, "no topic has < or >; for the edge of a word, write \\b");
     }
 
     if (lexer_at(x, 0, ")")) lexer_fail(x, "a parenthesis closes no group");

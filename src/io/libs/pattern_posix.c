@@ -11,8 +11,8 @@
 
 struct posix {
     struct strbuf *out;
-    int groups_n;                   /* in POSIX, every group captures */
-    int numbers[REFERENCE_MAX + 1]; /* POSIX's number for each of Java's */
+    int groups_n;                     /* in POSIX, every group captures */
+    int numbers[REFERENCE_MAX + 1];   /* POSIX's number for each of Java's */
     size_t starts[PATTERN_DEPTH_MAX]; /* of the open groups in out */
     size_t anchor_at;                 /* of the last anchor */
     int open[PATTERN_DEPTH_MAX];      /* the groups around this token; 0 for one that captures nothing */
@@ -45,8 +45,7 @@ static bool posix_character_add(const struct pattern_token *t, struct strbuf *ou
 
 static bool posix_anchor_add(const struct pattern_token *t, struct strbuf *out)
 {
-    static const char *const spellings[][2] = {{"\\A", "^"}, {"\\G", "^"},          {"\\z", "$"},
-                                               {"\\Z", "$"}, {"\\b(?=\\w)", "\\<"}, {"\\b(?!\\w)", "\\>"}};
+    static const char *const spellings[][2] = {{"\\A", "^"}, {"\\G", "^"}, {"\\z", "$"}, {"\\Z", "$"}};
     const char *text = t->pcre.s;
     for (size_t i = 0; i < NELEMS(spellings); i++)
         if (strcmp(text, spellings[i][0]) == 0) text = spellings[i][1];

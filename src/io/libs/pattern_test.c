@@ -46,7 +46,9 @@ TEST(each_dialect_has_its_own_syntax)
     CHECK_INT(match(PATTERN_JAVA, "[a-z&&b]", "a"), PATTERN_NO);
     CHECK_INT(match(PATTERN_JAVA, "[a-z&&[b]c&&d]", "b"), PATTERN_YES);
     CHECK_INT(match(PATTERN_JAVA, "[a-z&&[b]c&&d]", "c"), PATTERN_NO);
-    CHECK_INT(match(PATTERN_JAVA, "\\<pii.*", "pii.users"), PATTERN_YES);
+    CHECK_INT(match(PATTERN_JAVA, "\\<pii.*", "pii.users"), INVALID);
+    CHECK_INT(match(PATTERN_JAVA, ".*pii\\>", "a.pii"), INVALID);
+    CHECK_INT(match(PATTERN_JAVA, "\\bpii.*", "pii.users"), PATTERN_YES);
     CHECK_INT(match(PATTERN_JAVA, "a{,2}", "a"), INVALID);
     CHECK_INT(match(PATTERN_JAVA, "[a[b]]", "a"), PATTERN_YES);
 }

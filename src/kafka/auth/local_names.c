@@ -9,9 +9,9 @@
 #define PARTS_MAX 2 /* of a principal, besides its realm */
 
 struct local_rule {
-    bool usual;          /* DEFAULT */
-    int parts;           /* of the principals that it is for */
-    char *format;        /* $0 is the realm, $1 the first part */
+    bool usual;              /* DEFAULT */
+    int parts;               /* of the principals that it is for */
+    char *format;            /* $0 is the realm, $1 the first part */
     struct pattern *whole;   /* NULL: any */
     struct pattern *pattern; /* NULL: nothing is replaced */
     char *replacement;
@@ -58,7 +58,7 @@ static const char *rule_read(const char *p, struct local_rule *u, struct strbuf 
     if (*p == '(') {
         p++;
         char *whole = before(&p, ')');
-        u->whole = whole ? pattern_of_setting(whole, PATTERN_JAVA, PATTERN_LENIENT, why) : NULL;
+        u->whole = whole ? pattern_of_setting(whole, PATTERN_JAVA, 0, why) : NULL;
         free(whole);
         if (!u->whole) return why->n ? "" : form;
     }
@@ -66,9 +66,7 @@ static const char *rule_read(const char *p, struct local_rule *u, struct strbuf 
         p += 2;
         char *pattern = before(&p, '/');
         u->replacement = pattern ? before(&p, '/') : NULL;
-        u->pattern = u->replacement
-                         ? pattern_of_setting(pattern, PATTERN_JAVA, PATTERN_LENIENT | PATTERN_SEARCH, why)
-                         : NULL;
+        u->pattern = u->replacement ? pattern_of_setting(pattern, PATTERN_JAVA, PATTERN_SEARCH, why) : NULL;
         free(pattern);
         if (!u->pattern) return why->n ? "" : form;
         if (!pattern_replacement_is_valid(u->pattern, u->replacement))

@@ -37,7 +37,7 @@ static int add_rule(struct name_rules *r, const char **p, struct strbuf *why)
     if (!replacement)
         strbuf_add_cstr(why, "a rule must be RULE:pattern/replacement/, optionally followed by L or U");
     else {
-        u.pattern = pattern_of_setting(pattern, PATTERN_JAVA, PATTERN_LENIENT, why);
+        u.pattern = pattern_of_setting(pattern, PATTERN_JAVA, 0, why);
         if (**p == 'L' || **p == 'U') u.to_case = *(*p)++;
     }
     free(pattern);

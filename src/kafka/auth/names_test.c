@@ -47,10 +47,9 @@ TEST(named_groups_and_other_alphabets_work_as_in_java)
     CHECK_STR(name_of("RULE:CN=(\\p{L}+)/$1/U", "CN=größıж"), "GRÖSSIЖ");
     CHECK_STR(name_of("RULE:(?i)cn=kafka/admin/", "CN=\u212aafka"), "nobody");
 }
-TEST(latin_1_and_pcre_s_own_syntax_work)
+TEST(latin_1_works)
 {
     CHECK_STR(name_of("RULE:CN=(.*)/$1/L", "CN=\xd6Z"), "\xd6z");
-    CHECK_STR(name_of("RULE:CN={(?P<the_name>.*)}/$1/", "CN={ann}"), "ann");
 }
 TEST(a_rule_that_fails_does_not_pass_the_name_on)
 {
@@ -64,4 +63,6 @@ TEST(rules_that_are_none_are_refused)
     CHECK_STR(name_of("RULE:CN=(.*/$1/", "CN=a"), "bad rules");
     CHECK_STR(name_of("RULE:CN=(.*)/$1", "CN=a"), "bad rules");
     CHECK_STR(name_of("CN=(.*)/$1/", "CN=a"), "bad rules");
+    CHECK_STR(name_of("RULE:CN={(?P<the_name>.*)}/$1/, DEFAULT", "CN={ann}"), "bad rules");
+    CHECK_STR(name_of("RULE:(?U)CN=(.*),.*/$1/, DEFAULT", "CN=a,O=b,C=c"), "bad rules");
 }

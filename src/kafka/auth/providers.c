@@ -96,7 +96,7 @@ static int env_read(const struct setting_source *s, const struct placeholder *x,
     const char *pattern = provider_setting(s, x->name, "param.allowlist.pattern"), *value = getenv(x->key);
     if (*x->path) return refuse(why, "the environment has no paths");
     if (pattern) {
-        struct pattern *allowlist = pattern_of_setting(pattern, PATTERN_JAVA, PATTERN_LENIENT, why);
+        struct pattern *allowlist = pattern_of_setting(pattern, PATTERN_JAVA, 0, why);
         if (!allowlist) return refuse(why, " (in allowlist.pattern)");
         enum pattern_result found = pattern_match(allowlist, slice_cstr(x->key));
         pattern_free(allowlist);

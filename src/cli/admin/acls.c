@@ -357,22 +357,14 @@ static int filter_trim(struct command *c, struct kp_delete_acls_request_filter *
     else *f = t;
     return 0;
 }
-/* A removal takes the prefixed ACL on the cluster that an earlier release stored. If there is none, it takes
- * the literal grant that --add makes of the same line, but never a literal DENY. */
-static int cluster_pattern_choose(struct command *c, struct resource *r, const struct entry *v, int n)
-{
-    if (r->type != ACL_CLUSTER || r->pattern != ACL_PREFIXED || !n) return 0;
-    if (has_role(c)) r->pattern = ACL_PATTERN_ANY;
-    if (has_role(c) || c->resources_n > 1 || cli_given(c->o, "deny-principal")) return 0;
 
-    struct kp_describe_acls_response known;
-    int rc = acls_describe(&c->a, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_PREFIXED, NULL, &known);
-    if (rc) return rc;
-    for (int i = 0; i < n; i++)
-        if (is_listed(&known, &v[i])) return 0;
-    fprintf(stderr, "WARNING: The cluster has no such prefixed ACL; looking for the literal one.\n");
-    r->pattern = ACL_PATTERN_ANY;
-    return 0;
+/* With a prefix, a removal takes a prefixed ACL on the cluster, and also the literal grant that --add makes
+ * of the same line. */
+static void cluster_pattern_widen(const struct command *c, struct resource *r)
+{
+    if (r->type == ACL_CLUSTER && r->pattern == ACL_PREFIXED &&
+        (has_role(c) || (c->resources_n == 1 && !cli_given(c->o, "deny-principal"))))
+        r->pattern = ACL_PATTERN_ANY;
 }
 
 /* Names each resource and principal for which nothing was removed. Their filters are adjacent. */
@@ -410,11 +402,7 @@ static int remove_some(struct command *c, unsigned operations)
         int n;
         struct entry *v = entries_of(c, c->resources[i].type, operations, &n);
         struct slice name = slice_cstr(c->resources[i].name);
-        int rc = cluster_pattern_choose(c, &c->resources[i], v, n);
-        if (rc) {
-            free(v);
-            return rc;
-        }
+        if (n) cluster_pattern_widen(c, &c->resources[i]);
         if (!cli_given(c->o, "force")) {
             printf(n ? "Are you sure you want to remove ACLs: \n "
                      : "Are you sure you want to delete all ACLs for");

@@ -261,7 +261,6 @@ int records_main(int argc, char **argv)
         USAGE_VALUE("to", "with --send-back: this topic, whatever their headers say", .repeat = CLI_ONCE,
                     .needs = "send-back"),
         USAGE_FLAG("execute", "with --send-back: write them", .needs = "send-back"),
-        USAGE_ADDED,
         USAGE_VALUE("upload-format", "with --upload: one of " UPLOAD_FORMAT_NAMES, .needs = "upload"),
         USAGE_VALUE("from", "search this backup instead of a cluster: a directory, or s3://BUCKET/PREFIX",
                     .excludes = "bootstrap-server upload send-back"),

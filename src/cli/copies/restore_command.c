@@ -344,7 +344,6 @@ int restore_main(int argc, char **argv)
         USAGE_FLAG("produce", "produce the records again, even if the cluster could keep their offsets"),
         USAGE_FLAG("execute", "restore, instead of only showing the plan"),
         STORE_READ_OPTIONS(),
-        USAGE_ADDED,
         USAGE_VALUE("from-tiers", "instead of a backup: the store of a lost cluster's tiered storage",
                     .excludes = "from at point skip produce regrant"),
         USAGE_FLAG("regrant", "also restore the ACLs that this cluster may have had and revoked"),

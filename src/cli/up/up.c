@@ -82,7 +82,6 @@ int up_main(int argc, char **argv)
         USAGE_VALUE("name", "the cluster name (default: MSKTutorialCluster)", .needs = "msk"),
         USAGE_VALUE("region", "the AWS region (default: ap-northeast-1)", .needs = "msk"),
         USAGE_VALUE("account", "the AWS account id (default: 123456789012)", .needs = "msk"),
-        USAGE_ADDED,
         USAGE_FLAG("no-cluster", "with --msk: leave creating the first cluster to the API, as with Terraform",
                    .needs = "msk", .excludes = "brokers name racks tiered"),
         USAGE_VALUE("services",

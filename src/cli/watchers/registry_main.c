@@ -81,7 +81,6 @@ int registry_main(int argc, char **argv)
         USAGE_VALUE("topic", "the topic that stores the schemas (default: _schemas)"),
         USAGE_VALUE("compatibility", "the compatibility level if none is configured (default: BACKWARD)"),
         USAGE_VALUE("timeout-ms", "how long a request waits for the cluster (default: 10000)"),
-        USAGE_ADDED,
         USAGE_VALUE("accounts", "require logins: a file of users and their rights"),
         USAGE_VALUE("certificate", "serve HTTPS with this PEM certificate chain", .needs = "key"),
         USAGE_VALUE("key", "the certificate's private key, a PEM file", .needs = "certificate"),

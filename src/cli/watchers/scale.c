@@ -40,7 +40,6 @@ static struct cli_option options[] = {
     USAGE_VALUE("replay", "print the decisions that would have been made over this many past hours"),
     USAGE_VALUE("cluster", "with --replay: the cluster's name in the history (default: local)",
                 .applies_to = "replay"),
-    USAGE_ADDED,
     USAGE_VALUE("state",
                 "the file that remembers the counts of on-change, url and unit (default: CONFIG.state)",
                 .yields_to = "replay"),

@@ -5,8 +5,7 @@ import shutil
 import install
 from broker import ROOT, sh
 
-COMMITS = {"0.1.0": "95704705334ff6ed6999c29b3f594e63e5d3c024", "0.5.0": "ec2693ecd34a99840641f2012094ecb1d9c408de",
-           "0.6.0": "8a4fb5cbff48493fa08679b47881a6527ad7958f"}
+COMMITS = {"0.5.0": "ec2693ecd34a99840641f2012094ecb1d9c408de", "0.6.0": "8a4fb5cbff48493fa08679b47881a6527ad7958f"}
 LAST = "0.6.0"
 # Optimizing takes longer than the tests, and a newer compiler's warnings cannot be mended in a release.
 FLAGS = "CFLAGS_release=-O0", "WARN=-w"

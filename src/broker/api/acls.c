@@ -1,4 +1,5 @@
-/* DescribeAcls, CreateAcls, DeleteAcls: the entries are facts of the metadata; src/kafka/auth/acl.h judges by them.
+/* DescribeAcls, CreateAcls, DeleteAcls: the entries are facts of the metadata; src/kafka/auth/acl.h judges by
+ * them.
  */
 #include "api/handlers.h"
 #include "controller/controller.h"
@@ -281,7 +282,7 @@ static bool delete_one(void *arg, const struct acl_id *id, const struct acl *e)
     memcpy(gone.id.b, id->b, sizeof gone.id.b);
     if (seen_note(&x->seen, arena_slice_dup(a, slice_of(id->b, sizeof id->b)), 0, 0) >= 0) return true;
     ctl_put(x->rs, &kp_remove_access_control_entry_record_message, 0, &gone);
-    if (e->permission == ACL_ALLOW) ctl_note_revoked(x->image, gone.id, x->rs);
+    if (e->permission == ACL_ALLOW) ctl_note_revoked(gone.id, x->rs);
     return true;
 }
 static void delete_acls_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now,

@@ -27,9 +27,8 @@ static void alter_refuse(struct req *r, int err, struct slice why)
 
 void api_own_refused(struct req *r)
 {
-    struct slice why =
-        slice_cstr("The active controller runs Apache Kafka or an earlier moldau, which cannot "
-                   "keep another cluster's offsets. Upgrade the controllers.");
+    struct slice why = slice_cstr("The active controller runs Apache Kafka, which cannot "
+                                  "keep another cluster's offsets. Upgrade the controllers.");
     if (r->key == KP_API_ALTER_MIRROR) api_alter_mirror_refuse(r, ERR_UNSUPPORTED_VERSION, why);
     else alter_refuse(r, ERR_UNSUPPORTED_VERSION, why);
 }

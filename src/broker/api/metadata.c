@@ -34,7 +34,11 @@ void api_api_versions(struct req *r)
         out.error_code = KERR_UNSUPPORTED_VERSION;
         r->version = 0;
     } else if (!API_READ(r, api_versions, &in)) return;
-    else if (!r->conn->known && r->conn->login && r->conn->login->sasl) {
+    else if (r->conn->listener->controller &&
+             feature_software_is_too_old(in.client_software_name, in.client_software_version)) {
+        req_kill(r, "the peer " FEATURE_TOO_OLD); /* so it can neither register, nor vote or fetch */
+        return;
+    } else if (!r->conn->known && r->conn->login && r->conn->login->sasl) {
         out.error_code = KERR_ILLEGAL_SASL_STATE;
         r->close_after = true;
     } else if (r->version >= 3) {

@@ -104,8 +104,8 @@ static void heartbeat_build(struct ctl_op *op, struct broker *zero, struct ctl_n
         healer_heartbeat(zero->healer, &x->in.heartbeat, &x->r->arena, &x->healing);
 }
 
-/* A large change takes seconds, and no broker may seem to be gone meanwhile: a heartbeat that changes nothing does
- * not wait for its turn. */
+/* A large change takes seconds, and no broker may seem to be gone meanwhile: a heartbeat that changes nothing
+ * does not wait for its turn. */
 static bool heartbeat_aside(struct ctl_op *op, struct broker *zero, struct ctl_now *now)
 {
     const struct kp_broker_heartbeat_request *q = &CONTAINER_OF(op, struct node_call, op)->in.heartbeat;
@@ -160,7 +160,10 @@ static void controller_build(struct ctl_op *op, struct broker *zero, struct ctl_
     int rc = ctl_controller_registration(&zero->image, &x->in.controller, rs, &why);
     x->error = err_kafka(rc);
     if (rc) x->message = arena_slice_dup(&x->r->arena, strbuf_slice(&why));
-    else if (!zero->image.kraft_version && !controller_has_voter(zero, x->in.controller.controller_id))
+    if (rc && controller_tells(zero, x->in.controller.controller_id))
+        logline(LOG_WARN, "controller", "controller %d cannot register: %s", x->in.controller.controller_id,
+                strbuf_cstr(&why));
+    if (!rc && !zero->image.kraft_version && !controller_has_voter(zero, x->in.controller.controller_id))
         logline(LOG_WARN, "controller",
                 "node %d is a controller but not a voter here: controller.quorum.voters must be the same on "
                 "every node",

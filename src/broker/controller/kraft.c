@@ -442,7 +442,6 @@ static struct raft_voters static_voters(const struct conf *c, struct arena *a)
     return (struct raft_voters){v, (int32_t)c->voters_n};
 }
 
-/* The endpoints keep the order of `listeners`, because 0.5.0 dials the first, whatever its name. */
 static struct raft_voter self(const struct broker *b, struct arena *a)
 {
     const struct conf *c = &b->conf;

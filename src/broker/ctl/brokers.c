@@ -248,24 +248,30 @@ static int check_features(const struct image *im, registration *q, struct strbuf
     return rc;
 }
 
-/* Such a broker would let producers write to a read-only topic, or not know a mirror's ACLs. */
-static int check_imports(const struct image *im, registration *q, struct strbuf *why)
+static int refuse_too_old(struct strbuf *why)
+{
+    strbuf_add_cstr(why, "It " FEATURE_TOO_OLD);
+    return ERR_UNSUPPORTED_VERSION;
+}
+
+/* Apache Kafka would let producers write to a read-only topic, or not know a mirror's ACLs. */
+static int check_release(const struct image *im, registration *q, struct strbuf *why)
 {
     struct mirror m;
-    int16_t level = 0;
+    struct feature_marks marks = {0};
     for (int32_t i = 0; i < q->features_n; i++)
-        if (slice_eq_cstr(q->features[i].name, CTL_IMPORT_FEATURE))
-            level = q->features[i].max_supported_version;
-    for (size_t it = 0; level < CTL_IMPORT_LEVEL && mirror_next(im, &it, &m);) {
-        if (!m.id || !mirror_runs(&m)) continue;
-        strbuf_printf(why, "Apache Kafka and earlier releases cannot join while mirror %s runs",
-                      (const char *)m.name.p);
+        feature_mark(&marks, q->features[i].name, q->features[i].max_supported_version);
+    if (feature_marks_are_too_old(marks)) return refuse_too_old(why);
+    if (marks.import) return 0;
+
+    for (size_t it = 0; mirror_next(im, &it, &m);) {
+        if (!mirror_runs(&m)) continue;
+        strbuf_printf(why, "Apache Kafka cannot join while mirror %s runs", (const char *)m.name.p);
         return ERR_UNSUPPORTED_VERSION;
     }
-    const struct image_topic *t = level > 0 ? NULL : imports_running(im);
+    const struct image_topic *t = imports_running(im);
     if (!t) return 0;
-    strbuf_printf(why, "Apache Kafka and earlier releases cannot join while topic %s is mirrored or restored",
-                  t->name);
+    strbuf_printf(why, "Apache Kafka cannot join while topic %s is mirrored or restored", t->name);
     return ERR_UNSUPPORTED_VERSION;
 }
 
@@ -292,7 +298,7 @@ static int check_registration(const struct image *im, const struct ctl_now *now,
         return refuse(why, "The broker names too many listeners, features or log directories");
     int rc = image_metadata_version(im) >= MV_DIRECTORIES ? check_dirs(im, q, why) : 0;
     if (rc == 0) rc = check_listeners(q, why);
-    if (rc == 0) rc = check_imports(im, q, why);
+    if (rc == 0) rc = check_release(im, q, why);
     return rc ? rc : check_features(im, q, why);
 }
 
@@ -384,6 +390,11 @@ int ctl_controller_registration(const struct image *im, const struct kp_controll
         strbuf_add_cstr(why, "The controller names too many listeners or features");
         return ERR_INVALID_REQUEST;
     }
+    struct feature_marks marks = {0};
+    for (int32_t i = 0; i < q->features_n; i++)
+        feature_mark(&marks, q->features[i].name, q->features[i].max_supported_version);
+    if (feature_marks_are_too_old(marks)) return refuse_too_old(why);
+
     kp_register_controller_record_init(&r);
     r.controller_id = q->controller_id;
     r.incarnation_id = q->incarnation_id;

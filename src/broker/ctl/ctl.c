@@ -56,7 +56,7 @@ void ctl_alter_config(const struct image *im, int8_t type, struct slice resource
     ctl_put(rs, &kp_clear_elr_record_message, 0, &r);
     int64_t n;
     int32_t least = current && text_i64(java_trim(value), &n) && n >= 1 && n <= INT32_MAX ? (int32_t)n : 1;
-    /* An older controller would elect one candidate, and keep the others while it commits alone. */
+    /* A controller of Apache Kafka would elect one candidate, and keep the others while it commits alone. */
     if (least == 1 && imports_some_controller_lacks(im, CTL_LOG_ENDS_FEATURE)) return;
     if (type == 2) candidates_restore(im, image_topic(im, resource), least, rs);
     else MAP_FOREACH(it, const struct image_topic, t, &im->by_id) candidates_restore(im, t, least, rs);

@@ -190,7 +190,7 @@ static bool may_lead(const struct plan *x, int32_t id)
 
 typedef const struct kp_broker_heartbeat_request_log_end log_end;
 
-/* False for Apache Kafka's brokers and for earlier releases. */
+/* False for Apache Kafka's brokers. */
 bool elect_reports_ends(const struct image *im, int32_t id)
 {
     const struct image_broker *b = image_broker(im, id);

@@ -76,9 +76,9 @@ TEST(eligibility_ends_when_a_leader_returns_under_a_lower_min_isr)
     rig_fini(&r);
 }
 
-TEST(a_minimum_of_one_leaves_no_candidates_for_a_controller_of_an_earlier_release)
+TEST(a_minimum_of_one_leaves_no_candidates_for_a_controller_of_apache_kafka)
 {
-    for (int32_t features_n = 1; features_n <= 2; features_n++) {
+    for (int32_t features_n = 0; features_n <= 2; features_n += 2) {
         struct kp_register_controller_record_controller_feature features[] = {
             {slice_cstr(CTL_IMPORT_FEATURE), 0, CTL_IMPORT_LEVEL}, {slice_cstr(CTL_LOG_ENDS_FEATURE), 0, 1}};
         const struct kp_register_controller_record controller = {
@@ -93,7 +93,7 @@ TEST(a_minimum_of_one_leaves_no_candidates_for_a_controller_of_an_earlier_releas
         happen(&r, "-2 -1");
         set(&r, "min.insync.replicas", "1");
         CHECK_STR(rig_state(&r),
-                  features_n == 1 ? "leader -1 replicas 1,2" : "leader -1 elr 2,1 last 1 replicas 1,2");
+                  features_n == 0 ? "leader -1 replicas 1,2" : "leader -1 elr 2,1 last 1 replicas 1,2");
         rig_fini(&r);
     }
 }

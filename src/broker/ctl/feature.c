@@ -80,6 +80,24 @@ int feature_check(struct slice name, int16_t level, char why[160])
     return ERR_UNSUPPORTED_VERSION;
 }
 
+void feature_mark(struct feature_marks *m, struct slice name, int16_t max)
+{
+    if (slice_eq_cstr(name, CTL_LOG_ENDS_FEATURE)) m->log_ends = max;
+    if (slice_eq_cstr(name, CTL_IMPORT_FEATURE)) m->import = max;
+}
+
+bool feature_marks_are_too_old(struct feature_marks m)
+{
+    return (m.log_ends || m.import) && (m.log_ends < 1 || m.import < CTL_IMPORT_LEVEL);
+}
+
+bool feature_software_is_too_old(struct slice name, struct slice version)
+{
+    /* The first four releases all call themselves 0.1.0. */
+    return slice_eq_cstr(name, "moldau") &&
+           (slice_eq_cstr(version, "0.1.0") || slice_eq_cstr(version, "0.5.0"));
+}
+
 int32_t features_offered(struct feature out[FEATURES_OFFERED_MAX])
 {
     size_t known_n;

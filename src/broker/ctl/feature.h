@@ -29,6 +29,20 @@ const struct feature *features_known(size_t *n);
 /* Fills in the names and ranges with which a broker or a controller registers, and returns their number. */
 int32_t features_offered(struct feature out[FEATURES_OFFERED_MAX]);
 
+/* The oldest release whose nodes can be in one cluster with ours. */
+#define FEATURE_OLDEST_RELEASE "0.6.0"
+#define FEATURE_TOO_OLD                                                                                      \
+    "runs a moldau before " FEATURE_OLDEST_RELEASE "; upgrade every node to " FEATURE_OLDEST_RELEASE " firs" \
+                                                                                                     "t"
+/* Which of moldau's own features a node announces. Apache Kafka has none. Zero it, and mark each feature. */
+struct feature_marks {
+    int16_t log_ends, import;
+};
+void feature_mark(struct feature_marks *m, struct slice name, int16_t max);
+bool feature_marks_are_too_old(struct feature_marks m);
+/* A broker of 0.5.0 has today's features, so only the version in its ApiVersions request tells. */
+bool feature_software_is_too_old(struct slice name, struct slice version);
+
 /* What a feature begins with at a metadata.version. */
 int16_t feature_default(const struct feature *f, int16_t mv);
 /* The metadata.version that a level of a feature depends on, 0 if on none. */

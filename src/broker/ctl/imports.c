@@ -6,6 +6,7 @@
  * batch's, unless it is above it already. Apache Kafka obeys that record too. Ids from 2^52 on are not
  * reserved. A transactional id that exists already keeps its producer id. */
 #include "ctl/imports.h"
+#include "ctl/brokers.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "conf/protect.h"
@@ -154,8 +155,8 @@ int imports_check_brokers(const struct image *im, int32_t self, struct strbuf *w
             able |= slice_eq_cstr(b->features[k].name, CTL_IMPORT_FEATURE);
         if (able) continue;
         strbuf_printf(why,
-                      "Broker %d runs Apache Kafka or an earlier moldau, which cannot keep another cluster's "
-                      "offsets. Upgrade it, or unregister it if it is gone.",
+                      "Broker %d runs Apache Kafka, which cannot keep another cluster's offsets. Switch it "
+                      "to moldau, or unregister it if it is gone.",
                       b->id);
         return ERR_UNSUPPORTED_VERSION;
     }
@@ -222,6 +223,32 @@ int32_t imports_outdated_node(const struct image *im)
         if (!image_broker(im, id) && !controller_has_level(f)) return id;
     }
     return -1;
+}
+
+int imports_check_nodes(const struct image *im, struct strbuf *why)
+{
+    int32_t id = imports_outdated_node(im);
+    if (id < 0) return 0;
+    strbuf_printf(why,
+                  "Node %d is registered as Apache Kafka or a moldau before " FEATURE_OLDEST_RELEASE
+                  ", beside which no mirror runs. Upgrade it, or unregister it if it is gone.",
+                  id);
+    return ERR_UNSUPPORTED_VERSION;
+}
+
+bool imports_controller_is_too_old(const struct image *im, int32_t id)
+{
+    uint8_t key[4];
+    store_be32(key, (uint32_t)id);
+    const struct image_fact *f = image_fact(im, IMAGE_CONTROLLER, slice_of(key, sizeof key));
+    if (f && controller_has_level(f)) return !controller_offers(f, CTL_LOG_ENDS_FEATURE, 1);
+
+    /* The controllers of the first releases announced nothing, but their brokers did. */
+    const struct image_broker *b = image_broker(im, id);
+    struct feature_marks marks = {0};
+    for (int k = 0; b && k < b->features_n; k++)
+        feature_mark(&marks, b->features[k].name, b->features[k].max);
+    return feature_marks_are_too_old(marks);
 }
 
 void ctl_forget_import(const struct image *im, struct uuid topic_id, struct ctl_records *rs)

@@ -55,6 +55,10 @@ bool imports_controllers_are_outdated(const struct image *im);
 bool imports_some_controller_lacks(const struct image *im, const char *feature);
 /* Returns a registered broker or controller that lacks CTL_IMPORT_LEVEL, or -1. */
 int32_t imports_outdated_node(const struct image *im);
+/* Returns ERR_UNSUPPORTED_VERSION with why if there is such a node. It would not know a mirror's ACLs. */
+int imports_check_nodes(const struct image *im, struct strbuf *why);
+/* Whether this controller is registered with the features of a moldau before FEATURE_OLDEST_RELEASE. */
+bool imports_controller_is_too_old(const struct image *im, int32_t id);
 /* Returns the time up to which a log that ends at end_offset has all of its source's records, or 0. */
 int64_t import_current_ms(const struct image *im, struct uuid topic_id, int32_t index, int64_t end_offset);
 /* Returns how many of the partition's offsets its source has deleted before they were copied. */

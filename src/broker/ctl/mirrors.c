@@ -1,5 +1,4 @@
-/* A mirror without an id marks its ACLs with mirr and the CRC-32C of its name. When one is created, the
- * ACLs that its namesakes have left get other ids. */
+/* A mirror that was stored without an id marks its ACLs with mirr and the CRC-32C of its name. */
 #include "ctl/mirrors.h"
 #include "base/base64.h"
 #include "base/hash.h"
@@ -85,6 +84,11 @@ bool mirror_next(const struct image *im, size_t *it, struct mirror *out)
     return false;
 }
 
+bool mirror_copies(const struct image *im, const struct mirror *m)
+{
+    return m->state == MIRROR_ACTIVE && imports_outdated_node(im) < 0;
+}
+
 struct slice mirror_of(const struct import *x)
 {
     struct slice name = x->owner;
@@ -159,10 +163,9 @@ static void revoked_add(int64_t hash, struct ctl_records *rs)
     ctl_set_config(CTL_RESOURCE_OWN, slice_cstr(REVOKED_RESOURCE), slice_cstr(text), slice_cstr("1"), rs);
 }
 
-void ctl_note_revoked(const struct image *im, struct uuid id, struct ctl_records *rs)
+void ctl_note_revoked(struct uuid id, struct ctl_records *rs)
 {
-    if (mirror_acl_is_copied(id) && imports_outdated_node(im) < 0)
-        revoked_add((int64_t)load_be64(id.b + 8), rs);
+    if (mirror_acl_is_copied(id)) revoked_add((int64_t)load_be64(id.b + 8), rs);
 }
 
 int64_t *mirrors_revoked(const struct image *im, struct arena *a, int32_t *n)
@@ -270,37 +273,11 @@ static bool name_is_valid(struct slice name)
     return name.n > 0 && name.n <= MIRROR_NAME_BYTES_MAX;
 }
 
-/* A mirror without an id owns by its name, so the ACLs that its namesakes have left get other ids. */
-static void disown_acls(struct deciding *d)
-{
-    uint64_t by_name = mirror_acl_prefix(&(struct mirror){.name = d->q->name});
-    MAP_FOREACH(it, struct image_fact, f, &d->im->facts)
-    {
-        struct kp_access_control_entry_record entry;
-        struct kp_reader in = kp_reader_of(image_fact_record(f));
-        if (f->kind != IMAGE_ACL || load_be64(f->bytes) != by_name) continue;
-        (void)kp_read_uvarint(&in); /* the frame version */
-        (void)kp_read_uvarint(&in); /* the type */
-        int rc = kp_access_control_entry_record_read(&in, d->arena, (int16_t)kp_read_uvarint(&in), &entry);
-        ASSERT(rc == 0); /* the image has read it */
-        ctl_put(d->rs, &kp_remove_access_control_entry_record_message, 0,
-                &(struct kp_remove_access_control_entry_record){.id = entry.id});
-        store_be64(entry.id.b, mirror_acl_prefix(&(struct mirror){.id = d->now->offset}));
-        ctl_put(d->rs, &kp_access_control_entry_record_message, 0, &entry);
-    }
-}
-
 static int check_named(struct deciding *d, struct slice source)
 {
-    if (!mirror_source_is_named(source)) return 0;
-    if (d->q->settings_n > 0 || d->q->files_n > 0)
-        return refuse(
-            d, ERR_INVALID_REQUEST,
-            "A source that is not a list of HOST:PORT takes its whole login from the brokers' files.");
-    return imports_outdated_node(d->im) < 0
-               ? 0
-               : refuse(d, ERR_UNSUPPORTED_VERSION,
-                        "The source must be a list of HOST:PORT until all nodes are upgraded.");
+    if (!mirror_source_is_named(source) || (d->q->settings_n <= 0 && d->q->files_n <= 0)) return 0;
+    return refuse(d, ERR_INVALID_REQUEST,
+                  "A source that is not a list of HOST:PORT takes its whole login from the brokers' files.");
 }
 
 static bool login_has_identity(const struct mirror *m)
@@ -337,10 +314,9 @@ static int check_addresses(struct deciding *d, const struct mirror *m) /* 3 */
 static int create(struct deciding *d)
 {
     if (!d->q->source.n) return refuse(d, ERR_INVALID_REQUEST, "A mirror needs a source.");
-    int rc = imports_check_brokers(d->im, ctl_own_broker(d->now), &d->why);
+    int rc = imports_check_nodes(d->im, &d->why);
     if (rc || (rc = check_named(d, d->q->source)) != 0) return rc;
-    if (imports_outdated_node(d->im) < 0) store_number(d, "id", d->now->offset); /* 2 */
-    else disown_acls(d);
+    store_number(d, "id", d->now->offset); /* 2 */
     revoked_expire(d->im, d->rs);
     store_definition(d, NULL);
     store_state(d, MIRROR_ACTIVE);

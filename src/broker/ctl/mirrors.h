@@ -24,7 +24,7 @@ struct mirror {
     struct slice name, source;
     struct slice topics; /* a regular expression; null means all */
     enum mirror_state state;
-    int64_t id;       /* the offset of its creation; 0 if a node ran an earlier release then */
+    int64_t id;       /* the offset of its creation; 0 if an earlier release stored none */
     int64_t version;  /* changes with the source's address or the login */
     int64_t throttle; /* bytes a second; 0 means no limit */
     int64_t refresh_ms;
@@ -42,6 +42,8 @@ static inline bool mirror_runs(const struct mirror *m)
 {
     return m->state == MIRROR_ACTIVE || m->state == MIRROR_PAUSED;
 }
+/* Whether it is active, and no registered node keeps it waiting; see imports_check_nodes. */
+bool mirror_copies(const struct image *im, const struct mirror *m);
 /* Returns the name of the mirror that owns a running import, or null. */
 struct slice mirror_of(const struct import *x);
 /* Fills the settings and files of out from those that were stored, with memory from a. */
@@ -62,7 +64,7 @@ bool mirror_source_is_named(struct slice source);
 uint64_t mirror_acl_prefix(const struct mirror *m);
 bool mirror_acl_is_copied(struct uuid id);
 /* Remembers that a user removes an ACL that allows something, so that no mirror brings it back. */
-void ctl_note_revoked(const struct image *im, struct uuid id, struct ctl_records *rs);
+void ctl_note_revoked(struct uuid id, struct ctl_records *rs);
 /* Returns the hashes of those ACLs, with memory from a. */
 int64_t *mirrors_revoked(const struct image *im, struct arena *a, int32_t *n);
 

@@ -32,7 +32,7 @@ void batch_add_record(struct batch_builder *b, int64_t now_ms, int16_t type, con
 struct quorum_state {
     int32_t epoch, leader_id, voted_id; /* ids: -1 is nobody */
     struct uuid voted_dir;
-    bool catching_up; /* see struct raft_election; Apache Kafka and earlier releases ignore it */
+    bool catching_up; /* see struct raft_election; Apache Kafka ignores it */
 };
 int quorum_state_read(struct slice text, struct quorum_state *out) MUST_USE;
 /* Version 1 with kraft.version 1, else 0, which names the voters. */

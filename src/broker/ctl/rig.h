@@ -6,6 +6,7 @@
 #include "base/test.h"
 #include "ctl/brokers.h"
 #include "ctl/feature.h"
+#include "ctl/imports.h"
 #include "ctl/replicas.h"
 #include "kp/broker_heartbeat.h"
 #include "kp/broker_registration.h"
@@ -98,9 +99,12 @@ static inline int rig_register(struct rig *r, int32_t id, int n, const char *rac
     q.log_dirs = &dir;
     q.listeners_n = q.log_dirs_n = 1;
     q.features_n = (int32_t)known + 1;
-    if (id >= 0 && id < 64 && r->reporters >> id & 1)
+    if (id >= 0 && id < 64 && r->reporters >> id & 1) {
         f[q.features_n++] =
             (struct kp_broker_registration_request_feature){slice_cstr(CTL_LOG_ENDS_FEATURE), 0, 1};
+        f[q.features_n++] = (struct kp_broker_registration_request_feature){slice_cstr(CTL_IMPORT_FEATURE), 0,
+                                                                            CTL_IMPORT_LEVEL};
+    }
     q.rack = slice_cstr(rack);
     q.previous_broker_epoch = previous_epoch;
     strbuf_reset(&r->text);

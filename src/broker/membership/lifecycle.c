@@ -16,7 +16,8 @@
 #define TELL_AGAIN_MS 60000
 #define LEADERLESS_MS 1000 /* elections are faster, where there is a majority */
 /* A node remembers its leader for as long as no other is elected, so only silence shows that the quorum is
- * gone. This is enough to replace a leader that has crashed, and half of the 10 s that Docker gives a stop. */
+ * gone. This is enough to replace a leader that has crashed, and half of the 10 s that Docker gives a stop.
+ */
 #define UNHEARD_MS 5000
 #define UNANSWERED_MS 9000 /* a leader that has lost its majority is still heard, until it resigns */
 
@@ -35,7 +36,7 @@ struct lifecycle {
     struct kp_broker_heartbeat_response beaten;
     struct kp_broker_heartbeat_request report; /* only its disks and sizes, for the next heartbeat */
     uint64_t cordons_told;                     /* their digest in the last heartbeat */
-    struct uuid *cordoned; /* in the heartbeat; room for all log directories */
+    struct uuid *cordoned;                     /* in the heartbeat; room for all log directories */
     struct standing {
         struct os_msg msg; /* visits every shard, and shard 0 last */
         int64_t ends_ns;   /* of the session */
@@ -303,8 +304,16 @@ void lifecycle_log_ends(struct lifecycle *l, struct kp_broker_heartbeat_request_
     if (l->state == GONE) return;
     bool stood_back = q->want_fence;
     kp_broker_heartbeat_request_init(q);
-    q->want_fence = stands_back(l->b);
-    if (q->want_fence && !stood_back)
+    struct raft_status quorum;
+    kraft_status(l->b, &quorum);
+    bool too_old =
+        quorum.leader_id != l->b->node->id && imports_controller_is_too_old(&l->b->image, quorum.leader_id);
+    q->want_fence = too_old || stands_back(l->b);
+    if (too_old && !stood_back)
+        logline(LOG_ERROR, "broker",
+                "this broker stays fenced, because the active controller, node %d, " FEATURE_TOO_OLD,
+                quorum.leader_id);
+    else if (q->want_fence && !stood_back)
         logline(LOG_ERROR, "broker",
                 "the metadata log's disk is full or stalled, or no file descriptors are left; this broker "
                 "asks to be fenced until it recovers");

@@ -227,7 +227,7 @@ static void reconcile(struct timer *t, struct shard *s)
         if (!l) l = link_new(ms, &m);
         if (l->throttle != m.throttle) l->paid_ns = 0;
         l->throttle = m.throttle;
-        l->paused = m.state == MIRROR_PAUSED;
+        l->paused = !mirror_copies(im, &m);
         if (s->id == 0 && !timer_armed(&l->round_timer)) round_start(l);
     }
     if (!list_empty(&ms->links)) copies_reconcile(ms);

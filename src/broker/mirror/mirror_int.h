@@ -89,7 +89,6 @@ struct link {
     struct timer round_timer;
     struct list syncs; /* struct mirror_description, which wait for the next round */
     struct summary summary;
-    bool may_not_inherit;  /* a controller of 0.5.0 has refused to change an earlier mirror's ACLs */
     int64_t shares_due_ms; /* monotonic; the positions of share groups are stored again then */
 };
 

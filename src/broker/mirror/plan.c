@@ -47,7 +47,7 @@ void *plan_grow(const struct plan *p, void *v, int32_t n, size_t size)
 void plan_memo(struct plan *p, struct slice name, struct slice value, struct kp_alter_mirror_request *out)
 {
     struct slice had = image_config(p->mirror.stored, name);
-    if (!p->understood || (value.p ? had.p && slice_eq(had, value) : !had.p)) return;
+    if (value.p ? had.p && slice_eq(had, value) : !had.p) return;
     if (name.n > KP_STRING_BYTES_MAX) {
         plan_say(&p->problems, "A group's name is too long to be copied.");
         return;
@@ -327,7 +327,7 @@ static bool plan_change(struct plan *p, const struct plan_topic *t, const struct
         .replication_factor = replicas_for(p, m),
         .leader_epoch = (int32_t)min_i64(epoch + EPOCH_MARGIN, INT32_MAX),
         .take_over_below = -1,
-        .began_ms = p->understood ? p->wall_ms : 0,
+        .began_ms = p->wall_ms,
         .current_ms = p->wall_ms,
     };
     if (local && !owned && !plan_take_over(p, t, local, c)) return false;
@@ -456,7 +456,7 @@ void plan_stops(struct plan *p, struct kp_alter_imports_request *out)
             c.marks[c.marks_n++] =
                 (struct kp_alter_imports_request_mark){k, at->current_offset, at->current_ms};
         }
-        if (c.action == IMPORT_STOP || (p->understood && (c.marks_n || c.losses_n || c.has_holes)))
+        if (c.action == IMPORT_STOP || c.marks_n || c.losses_n || c.has_holes)
             out->topics[out->topics_n++] = c;
     }
 }
@@ -503,11 +503,6 @@ void plan_notes(struct plan *p)
 {
     struct slice details = strbuf_slice(&p->details);
     for (int i = 0; i < p->owned_n; i++) topic_damage(p, p->by_id[i]);
-    if (!p->understood)
-        plan_say(&p->notes,
-                 "Node %d runs an earlier release. Until it is upgraded or unregistered, the settings of "
-                 "groups are not copied, and a copied ACL that you remove here comes back.",
-                 imports_outdated_node(p->im));
     for (const struct plan_topic *t = p->topics; t < p->topics + p->topics_n; t++)
         if (t->follows) topic_notes(p, t);
         else if (t->source && (p->problems.n || t->owned)) /* unlike the problem, this outlasts the source */

@@ -49,9 +49,7 @@ struct plan {
     int owned_n;
     int64_t wall_ms;
     bool sync;        /* a promotion may follow this round */
-    bool understood;  /* all nodes have CTL_IMPORT_LEVEL */
     bool acls_unread; /* and a topic without ACLs is open here */
-    bool may_inherit; /* the ACLs of mirrors that have ended */
     bool defers;      /* a change of an ACL waits for the next round */
     int64_t *revoked; /* hashes of the copied ACLs that were removed at the source */
     int32_t revoked_n;

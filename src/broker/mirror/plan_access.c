@@ -205,7 +205,7 @@ static void acl_withhold(struct acl_diff *x, const struct state_difference *d)
 {
     struct plan *p = x->plan;
     plan_say_difference(&p->notes, "Not copied again: ", d, ", because it was removed here");
-    if (!p->understood || is_grant_among(d->source.acl, x->revoked, x->revoked_n)) return;
+    if (is_grant_among(d->source.acl, x->revoked, x->revoked_n)) return;
     x->out->revoked = plan_grow(p, x->out->revoked, x->out->revoked_n, sizeof *x->out->revoked);
     x->out->revoked[x->out->revoked_n++] = acl_hash(d->source.acl);
 }
@@ -228,7 +228,7 @@ static void acl_missing(struct acl_diff *x, const struct state_difference *d)
     else if (acl_spares_kept(x, s))
         plan_say_difference(&p->notes, "Not copied: ", d,
                             ", because the topic here does not follow the source");
-    else if (p->understood && acl_grants_one_topic(s) && state_acl_first_topic(s, x->live, x->live_n) &&
+    else if (acl_grants_one_topic(s) && state_acl_first_topic(s, x->live, x->live_n) &&
              !image_config(p->mirror.stored, acl_memo(p, MEMO_GRANT, s)).p)
         acl_defer(x, acl_memo(p, MEMO_GRANT, s), slice_cstr("1"));
     else acl_change(x, e);
@@ -241,8 +241,7 @@ static bool failback_removes(const struct plan *p, struct uuid id, const struct 
     const struct plan_topic *t = e->resource_type == ACL_TOPIC && e->pattern_type == ACL_LITERAL
                                      ? plan_find(p, e->resource_name)
                                      : NULL;
-    if (!p->mirror.failback || !p->understood || e->permission != ACL_ALLOW || !acl_is_wanted(p, e))
-        return false;
+    if (!p->mirror.failback || e->permission != ACL_ALLOW || !acl_is_wanted(p, e)) return false;
     return is_grant_among(e, p->revoked, p->revoked_n) ||
            (mirror_acl_is_copied(id) && t && t->origin &&
             slice_eq(t->origin->source_cluster_id, p->cluster_id));
@@ -261,8 +260,7 @@ static bool acl_is_orphan(const struct acl_diff *x, const struct acl_id *id)
 {
     struct uuid uuid;
     memcpy(uuid.b, id->b, sizeof id->b);
-    return x->plan->understood && x->plan->may_inherit && mirror_acl_is_copied(uuid) &&
-           !acl_has_mirror(x->plan, id);
+    return mirror_acl_is_copied(uuid) && !acl_has_mirror(x->plan, id);
 }
 
 /* The users of any topic may need a group or a transactional id. */
@@ -292,8 +290,8 @@ static void denial_remove(struct acl_diff *x, const struct acl_id *id, const str
 {
     struct plan *p = x->plan;
     struct slice memo = acl_memo(p, MEMO_DENIAL, e);
-    if (!p->understood || !state_acl_first_topic(e, x->live, x->live_n) ||
-        slice_eq_cstr(e->principal, GUARD_PRINCIPAL) || image_config(p->mirror.stored, memo).p) {
+    if (!state_acl_first_topic(e, x->live, x->live_n) || slice_eq_cstr(e->principal, GUARD_PRINCIPAL) ||
+        image_config(p->mirror.stored, memo).p) {
         acl_remove(x, id);
         return;
     }
@@ -517,7 +515,7 @@ static void guard_plan(struct acl_diff *x, const struct image_topic *t, bool los
     struct slice memo = slice_cstr(arena_printf(p->arena, MEMO_OPENED "%s", id));
     bool was_opened = image_config(p->mirror.stored, memo).p, opened = !keeps && (loses || was_opened);
     plan_memo(p, memo, slice_cstr(opened ? "1" : NULL), x->out);
-    bool stays = opened && topic_stays(p, t), waits = opened && !stays && !was_opened && p->understood;
+    bool stays = opened && topic_stays(p, t), waits = opened && !stays && !was_opened;
     if (waits)
         plan_say(p->sync ? &p->problems : &p->notes,
                  "Topic %s has lost its last ACL, and is closed until the next comparison.", t->name);
@@ -625,7 +623,7 @@ void plan_acls(struct plan *p, const struct kp_describe_acls_response *source, c
 
     if (local->allow_unlisted) guards_plan(&x);
     acl_memos_plan(&x);
-    if (p->understood && there.acls_n) acls_each(local, &any_acl, acl_adopt, &x);
+    if (there.acls_n) acls_each(local, &any_acl, acl_adopt, &x);
     acl_changes_sort(out);
 }
 

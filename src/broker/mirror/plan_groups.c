@@ -6,8 +6,6 @@
 
 #include <stdlib.h>
 
-#define RECOMMIT_MS (10 * 60000) /* a coordinator of release 0.5.0 lets copied offsets expire */
-
 typedef const struct kp_mirror_status_response_position position;
 
 /* ---- settings ---- */
@@ -48,7 +46,7 @@ static void plan_group_settings_cb(void *arg, const struct state_difference *d)
     struct slice copied = image_config(p->mirror.stored, memo);
     struct strbuf why = {0};
     bool follows = values_equal(copied, here->value) || (p->mirror.failback && !copied.p && there->value.p);
-    if (!follows || !p->understood || out->memos_n >= MIRROR_CHANGES_MAX) {
+    if (!follows || out->memos_n >= MIRROR_CHANGES_MAX) {
         plan_say_difference(&p->notes, "Left alone: ", d, "");
         return;
     }
@@ -176,9 +174,8 @@ static bool is_newer(const struct plan *p, position *here, int64_t offset)
 
 static bool is_fresh(const struct plan *p, position *here, const struct kp_mirror_status_request_offset *o)
 {
-    return !p->sync && here->offset == o->offset && (here->copied == o->offset || !p->understood) &&
-           here->leader_epoch == o->leader_epoch && slice_eq(here->metadata, o->metadata) &&
-           here->commit_ms > p->wall_ms - RECOMMIT_MS;
+    return !p->sync && here->offset == o->offset && here->copied == o->offset &&
+           here->leader_epoch == o->leader_epoch && slice_eq(here->metadata, o->metadata);
 }
 
 static bool plan_offset(struct plan *p, struct slice group, const struct plan_topic *t,

@@ -446,7 +446,6 @@ static void ask_ends_at(struct round *r, int32_t node, int64_t which)
 
 static void ask_ends(struct round *r)
 {
-    r->link->may_not_inherit |= r->acls.rc == ERR_INVALID_REQUEST;
     r->changed |= r->plan.defers && !r->acls.rc;
     change_judge(r, &r->acls);
     change_judge(r, &r->topics);
@@ -502,7 +501,7 @@ static void add_commit(struct round *r, struct kp_mirror_status_request_group g)
         plan_say(&r->plan.problems, "Group %.*s has no coordinator here.", TEXT(g.group_id));
         return;
     }
-    s->req.conditional = r->plan.understood;
+    s->req.conditional = true;
     s->req.groups = plan_grow(&r->plan, s->req.groups, s->req.groups_n, sizeof g);
     s->req.groups[s->req.groups_n++] = g;
 }
@@ -645,7 +644,7 @@ static void summarize(struct round *r)
 static bool may_run(struct link *l, struct mirror *m)
 {
     struct broker *b = l->b;
-    return !l->dead && mirror_find(&b->image, slice_cstr(l->name), m) && m->state == MIRROR_ACTIVE &&
+    return !l->dead && mirror_find(&b->image, slice_cstr(l->name), m) && mirror_copies(&b->image, m) &&
            m->version == l->version && mirrors_coordinator(&b->image) == b->node->id;
 }
 
@@ -713,9 +712,7 @@ void round_start(struct link *l)
                             .conf = &b->conf,
                             .arena = &r->arena,
                             .cluster_id = slice_cstr(b->node->cluster_id),
-                            .sync = !list_empty(&l->syncs),
-                            .may_inherit = !l->may_not_inherit,
-                            .understood = imports_outdated_node(&b->image) < 0};
+                            .sync = !list_empty(&l->syncs)};
     list_init(&r->syncs);
     list_splice(&r->syncs, &l->syncs); /* 2 */
     round_release(r);

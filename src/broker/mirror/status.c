@@ -221,7 +221,7 @@ static void describe_shares(const struct image *im, const struct mirror *m, stru
                             struct kp_describe_mirrors_response_description *o)
 {
     int32_t cap = 0;
-    o->knows_shares = imports_outdated_node(im) < 0;
+    o->knows_shares = true;
     for (int i = 0; i < m->stored->n; i++) {
         struct slice key = m->stored->v[i].name;
         struct uuid id;
@@ -254,6 +254,13 @@ static void describe_mirror(struct broker *b, const struct mirror *m, struct mir
     if (address.p) o->address = arena_slice_dup(a, address);
     if (notes.p) o->notes = arena_slice_dup(a, notes);
     if (mirror_runs(m)) describe_shares(&b->image, m, a, o);
+    if (m->state == MIRROR_ACTIVE && !mirror_copies(&b->image, m)) {
+        struct strbuf why = {0};
+        (void)imports_check_nodes(&b->image, &why);
+        o->problems = slice_cstr(arena_printf(a, "The mirror waits. %s\n", strbuf_cstr(&why)));
+        strbuf_fini(&why);
+        return;
+    }
     if (!l || !l->summary.ended_ms || d->out.coordinator_id != b->node->id) return;
     o->checked_ms_ago = os_mono_ms(b->shard->os) - l->summary.ended_ms;
     o->reached = l->summary.reached;

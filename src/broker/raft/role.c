@@ -138,7 +138,7 @@ static bool can_stand(const struct raft *r)
  * the strength of its copy. Some other voter has those, and without a leader each of them asks for votes. So
  * unless the quorum is new, it waits until all have asked, and then supports only the longest log. The voters
  * of a dynamic quorum may have changed since the formatting, so it waits for those that the candidate names
- * too. Earlier releases name none. */
+ * too. Apache Kafka names none. */
 static void note_candidate(struct raft *r, const struct raft_request *q)
 {
     struct raft_voters v = raft_voters_now(r);

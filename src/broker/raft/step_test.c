@@ -190,7 +190,7 @@ TEST(a_voter_with_an_empty_log_waits_for_one_that_was_added_since_its_formatting
     bool early = lone_ask(l, q)->vote_granted;
     int32_t awaited = l->e.awaited_id;
     q.from.id = 5;
-    q.vote.voter_ids_n = 0; /* as in earlier releases */
+    q.vote.voter_ids_n = 0; /* as in Apache Kafka */
     q.vote.last.offset = 8;
     bool longest = lone_ask(l, q)->vote_granted;
     lone_free(l);

@@ -1,6 +1,6 @@
 /* Carries an exchange (exchange.h) to the leader of its partition, on this node or another.
  *
- * A leader that runs Apache Kafka or an earlier moldau knows no exchanges. It is read with Fetch instead,
+ * A leader that runs Apache Kafka knows no exchanges. It is read with Fetch instead,
  * which cannot append, and does not prove that the reader has everything. */
 #ifndef MOLDAU_TIER_CHANNEL_H
 #define MOLDAU_TIER_CHANNEL_H

@@ -202,7 +202,7 @@ static int64_t lane_failed(struct lane *lane, int rc)
     if (!lane->failing_ns) lane->failing_ns = now;
     int64_t failing_ms = (now - lane->failing_ns) / 1000000;
     snprintf(lane->why, sizeof lane->why, "partition %d of " TIERED_TOPIC " cannot be used: %s", lane->index,
-             rc ? err_text(rc) : "it can only be read while Apache Kafka or an earlier moldau leads it");
+             rc ? err_text(rc) : "it can only be read while Apache Kafka leads it");
     if (failing_ms >= PATIENCE_MS && !list_empty(&lane->due)) {
         if (now >= lane->feed->tell_ns) {
             logline(LOG_WARN, "tiers", "%s; retrying", lane->why);

@@ -7,8 +7,7 @@
 static struct slice build_of(const struct exam_broker *b)
 {
     if (!b->dirs) return slice_cstr("");
-    if (b->dirs->build.n) return b->dirs->build;
-    return slice_cstr(doctor_is_moldau(b) ? "moldau 0.1.0" : "an unknown version");
+    return b->dirs->build.n ? b->dirs->build : slice_cstr("an unknown version");
 }
 
 /* Returns the index of the next broker with this build, or the number of brokers. */

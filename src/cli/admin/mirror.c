@@ -53,8 +53,7 @@ static void alter(struct tool *t, enum mirror_action action, struct kp_alter_mir
     q->name = slice_cstr(t->name);
     do {
         int rc = admin_decide(&t->a, KP_API_ALTER_MIRROR, q, &r, alter_code);
-        if (rc == ERR_UNSUPPORTED_VERSION)
-            cli_die("The broker runs Apache Kafka or an earlier moldau, which has no mirrors.");
+        if (rc == ERR_UNSUPPORTED_VERSION) cli_die("The broker runs Apache Kafka, which has no mirrors.");
         if (rc) die(t);
         if (r.error_code)
             cli_die("Mirror %s: %.*s", t->name,
@@ -310,6 +309,9 @@ static int promote(struct tool *t)
     if (d->state == MIRROR_PAUSED)
         cli_die("Mirror %s is paused. Resume it first, or use --failover.", t->name);
     if (d->state == MIRROR_FAILED_OVER) cli_die("Mirror %s has failed over already.", t->name);
+    struct slice problems = d->problems, reason = text_take_until(&problems, '\n');
+    if (d->checked_ms_ago < 0 && reason.n) /* no comparison can run */
+        cli_die("Mirror %s is not promoted. %.*s", t->name, MIRROR_TEXT(reason));
     while (d->state == MIRROR_ACTIVE) {
         int64_t asked_ms = os_now_mono_ms();
         if (!(d = synchronize(t)))

@@ -15,7 +15,7 @@ static int describe_at(struct admin *a, int32_t node, const struct kp_describe_m
     if (rc == 0 && (rc = err_of_kafka(out->error_code)) != 0) strbuf_add_cstr(&a->why, err_text(rc));
     if (rc == ERR_UNSUPPORTED_VERSION) {
         strbuf_reset(&a->why);
-        strbuf_add_cstr(&a->why, "A broker runs Apache Kafka or an earlier moldau, which has no mirrors.");
+        strbuf_add_cstr(&a->why, "A broker runs Apache Kafka, which has no mirrors.");
     }
     return rc;
 }

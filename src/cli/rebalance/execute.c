@@ -19,8 +19,9 @@
 
 #define POLL_MS_MIN 20
 #define POLL_MS_MAX 500
-#define ACTIVE_MAX 500 /* keeps a topic's list of throttled replicas within the limit of a setting's value   \
-                        */
+#define ACTIVE_MAX                                                                                           \
+    500 /* keeps a topic's list of throttled replicas within the limit of a setting's value                  \
+         */
 #define REQUESTS_MAX 5
 #define TERMINAL_PROGRESS_MS 500
 #define LOG_PROGRESS_MS 5000
@@ -43,8 +44,8 @@ struct task {
     const struct kp_metadata_response_partition *seen; /* in this poll; NULL: it does not exist */
     bool rests;                                        /* its copies did not grow in the last poll */
     int64_t bytes;
-    char fault[60]; /* that its leader or a destination reports in this poll */
-    int64_t stalled_ms;                                /* since when it cannot go on; 0: it can */
+    char fault[60];     /* that its leader or a destination reports in this poll */
+    int64_t stalled_ms; /* since when it cannot go on; 0: it can */
 };
 struct run {
     struct job *job;
@@ -420,7 +421,7 @@ static int broker_copies_cancel(struct run *r, int32_t broker)
             int rc = polled ? 0 : poll_dirs(r, broker);
             polled = true;
             if (rc == 0 && c->future_dir >= 0) rc = request_dir(r->job, t->move.partition, was);
-            /* Apache Kafka and earlier releases refuse while the old directory is cordoned. */
+            /* Apache Kafka refuses while the old directory is cordoned. */
             if (rc == ERR_INVALID_REPLICA_ASSIGNMENT)
                 return job_fail(r->job,
                                 "cannot cancel the move of %.*s-%d out of a cordoned directory until "

@@ -25,7 +25,7 @@ static int connect_to(const struct up_cluster *c)
     return fd;
 }
 
-/* A row of the supervisor's table, which may come from an older version. The state can be two words. */
+/* A row of the supervisor's table. The state can be two words. */
 static void report_node(json_t *json, const struct up_cluster *c, struct slice line)
 {
     struct arena a;
@@ -73,7 +73,6 @@ static void report_service(json_t *json, const struct up_cluster *c, struct slic
     arena_fini(&a);
 }
 
-/* A supervisor of an older version refuses the second request, and has no services. */
 static int status(const struct up_cluster *c, json_t *json)
 {
     char m[1024];

@@ -38,7 +38,7 @@ static int call_error(const struct client_call *call, struct strbuf *why)
 {
     int rc = caller_result(call);
     if (rc == ERR_UNSUPPORTED_VERSION)
-        strbuf_add_cstr(why, "A broker runs Apache Kafka or an earlier moldau, which cannot keep another "
+        strbuf_add_cstr(why, "A broker runs Apache Kafka, which cannot keep another "
                              "cluster's offsets.");
     else if (rc) strbuf_add_slice(why, strbuf_slice(&call->why));
     return rc;

@@ -7,7 +7,7 @@
  * Every call can be repeated, also by a later run with the same owner, so an interrupted import can go on.
  * Calls retry through leader changes and restarts until timeout_ms has passed. They return 0, or ERR_* with
  * a sentence in why that names the topic. All need ALTER on the cluster. ERR_UNSUPPORTED_VERSION means that a
- * node runs Apache Kafka or an earlier moldau; importer_begin has then changed nothing.
+ * node runs Apache Kafka; importer_begin has then changed nothing.
  *
  * To abandon an import, delete its topics. docs/FORMATS.md describes the requests and the stored state. */
 #ifndef MOLDAU_IMPORTER_H

@@ -92,7 +92,7 @@ static struct post *post_to(struct cloudwatch *c, const char *alarm, const char 
     n->post = post_new(c->shard, n->url);
     return n->post;
 }
-/* Amazon's keys are in lower case. Earlier releases sent capitals, so there are both. */
+/* Amazon's keys are in lower case. docs/SERVICES.md also promises the capitals of the API. */
 static json_t *message_dimensions(const struct cloud_alarm *a)
 {
     json_t *all = json_deep_copy(json_object_get(a->told, "Dimensions")), *one;

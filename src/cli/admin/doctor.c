@@ -12,7 +12,8 @@
 #include <stdlib.h>
 
 #define TEXT(s) (int)(s).n, (const char *)(s).p
-/* With one node or the quorum. An election takes a second or two, and a lookup 5 s if a name server is down. */
+/* With one node or the quorum. An election takes a second or two, and a lookup 5 s if a name server is down.
+ */
 #define PATIENCE_MS 7000
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 
@@ -255,7 +256,6 @@ int doctor_main(int argc, char **argv)
         USAGE_VALUE("tiers", "also look for missing and orphaned objects in this store of tiered storage"),
         STORE_READ_OPTIONS(.needs = "tiers"),
         REPORT_OPTION,
-        USAGE_ADDED,
         USAGE_VALUE("bundle", "also write the findings, settings and metrics to this file, for a bug report"),
         USAGE_VALUE("metrics-file", "also write the number of problems to this file, for Prometheus"),
         {0},

@@ -746,7 +746,6 @@ int topics_main(int argc, char **argv)
         USAGE_VALUE("partition-size-limit-per-response", "maximum partitions per response (default: 2000)",
                     .applies_to = "describe"),
         REPORT_OPTION,
-        USAGE_ADDED,
         USAGE_VALUE("delete-config", "ignored, as in Kafka 4; use moldau configs", .repeat = CLI_EACH),
         REBALANCE_THROTTLE_OPTION(.needs = "alter+replication-factor"),
         {0},

@@ -109,7 +109,6 @@ static void print_help(const char *usage, const struct cli_option *o)
     printf("%s\n\n", usage);
     for (; o->name; o++) {
         char left[80];
-        if (!*o->name) continue; /* USAGE_ADDED */
         snprintf(left, sizeof left, "--%s%s", o->name, o->takes_value ? " VALUE" : "");
         printf("  %-34s %s\n", left, o->help ? o->help : "");
     }

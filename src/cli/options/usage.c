@@ -23,12 +23,9 @@ static struct cli_option *usage_match(struct cli_option *o, const char *word)
     size_t n = strcspn(name, "=");
     struct cli_option *found = NULL;
     int matches = 0;
-    bool settled = false;
     for (; n && o->name; o++) {
-        settled |= !*o->name && matches; /* USAGE_ADDED */
         if (strncmp(o->name, name, n) != 0) continue;
         if (!o->name[n]) return o;
-        if (settled) continue;
         found = o;
         matches++;
     }

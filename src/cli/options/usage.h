@@ -6,9 +6,6 @@
 #include "base/arena.h"
 #include "options/cli.h"
 
-/* Precedes the options that a release added to a table, so that older abbreviations stay unambiguous. */
-#define USAGE_ADDED USAGE_FLAG("", NULL)
-
 /* Like cli_parse, but an option may be abbreviated to any unique prefix, as in Kafka's tools. */
 void usage_parse(int argc, char **argv, const char *usage, struct cli_option *options, char ***rest,
                  int *rest_n);

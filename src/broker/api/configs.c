@@ -636,8 +636,7 @@ static int change_check_here(const struct broker *b, int8_t type, struct slice r
     }
     if (slice_eq_cstr(c.name, "moldau.protected.topics") && c.value.n && !b->conf.is_controller &&
         imports_controllers_are_outdated(&b->image))
-        return refuse(why, ERR_INVALID_REQUEST,
-                      "%s protects nothing while the controllers run Apache Kafka or an earlier moldau.",
+        return refuse(why, ERR_INVALID_REQUEST, "%s protects nothing while the controllers run Apache Kafka.",
                       c.name);
 
     if (!is_own || !b->conf.is_broker) return 0;

@@ -5,7 +5,6 @@
 #include "metrics/activity.h"
 #include "metrics/traffic.h"
 #include "metrics/warnings.h"
-#include "mirror/mirror.h"
 #include "tier/status.h"
 #include "tls/tls.h"
 #include "base/version.h"
@@ -42,7 +41,6 @@ struct node_report {
     /* From shard 0: */
     const char *unready;
     char reload_failures[WARNINGS_RELOAD_BYTES];
-    bool lends_aws_login;
     int64_t *full_in_ms; /* of each log directory; NULL: no warnings are wanted */
     struct kp_describe_log_dirs_response_certificate certificates[2 * NET_LISTENERS_MAX];
     struct kp_describe_log_dirs_response_full_listener full[NET_LISTENERS_MAX];
@@ -56,7 +54,6 @@ static void warnings_visit(struct spread_part *part, struct broker *zero)
     const struct warnings *w = zero->warnings;
     x->unready = standing_why_idle(zero);
     warnings_reload_failures(w, x->reload_failures);
-    x->lends_aws_login = mirrors_lend_aws_login(zero);
     x->orphans_n = zero->orphans_n;
     x->strays_n = zero->strays_n;
     x->ignored_min_isr = standing_ignored_min_isr(zero);
@@ -310,7 +307,6 @@ void node_report_end(struct node_report *x, struct req *r, struct kp_describe_lo
     if (!x || !x->full_in_ms) return;
     faults_put(x, r, out);
     if (*x->reload_failures) out->reload_failures = slice_cstr(x->reload_failures);
-    out->lends_aws_login = x->lends_aws_login;
     out->orphans = x->orphans_n;
     out->strays = x->strays_n;
     out->ignored_min_isr = x->ignored_min_isr;

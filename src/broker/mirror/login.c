@@ -6,7 +6,6 @@
 #include "auth/jaas.h"
 #include "base/text.h"
 #include "client/security.h"
-#include "conf/conf_tiers.h"
 #include "mirror/plan.h"
 
 #include <ctype.h>
@@ -248,36 +247,18 @@ int login_check_aws(const struct conf *c, const struct kp_alter_mirror_request *
                     struct strbuf *why)
 {
     const char *allowed = conf_str(c, CONF_MOLDAU_MIRROR_AWS_SOURCES);
-    if (!allowed || !client_settings_use_own_aws(named_get, login)) return 0;
-    for (struct slice server; text_take_name(&source, &server);) {
+    if (!client_settings_use_own_aws(named_get, login)) return 0;
+    for (struct slice all = source, server; text_take_name(&source, &server);) {
         if (server_is_listed(slice_cstr(allowed), server)) continue;
-        strbuf_printf(why,
-                      "the login has no access key, and moldau.mirror.aws.sources does not allow the "
-                      "broker's own at %.*s",
-                      TEXT(server));
+        strbuf_printf(
+            why,
+            "the login has no access key, and moldau.mirror.aws.sources does not allow the broker's own at "
+            "%.*s; "
+            "to allow it, add moldau.mirror.aws.sources=%.*s to each broker's file, or use a named source",
+            TEXT(server), TEXT(all));
         return ERR_INVALID_CONFIG;
     }
     return 0;
-}
-
-bool mirrors_lend_aws_login(const struct broker *b)
-{
-    const struct conf *c = &b->conf;
-    struct arena a = {0};
-    struct conf_store store = {0};
-    struct mirror m;
-    if (conf_has(c, CONF_MOLDAU_MIRROR_AWS_SOURCES)) return false;
-    if (conf_has_store(c)) conf_store_init(&store, c, &a);
-    bool lends = (begins_with(slice_cstr(store.url), "s3:") && !store.key_id) ||
-                 strcmp(conf_str(c, CONF_SASL_MECHANISM_INTER_BROKER_PROTOCOL), "AWS_MSK_IAM") == 0;
-    for (size_t it = 0; !lends && b->mirrors && mirror_next(&b->image, &it, &m);) {
-        struct kp_alter_mirror_request login;
-        if (mirror_source_is_named(m.source)) login_named(c, m.source, &a, &login);
-        else mirror_login(&m, &a, &login);
-        lends = client_settings_use_own_aws(named_get, &login);
-    }
-    arena_fini(&a);
-    return lends;
 }
 
 /* ---- removing ---- */

@@ -32,8 +32,6 @@ int mirror_check(const struct kp_alter_mirror_request *q, struct strbuf *why) MU
 /* Loads the login of each source that the broker's file names, and adds a line for each that fails. It
  * reads files, but sends no request. */
 void mirror_sources_check(struct os *os, const struct conf *c, struct strbuf *problems);
-/* Whether the broker is known to have AWS credentials, and moldau.mirror.aws.sources does not guard them. */
-bool mirrors_lend_aws_login(const struct broker *b);
 
 /* A MirrorStatus request that this broker answers. The caller owns it, and leaves it and the arena alone
  * until done runs on the caller's shard. */

@@ -20,23 +20,9 @@ static void judge_mirror(const struct exam *x, const struct mirror_survey *s, st
                       MIRROR_TEXT(name), (long long)s->lag.records, (long long)s->lag.ms / 1000);
 }
 
-static void aws_login_note(const struct exam *x, struct findings *out)
-{
-    for (int32_t i = 0; i < x->brokers_n; i++) {
-        if (!x->brokers[i].dirs || !x->brokers[i].dirs->lends_aws_login) continue;
-        strbuf_printf(
-            &out->notes,
-            "Anyone who may create a mirror can have broker %d show its AWS login to any server: set "
-            "moldau.mirror.aws.sources in each broker's file, to the sources that may see it or to none.\n",
-            x->brokers[i].id);
-        return;
-    }
-}
-
 void doctor_mirrors(struct admin *a, const struct exam *x, struct findings *out)
 {
     struct kp_describe_mirrors_response r;
-    aws_login_note(x, out);
     int rc = findings_described(out, EXAM_MIRRORS, mirrors_describe(a, NULL, false, &r));
     out->has_own_apis = rc == 0 || rc == ERR_CLUSTER_AUTHORIZATION_FAILED;
     if (rc) return;

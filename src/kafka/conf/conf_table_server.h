@@ -138,7 +138,7 @@
     X(MOLDAU_AUDIT_LOG, "moldau.audit.log", STRING, NULL, ANY, READ_ONLY, EFFECT, "File to which a line of JSON is appended for each request that is denied, and for each login. If unset, denials go to the broker's log, at most one per second.") \
     X(MOLDAU_AUDIT_EVENTS, "moldau.audit.events", STRING, "denied", ONE_OF("denied, all"), READ_ONLY, EFFECT, "Whether moldau.audit.log records only denied events, or allowed events as well.") \
     X(MOLDAU_CLOSE_REVOKED_CONNECTIONS, "moldau.close.revoked.connections", BOOLEAN, "false", ANY, READ_ONLY, NONE(ALWAYS), "Whether the open connections of a removed user, access key, token or certificate authority are closed.") \
-    X(MOLDAU_MIRROR_AWS_SOURCES, "moldau.mirror.aws.sources", STRING, NULL, ANY, READ_ONLY, EFFECT, "The addresses at which mirrors may log in with this broker's own AWS credentials, as a list of HOST:PORT or *.DOMAIN:PORT, or none. If unset, they may do so anywhere.") \
+    X(MOLDAU_MIRROR_AWS_SOURCES, "moldau.mirror.aws.sources", STRING, "none", ANY, READ_ONLY, EFFECT, "The addresses at which mirrors may log in with this broker's own AWS credentials, as a list of HOST:PORT or *.DOMAIN:PORT, or none. Named sources may always do so.") \
     X(MOLDAU_IAM_CLUSTER_ARN, "moldau.iam.cluster.arn", STRING, NULL, ANY, READ_ONLY, EFFECT, "This cluster's ARN in IAM policies: arn:aws:kafka:REGION:ACCOUNT:cluster/NAME/UUID. Required once a policy names a resource.") \
     X(MOLDAU_IAM_CREDENTIALS_FILE, "moldau.iam.credentials.file", STRING, NULL, ANY, READ_ONLY, EFFECT, "File of access keys for AWS_MSK_IAM and the tokens of Amazon MSK's signers: an AWS credentials file with a line arn = ... in each section.")
 /* clang-format on */

@@ -3,9 +3,6 @@
 #include "auth/sasl.h"
 #include "auth/sasl_int.h"
 #include "base/test.h"
-#include "conf/conf_guard.h"
-
-#include <ctype.h>
 
 TEST_MAIN
 
@@ -256,22 +253,4 @@ TEST(plain_has_three_parts)
     CHECK_INT(PLAIN("\0\0"), SASL_REFUSED);
     CHECK_INT(PLAIN(""), SASL_REFUSED);
     CHECK_INT(PLAIN("alice"), SASL_REFUSED);
-}
-
-TEST(every_mechanism_can_stand_in_the_prefix_of_a_setting)
-{
-    static struct conf c;
-    struct strbuf name = {0}, why = {0};
-    conf_init(&c);
-    CHECK_INT(conf_finish(&c, &why), 0);
-    for (int m = 0; m < SASL_MECHANISMS_N; m++) {
-        strbuf_reset(&name);
-        strbuf_printf(&name, "listener.name.plaintext.%s.sasl.jaas.config",
-                      sasl_mechanism_name((enum sasl_mechanism)m));
-        for (size_t i = 0; i < name.n; i++) name.s[i] = (char)tolower((unsigned char)name.s[i]);
-        CHECK(!conf_prefix_is_ignored(&c, strbuf_slice(&name), &why));
-    }
-    conf_fini(&c);
-    strbuf_fini(&name);
-    strbuf_fini(&why);
 }

@@ -180,6 +180,9 @@ struct broker {
     /* shard 0, in a cluster: metadata was applied, or another controller is active; may be NULL */
     void (*on_metadata)(void *arg);
     void *on_metadata_arg;
+    /* likewise, but only while the image has all that the quorum's leader says is committed */
+    void (*on_caught_up)(void *arg);
+    void *on_caught_up_arg;
     /* shard 0: a token at this listener is signed by a key that is not known; may be NULL */
     void (*on_key_unknown)(void *arg, int listener);
     void *on_key_unknown_arg;

@@ -60,7 +60,7 @@
     X("archive", archive_main, "write a topic to a directory or to S3 as JSON lines")                        \
     HEADING("Access control")                                                                                \
     X("acls", acls_main, "list and change access control lists")                                             \
-    X("acl", acl_main, "explain why access is allowed or denied")                                            \
+    X("acl", acl_main, "explain why access is allowed or denied, or remove all ACLs")                        \
     X("delegation-tokens", delegation_tokens_main, "create, renew, expire and list delegation tokens")       \
     HEADING("Inspecting stored data")                                                                        \
     X("dump-log", dump_log_main, "print the files of a log")                                                 \

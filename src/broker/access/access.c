@@ -106,11 +106,10 @@ void access_note_stored(struct access *a, const struct image *im, struct slice r
     uint32_t type = kp_read_uvarint(&in);
     (void)kp_read_uvarint(&in);
     bool adds = type == KP_ACCESS_CONTROL_ENTRY_RECORD_KEY;
-    if (!a->on || (!adds && type != KP_REMOVE_ACCESS_CONTROL_ENTRY_RECORD_KEY) || kp_left(&in) < ID_BYTES)
-        return;
+    if ((!adds && type != KP_REMOVE_ACCESS_CONTROL_ENTRY_RECORD_KEY) || kp_left(&in) < ID_BYTES) return;
 
     int n = 0;
-    struct image_fact **facts = a->has_stored ? NULL : image_facts(im, IMAGE_ACL, &n);
+    struct image_fact **facts = a->has_stored || !im ? NULL : image_facts(im, IMAGE_ACL, &n);
     for (int i = 0; i < n; i++)
         list_update(&a->stored, slice_of(facts[i]->bytes, facts[i]->key_n), image_fact_record(facts[i]));
     free(facts);

@@ -1,4 +1,12 @@
-/* What a shard knows of who may do what: Kafka's access control lists as the metadata has them. */
+/* What a shard knows of who may do what: Kafka's access control lists as the metadata has them.
+ *
+ * A cluster is *guarded* while its metadata has an ACL. A node without an authorizer is never open in a
+ * guarded cluster:
+ *
+ * 1. It does not start if its own copy of the metadata has an ACL (server/guarded.c).
+ * 2. If it learns of one later, it denies every request (api/rights.c), and stops once it has caught up.
+ * 3. So that one command cannot stop it, the active controller adds no ACL while it hears from such a node.
+ */
 #ifndef MOLDAU_ACCESS_H
 #define MOLDAU_ACCESS_H
 
@@ -6,8 +14,10 @@
 #include "conf/conf.h"
 #include "ctl/image.h"
 
+#define ACCESS_AUTHORIZER_LINE "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
 struct access {
-    bool on; /* authorizer.class.name is set; without it everybody may do everything */
+    bool on; /* authorizer.class.name is set */
     struct acls acls;
     struct acls stored; /* as the metadata log had them when the node started */
     bool has_stored;    /* these decide, since the image may lack every ACL until the node has a quorum */
@@ -20,12 +30,18 @@ void access_init(struct access *a, const struct conf *c, uint64_t seed);
 void access_fini(struct access *a);
 /* The image's entry with this id came, changed or went. */
 void access_changed(struct access *a, const struct image *im, struct slice id);
-/* Notes a record of the metadata log that the image gets only once a quorum has confirmed it. */
+/* Notes a record of the metadata log that the image gets only once a quorum has confirmed it. im may be NULL.
+ */
 void access_note_stored(struct access *a, const struct image *im, struct slice record);
 /* The image has caught up with a leader, so the stored records are either in it or were never committed. */
 void access_forget_stored(struct access *a);
 /* The list that decides. */
 const struct acls *access_list(const struct access *a);
+/* Whether the cluster is guarded, and this node has no authorizer. */
+static inline bool access_is_unenforced(const struct access *a)
+{
+    return !a->on && access_list(a)->by_id.n;
+}
 
 /* An AccessControlEntry record, whose strings are a's memory. */
 int access_read(struct arena *a, struct slice record, struct acl *out) MUST_USE;

@@ -3,6 +3,7 @@
  */
 #include "api/handlers.h"
 #include "controller/controller.h"
+#include "controller/kraft.h"
 #include "api/seen.h"
 #include "auth/cidr.h"
 #include "ctl/feature.h"
@@ -162,11 +163,16 @@ static void create_acls_build(struct ctl_op *op, struct broker *zero, struct ctl
     struct acl_creation *x = CONTAINER_OF(op, struct acl_creation, op);
     struct seen seen;
     struct strbuf key;
+    const char *obstacle = kraft_acl_obstacle(zero, &x->r->arena);
     strbuf_init(&key);
     seen_init(&seen, &x->r->arena, (size_t)x->in.creations_n, prng_next(&zero->prng));
     for (int32_t i = 0; i < x->in.creations_n; i++) {
         const struct acl e = asked_entry(&x->in.creations[i]);
         bool there = false;
+        if (obstacle && !x->out.results[i].error_code) {
+            x->out.results[i].error_code = KERR_SECURITY_DISABLED;
+            x->out.results[i].error_message = slice_cstr(obstacle);
+        }
         if (!x->out.results[i].error_code)
             x->out.results[i].error_code =
                 range_error(&zero->image, e.host, &x->out.results[i].error_message);

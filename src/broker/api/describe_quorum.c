@@ -44,6 +44,7 @@ static void put_replicas(const struct broker *zero, struct arena *a,
         s->last_fetch_timestamp = wall_of(v[i].fetch_ms, ahead_ms);
         s->last_caught_up_timestamp = wall_of(v[i].caught_up_ms, ahead_ms);
         s->reload_fails = v[i].fetch_ms >= 0 && kraft_reload_fails(zero, v[i].key.id);
+        s->lacks_authorizer = kraft_lacks_authorizer(zero, v[i].key.id);
         uint8_t key[4];
         store_be32(key, (uint32_t)v[i].key.id);
         s->lacks_vote =
@@ -87,6 +88,7 @@ static void quorum_tell(const struct broker *zero, struct describing_quorum *d)
         d->part.current_voters_n = d->out.nodes_n = 0;
         return;
     }
+    d->out.has_authorizer = zero->access.on;
     d->part.leader_id = st.leader_id;
     d->part.leader_epoch = st.epoch;
     d->part.high_watermark = st.high_watermark;

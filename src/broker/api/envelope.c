@@ -109,6 +109,7 @@ static struct slice principal_data(struct req *r)
     kp_write_uuid(&w, id);
     context_write(&w, api_context(r));
     kp_write_i8(&w, req_by_plain(r));
+    kp_write_i8(&w, api_needs_acl(r));
     struct slice s = arena_slice_dup(&r->arena, kp_writer_slice(&w));
     kp_writer_fini(&w);
     return s;
@@ -262,7 +263,7 @@ static bool context_read(struct req *r, struct kp_reader *in, struct req_context
 }
 
 /* Behind Kafka's data: the principal's old name, the request's id, the context of an AWS identity, and
- * whether the login was PLAIN. */
+ * a byte each for by_plain and needs_acl. */
 static bool read_principal(struct req *r, struct slice data, struct req_origin *o, struct uuid *id)
 {
     struct kp_reader in = kp_reader_of(data);
@@ -278,6 +279,7 @@ static bool read_principal(struct req *r, struct slice data, struct req_origin *
     if (!in.err && also.n) o->also = arena_printf(&r->arena, "%.*s", (int)also.n, (const char *)also.p);
     if (!context_read(r, &in, &o->context)) return false;
     o->by_plain = in.p < in.end && kp_read_i8(&in);
+    o->needs_acl = in.p < in.end && kp_read_i8(&in);
     return true;
 }
 

@@ -1,5 +1,6 @@
 /* AlterMirror, DescribeMirrors and MirrorStatus. */
 #include "api/handlers.h"
+#include "controller/kraft.h"
 #include "base/text.h"
 #include "ctl/mirrors.h"
 #include "mirror/mirror.h"
@@ -28,7 +29,13 @@ void api_alter_mirror_refuse(struct req *r, int err, struct slice why)
 static void alter_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
 {
     struct altering *x = CONTAINER_OF(op, struct altering, op);
-    ctl_alter_mirror(&zero->image, now, &x->in, &x->r->arena, rs, &x->out);
+    const char *obstacle = NULL;
+    for (int32_t i = 0; i < x->in.acls_n && !obstacle; i++)
+        if (!x->in.acls[i].remove) obstacle = kraft_acl_obstacle(zero, &x->r->arena);
+    if (obstacle) {
+        x->out.error_code = KERR_SECURITY_DISABLED;
+        x->out.error_message = slice_cstr(obstacle);
+    } else ctl_alter_mirror(&zero->image, now, &x->in, &x->r->arena, rs, &x->out);
 }
 
 /* The change log gets each address that the brokers are told to log in at, also if they refuse. */

@@ -23,6 +23,7 @@ static bool stands_in_table(int16_t key, enum acl_operation operation, enum acl_
  * access control lists. */
 struct judgement {
     bool allowed, by_policy;
+    bool lacks_authorizer; /* the request needs an ACL, and this node cannot tell whether it has one */
     struct acl_answer list;
     const struct iam_identity *identity; /* NULL: its key has gone from the file */
     const char *file;               /* the policy that decided; NULL: none did */
@@ -86,6 +87,7 @@ static void judge(struct req *r, struct acl_ask *q, bool any, struct judgement *
     q->also = slice_cstr(req_also(r));
     if (is_identity(r))
         ask_policies(req_broker(r), api_context(r), policy_action(q->resource, q->operation), q, any, out);
+    else if (!req_broker(r)->access.on) out->lacks_authorizer = true;
     else if (any) out->allowed = acls_decide_any(acls, q);
     else {
         out->list = acls_decide(acls, q);
@@ -95,7 +97,15 @@ static void judge(struct req *r, struct acl_ask *q, bool any, struct judgement *
 /* Nobody has anything to say: the common case, and the cheap one. */
 static bool is_open(struct req *r)
 {
-    return !req_broker(r)->access.on && !is_identity(r);
+    const struct access *a = &req_broker(r)->access;
+    return !a->on && !access_is_unenforced(a) && !is_identity(r) && !(r->origin && r->origin->needs_acl);
+}
+
+bool api_needs_acl(struct req *r)
+{
+    const struct access *a = &req_broker(r)->access;
+    return a->on && !a->acls.allow_unlisted && !acls_is_super(&a->acls, slice_cstr(req_principal(r))) &&
+           !(req_also(r) && acls_is_super(&a->acls, slice_cstr(req_also(r))));
 }
 
 static void note(struct req *r, const char *action, const struct acl_ask *q, const struct judgement *j)
@@ -104,7 +114,9 @@ static void note(struct req *r, const char *action, const struct acl_ask *q, con
     char host[CONN_HOST_BYTES];
     const struct kp_api *api = kp_api_find(r->key);
     strbuf_init(&why);
-    if (!j->by_policy) acl_answer_say(&j->list, &why);
+    if (j->lacks_authorizer)
+        strbuf_add_cstr(&why, "the cluster has authorization, but this node has no authorizer");
+    else if (!j->by_policy) acl_answer_say(&j->list, &why);
     else if (!r->net->iam) strbuf_add_cstr(&why, "moldau.iam.credentials.file is not set on this node");
     else if (!j->identity)
         strbuf_add_cstr(

@@ -164,6 +164,8 @@ static inline bool api_authorize_cluster(struct req *r, enum acl_operation opera
 bool api_may(struct req *r, enum acl_operation operation, enum acl_resource type, struct slice name);
 /* Whether the sender has CLUSTER_ACTION, as nodes do. It grants nothing and is not audited. */
 bool api_is_node(struct req *r);
+/* Whether, by this node's settings, the sender has no right that an ACL does not grant. */
+bool api_needs_acl(struct req *r);
 /* With any resource of the type. */
 bool api_may_any(struct req *r, enum acl_operation operation, enum acl_resource type);
 /* Whether who logs in under this name may be here at all: IAM has an action for that. A refusal is told. */

@@ -398,6 +398,8 @@ void controller_role_changed(struct controller *c)
     if (!c->active && leads) take_office(c, st.epoch);
     if (c->active && c->busy && applied >= c->op_end) finish(c);
     controller_snapshot_maybe(c);
+    if (c->zero->on_caught_up && st.leader_high_watermark > 0 && applied >= st.leader_high_watermark)
+        c->zero->on_caught_up(c->zero->on_caught_up_arg);
     if (c->zero->on_metadata) c->zero->on_metadata(c->zero->on_metadata_arg);
 }
 

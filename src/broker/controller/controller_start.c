@@ -53,7 +53,7 @@ static int load_record(void *arg, struct slice value, int64_t offset, int contro
     struct load *x = arg;
     if (!x->snapshot && offset < x->from) return 0;
     if (!x->snapshot && x->c->joins) { /* whether it is committed, others know */
-        for (int i = 0; control < 0 && x->c->zero->conf.is_controller && i < x->n; i++)
+        for (int i = 0; control < 0 && i < x->n; i++)
             access_note_stored(&CONTAINER_OF(x->images[i], struct broker, image)->access, x->images[i],
                                value);
         return 0;

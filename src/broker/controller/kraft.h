@@ -49,6 +49,11 @@ int32_t kraft_replicas(const struct broker *zero, struct arena *a, struct raft_r
 /* Clients cannot reach a standby controller, so its fetches tell the leader whether its reloads fail. */
 void kraft_note_reload(struct broker *zero, int32_t node, bool fails);
 bool kraft_reload_fails(const struct broker *zero, int32_t node);
+/* Likewise, each node's fetches tell the leader whether it has an authorizer. */
+void kraft_note_authorizer(struct broker *zero, int32_t node, bool lacks);
+bool kraft_lacks_authorizer(const struct broker *zero, int32_t node);
+/* Returns why no ACL may be added now, in a's memory, or NULL (access/access.h). Also for a solo node. */
+const char *kraft_acl_obstacle(const struct broker *zero, struct arena *a);
 int64_t kraft_log_start(const struct broker *zero);
 /* For calls to the active controller (to = CLIENT_CONTROLLER): they wait until there is one. */
 struct client *kraft_client(const struct broker *zero);

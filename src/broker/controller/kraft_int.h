@@ -67,6 +67,10 @@ struct kraft {
     struct kraft_told told[16];
     int32_t failing_reloads[32]; /* node ids; when it is full, a new one replaces the last */
     int failing_reloads_n;
+    struct kraft_open_node {
+        int32_t id;
+        int64_t until_ms;
+    } open_nodes[32];    /* have lately fetched without an authorizer; a new one replaces the oldest */
     int fetch_halvings;  /* of the configured size of fetches, for a slow network */
     int64_t heard_ms;    /* when the leader last answered what it should */
     int64_t redial_ms;   /* no bootstrap server is dialed anew before */

@@ -55,6 +55,7 @@ struct req_origin {
     struct slice host;           /* as conn_host */
     bool by_token;               /* as login.by_token */
     bool by_plain;               /* the client has logged in with PLAIN */
+    bool needs_acl;              /* by the forwarding broker's settings, it has no right without an ACL */
     struct req_context context;
     void (*seal)(struct req *r); /* gives the complete answer the form in which it travels back */
     void (*lost)(struct req *r); /* the answer is complete, and its connection is gone */

@@ -322,6 +322,7 @@ void raft_status(const struct raft *r, struct raft_status *out)
         .epoch = r->election.epoch,
         .leader_id = r->election.leader_id,
         .high_watermark = r->committed,
+        .leader_high_watermark = raft_established(r) ? r->committed : r->told_committed,
         .ready = raft_established(r),
         .epoch_start = r->epoch_start,
         .is_voter = raft_is_voter(r),

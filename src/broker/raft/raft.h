@@ -307,6 +307,7 @@ struct raft_status {
     const struct raft_endpoint *endpoints; /* of the leader, for answers that name it */
     int32_t endpoints_n;
     int64_t high_watermark; /* -1: not known */
+    int64_t leader_high_watermark; /* the same; it may lie beyond this node's log */
     /* It leads, and a record of its epoch is committed: once its state has all below epoch_start, it may
      * decide. */
     bool ready;

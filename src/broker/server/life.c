@@ -17,6 +17,7 @@
 #include "replica/nodes.h"
 #include "access/old_names.h"
 #include "server/founding.h"
+#include "server/guarded.h"
 #include "server/peers.h"
 #include "server/scram_users.h"
 #include "server/secure.h"
@@ -364,8 +365,23 @@ static void join(struct server *sv)
     if (sv->scram_users) scram_users_apply(sv->scram_users, b, users_applied, sv);
 }
 
+static void metadata_caught_up(void *arg)
+{
+    struct server *sv = arg;
+    struct strbuf why = {0};
+    if (sv->stop_asked || guarded_check(&sv->brokers[0].access, &why) == 0) return;
+    logline(LOG_ERROR, "server", "%s", why.s);
+    strbuf_fini(&why);
+    sv->failed = true;
+    server_stop(&sv->stop, &sv->shards[0]);
+}
+
 void server_open_shard(struct server *sv, int i)
 {
+    if (i == 0) {
+        sv->brokers[0].on_caught_up = metadata_caught_up;
+        sv->brokers[0].on_caught_up_arg = sv;
+    }
     if (i == 0)
         sv->reload = reload_new(&sv->shards[0], &sv->secure_conf, sv->damage.file != NULL, &sv->node,
                                 sv->listeners, sv->tls_stamps, sv->listeners_n);
@@ -378,7 +394,7 @@ void server_end_shard(struct server *sv, int i)
 {
     struct broker *b = &sv->brokers[i];
     if (i == 0) {
-        b->on_metadata = NULL;
+        b->on_metadata = b->on_caught_up = NULL;
         lifecycle_end(sv->lifecycle);
         healer_stop(b->healer);
         introduction_free(sv->introduction);
@@ -416,6 +432,7 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     sv->iam = NULL;
     last_run_note_stop(sv, loops[0]);
     int rc = controller_open(&sv->brokers[0], images, sv->shards_n, sv->node.meta_dir, why);
+    if (rc == 0) rc = guarded_check(&sv->brokers[0].access, why);
     if (rc) {
         storage_undo(sv->shards[0].os, st);
         free(images);

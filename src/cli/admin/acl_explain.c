@@ -152,7 +152,8 @@ int acl_main(int argc, char **argv)
     struct cli_option o[] = {
         USAGE_VALUE("bootstrap-server", "host:port of a broker (default: localhost:9092)"),
         USAGE_VALUE("command-config", "a properties file for the client"),
-        USAGE_VALUE("host", "the client's IP address (default: 127.0.0.1)"),
+        USAGE_VALUE("host", "with explain: the client's IP address (default: 127.0.0.1)"),
+        USAGE_FLAG("execute", "with clear: remove the ACLs, instead of counting them"),
         {0},
     };
     char **rest;
@@ -161,8 +162,15 @@ int acl_main(int argc, char **argv)
         argc, argv,
         "moldau acl explain PRINCIPAL OPERATION RESOURCE: show whether access is allowed, and by which rule\n"
         "  moldau acl explain User:alice Read topic:orders\n"
-        "The exit code is 0 if access is allowed, 3 if not. Use moldau acls to list and change ACLs.",
+        "The exit code is 0 if access is allowed, 3 if not.\n"
+        "moldau acl clear [--execute]: remove all ACLs at once, before authorization is switched off\n"
+        "Use moldau acls to list and change ACLs.",
         o, &rest, &rest_n);
+    if (rest_n == 1 && strcmp(rest[0], "clear") == 0) {
+        free(rest);
+        return acl_clear(o);
+    }
+    if (cli_given(o, "execute")) tool_usage_error("--execute belongs to moldau acl clear");
     if (rest_n != 4 || strcmp(rest[0], "explain") != 0)
         tool_usage_error(
             "Usage: moldau acl explain PRINCIPAL OPERATION RESOURCE, such as User:alice Read topic:orders");

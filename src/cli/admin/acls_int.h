@@ -17,5 +17,7 @@ int acl_number_of(const char *word, const char *(*name)(int), int end);
 /* name, principal: NULL is any. */
 int acls_describe(struct admin *a, int type, const char *name, int pattern, const char *principal,
                   struct kp_describe_acls_response *resp) MUST_USE;
+/* Runs `moldau acl clear` with its parsed options, and returns the exit code. */
+int acl_clear(const struct cli_option *options);
 
 #endif

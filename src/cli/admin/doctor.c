@@ -276,6 +276,7 @@ int doctor_main(int argc, char **argv)
     doctor_judge(&x, &f);
     doctor_replicas(&x, &f);
     doctor_settings(&x, &f);
+    doctor_authorizers(&x, &f);
     doctor_builds(&x, &f);
     doctor_groups(&a, &x, &f);
     doctor_mirrors(&a, &x, &f);

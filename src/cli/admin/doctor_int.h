@@ -132,6 +132,8 @@ void doctor_judge(const struct exam *x, struct findings *out);
 bool doctor_has_api(const struct exam *x, int16_t key);
 /* Reports the replicas and other files that brokers cannot use. */
 void doctor_replicas(const struct exam *x, struct findings *out);
+/* Reports nodes without an authorizer beside nodes that have one. */
+void doctor_authorizers(const struct exam *x, struct findings *out);
 void doctor_settings(const struct exam *x, struct findings *out);
 /* False also if the broker's settings are not known. */
 bool doctor_is_moldau(const struct exam_broker *b);

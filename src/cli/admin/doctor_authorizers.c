@@ -1,0 +1,42 @@
+/* Finds a cluster in which only some nodes have an authorizer. Until it has an ACL, nothing else stops the
+ * others from serving everybody. */
+#include "admin/doctor_int.h"
+#include "base/i64s.h"
+
+typedef struct kp_describe_quorum_response_replica_state replica;
+
+static void replicas_add_lacking(const replica *v, int32_t n, struct i64s *lacking)
+{
+    for (int32_t i = 0; i < n; i++)
+        if (v[i].lacks_authorizer && !i64s_has(lacking, v[i].replica_id)) i64s_add(lacking, v[i].replica_id);
+}
+
+void doctor_authorizers(const struct exam *x, struct findings *out)
+{
+    struct i64s lacking = {0};
+    bool some_have = x->quorum && x->quorum->has_authorizer;
+    for (int32_t i = 0; i < x->brokers_n; i++) {
+        const struct kp_describe_configs_response_result *r = x->brokers[i].settings;
+        for (int32_t k = 0; r && k < r->configs_n; k++) {
+            if (!slice_eq_cstr(r->configs[k].name, "authorizer.class.name") || r->configs[k].is_sensitive)
+                continue;
+            if (r->configs[k].value.n) some_have = true;
+            else i64s_add(&lacking, x->brokers[i].id);
+        }
+    }
+    if (x->quorum && x->quorum->topics_n > 0 && x->quorum->topics->partitions_n > 0) {
+        const struct kp_describe_quorum_response_partition_data *p = x->quorum->topics->partitions;
+        replicas_add_lacking(p->current_voters, p->current_voters_n, &lacking);
+        replicas_add_lacking(p->observers, p->observers_n, &lacking);
+    }
+
+    for (int i = 0; some_have && i < lacking.n; i++) {
+        strbuf_printf(
+            &out->text,
+            "Node %lld has no authorizer, although others have one, so it may admit any user who reaches it: "
+            "give every node the same authorizer.class.name and super.users.\n",
+            (long long)lacking.v[i]);
+        out->counts[PROBLEM_SETTING]++;
+    }
+    i64s_fini(&lacking);
+}

@@ -45,6 +45,11 @@ external:
   annotations: {}
   allowAnonymous: false
 
+# Only the release's namespace and these reach a port without a login. With policies of your own, add enabled: false.
+networkPolicy:
+  namespaces: []
+  metricsNamespaces: []
+
 console:
   enabled: false
   # A secret whose key console.toml has the console's users, or its single sign-on.
@@ -60,6 +65,7 @@ registry:
   enabled: false
   # A secret with the accounts under the key registry.toml, and the console's password under the key console.
   secret: ""
+  noLogin: false
   # A secret with tls.crt, tls.key and ca.crt.
   tlsSecret: ""
   replicas: 1

@@ -9,7 +9,6 @@
 node.id: {{ last . }}
 process.roles: broker{{ if $controller }},controller{{ end }}
 log.dirs: /var/lib/kafka/data/log
-moldau.strict.settings: true
 moldau.metrics.listener: ":9404"
 listeners: INTERNAL://:9092{{ if $controller }},CONTROLLER://:9093{{ end }}{{ if $external }},EXTERNAL://:9094{{ end }}
 advertised.listeners: INTERNAL://{{ $host }}:9092{{ if $controller }},CONTROLLER://{{ $host }}:9093{{ end }}{{ if $external }},EXTERNAL://{{ include "moldau.externalAddress" . }}{{ end }}

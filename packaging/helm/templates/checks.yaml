@@ -62,6 +62,9 @@
 {{- if and $v.console.enabled (eq (empty $v.console.secret) (not $v.console.noLogin)) }}
 {{- fail "the console needs either console.secret with its users, or console.noLogin=true to admit everyone who reaches it" }}
 {{- end }}
+{{- if and $v.registry.enabled (eq (empty $v.registry.secret) (not $v.registry.noLogin)) }}
+{{- fail "the registry needs either registry.secret with its accounts, or registry.noLogin=true to let everyone who reaches it change schemas" }}
+{{- end }}
 
 {{- with $v.external }}
 {{- if and .sourceRanges (ne .type "LoadBalancer") }}

@@ -42,6 +42,8 @@ spec:
             - --allowed-hosts={{ concat (list (printf "%s.%s" $name .Release.Namespace) (printf "%s.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain)) .Values.registry.allowedHosts | join "," }}
             {{- if .Values.registry.secret }}
             - --accounts=/etc/moldau/registry/registry.toml
+            {{- else }}
+            - --no-login
             {{- end }}
             {{- if .Values.registry.tlsSecret }}
             - --certificate=/etc/moldau/registry-tls/tls.crt

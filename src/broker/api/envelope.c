@@ -247,13 +247,10 @@ static void answer_again(struct req *r, struct slice bytes)
     API_REPLY(r, envelope, &out);
 }
 
-/* A broker of Apache Kafka sends none, and its own connection then stands in for the client's. */
 static bool context_read(struct req *r, struct kp_reader *in, struct req_context *c)
 {
     const char **texts[] = {&c->cluster_arn, NULL, &c->user_agent};
-    *c = (struct req_context){.encrypted = r->conn->tls != NULL, .cluster_arn = api_context(r).cluster_arn};
-    if (in->err || in->p == in->end) return true;
-    c->encrypted = kp_read_i8(in) != 0;
+    *c = (struct req_context){.encrypted = kp_read_i8(in) != 0};
     for (size_t i = 0; i < NELEMS(texts); i++) {
         struct slice text = kp_read_string(in, 0);
         if (text.n && texts[i]) *texts[i] = arena_strndup(&r->arena, text.p, text.n);
@@ -277,6 +274,8 @@ static bool read_principal(struct req *r, struct slice data, struct req_origin *
     struct slice also = in.p < in.end ? kp_read_string(&in, 0) : (struct slice){0};
     if (in.p < in.end) *id = kp_read_uuid(&in);
     if (!in.err && also.n) o->also = arena_printf(&r->arena, "%.*s", (int)also.n, (const char *)also.p);
+    /* Only the policies of an AWS identity need the context, and Apache Kafka has neither. */
+    if (in.err || in.p == in.end) return !slice_eq_cstr(p.type, "IAM");
     if (!context_read(r, &in, &o->context)) return false;
     o->by_plain = in.p < in.end && kp_read_i8(&in);
     o->needs_acl = in.p < in.end && kp_read_i8(&in);

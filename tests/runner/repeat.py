@@ -67,7 +67,12 @@ def changed_since(commit: str, build: str) -> Selection:
 
 
 def named(names: list[str], build: str) -> Selection:
-    return [(test, words) for name, *words in (n.split(":") for n in names) for test in catalog.select(None, [name], build)]
+    """A test's whole name selects no other, since the words are those of its cases."""
+    selection: Selection = []
+    for name, *words in (n.split(":") for n in names):
+        tests = catalog.select(None, [name], build)
+        selection += [(test, words) for test in [t for t in tests if t.name.split()[0] == name] or tests]
+    return selection
 
 
 def run_once(test: catalog.Test, words: list[str], folder: Path) -> list[dict[str, str]]:

@@ -57,14 +57,9 @@ static void tls_settings_warn(const char *listener, const struct tls_conf *t)
             "without a trust store, ssl.client.auth=%s; set ssl.truststore.location, or ssl.client.auth=none",
             t->client_auth == TLS_CLIENT_REQUIRED ? "required admits no client"
                                                   : "requested admits no client that sends a certificate");
-    if (given(t->protocols) && !strstr(t->protocols, "TLSv1.3") && t->ciphers && *t->ciphers &&
-        !ciphers_have_tls12(t->ciphers))
-        logline(LOG_WARN, listener,
-                "ssl.cipher.suites names no suite of TLS 1.2, so the default suites apply; add one, or add "
-                "TLSv1.3 to ssl.enabled.protocols");
 }
 
-static int tls_stores_check(const char *listener, const struct tls_conf *t, struct strbuf *why)
+static int tls_settings_check(const char *listener, const struct tls_conf *t, struct strbuf *why)
 {
     const char *fault = NULL;
     bool key_is_text = !t->key_from && given(t->key);
@@ -73,6 +68,9 @@ static int tls_stores_check(const char *listener, const struct tls_conf *t, stru
     else if (key_is_text && !given(t->chain)) fault = "ssl.keystore.key needs ssl.keystore.certificate.chain";
     else if (key_is_text && given(t->keystore))
         fault = "set either ssl.keystore.location or ssl.keystore.key";
+    else if (given(t->protocols) && !strstr(t->protocols, "TLSv1.3") && given(t->ciphers) &&
+             !ciphers_have_tls12(t->ciphers))
+        fault = "ssl.cipher.suites names no suite of TLS 1.2; add one, or add TLSv1.3 to ssl.enabled.protocols";
     if (fault) strbuf_printf(why, "listener %s: %s", listener, fault);
     return fault ? ERR_INVALID_CONFIG : 0;
 }
@@ -105,7 +103,7 @@ int secure_tls(struct os *os, const struct conf *c, const char *l, const struct 
 {
     const struct tls_conf t = tls_conf_of(c, l, key_from);
     struct tls_context *context = NULL;
-    int rc = tls_stores_check(l, &t, why);
+    int rc = tls_settings_check(l, &t, why);
     if (rc == 0) rc = tls_context_new(os, &t, true, &context, why);
     if (rc == 0 && t.client_auth != TLS_CLIENT_NONE) rc = secure_trust_check(c, l, context, why);
     if (rc == 0 && !key_from) tls_settings_warn(l, &t);

@@ -255,7 +255,7 @@ static bool records_agree(const struct table *t, struct part *p, char why[200])
 {
     static struct state wanted, found;
     int64_t start = log_start_offset(p->log), newest_ms = -1;
-    if (part_fenced(p) || p->repairing) return DIFFERS("its repair has not finished");
+    if (part_fenced(p) || p->health != REPLICA_WHOLE) return DIFFERS("its repair has not finished");
     if (log_end_offset(p->log) != t->entries_n || start < t->deleted)
         return DIFFERS("it has the offsets %lld to %lld", (long long)start,
                        (long long)log_end_offset(p->log) - 1);

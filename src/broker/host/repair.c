@@ -26,34 +26,42 @@ static char *old_files_path(const char *path, struct uuid topic_id)
     return part_dir_name_with(path, strlen(path), topic_id, "stray");
 }
 
+static void old_files_set(struct part *p, char *path_take)
+{
+    free(p->old_files);
+    p->old_files = path_take;
+    part_health_update(p);
+}
+
 void repair_resume(struct broker *b, struct part *p)
 {
     if (!p->replicated) return;
     char *old = old_files_path(log_directory(p->log), p->topic_id);
-    p->repairing = os_stat(b->shard->os, old, &(struct os_stat){0}) == 0;
-    free(old);
-    if (p->repairing) repair_schedule(b);
+    if (os_stat(b->shard->os, old, &(struct os_stat){0}) != 0) {
+        free(old);
+        return;
+    }
+    old_files_set(p, old);
+    repair_schedule(b);
 }
 
 void repair_drop(struct broker *b, struct part *p, int64_t delay_ms)
 {
-    if (p->repairing)
-        trash_add(&b->parts.trash, old_files_path(log_directory(p->log), p->topic_id), true, delay_ms);
-    p->repairing = false;
+    if (!p->old_files) return;
+    trash_add(&b->parts.trash, xstrdup(p->old_files), true, delay_ms);
+    old_files_set(p, NULL);
 }
 
 void repair_lose_source(struct broker *b, struct part *p)
 {
-    if (!p->repairing || p->caught_up) return;
+    if (!p->old_files || p->caught_up) return;
     const char *path = log_directory(p->log);
-    char *old = old_files_path(path, p->topic_id);
     char *name = part_dir_other_name(b->shard->os, path, strlen(path), "stray");
-    int rc = os_rename(b->shard->os, old, name);
+    int rc = os_rename(b->shard->os, p->old_files, name);
     logline(LOG_WARN, path,
             "its repair was interrupted; the old files stay in %s, which you should inspect and remove",
-            rc ? old : name);
-    p->repairing = false;
-    free(old);
+            rc ? p->old_files : name);
+    old_files_set(p, NULL);
     free(name);
 }
 
@@ -167,7 +175,7 @@ static bool part_is_due(const struct broker *b, const struct part *p, const stru
 {
     if (p->role != PART_FOLLOWER) return false;
     if (log_faulted(p->log)) return log_lacks_file(p->log) && is_withdrawn(b, ip);
-    if (p->outdated) return !is_in_sync(b, ip);
+    if (p->health == REPLICA_OUTDATED) return !is_in_sync(b, ip);
     /* A request to take it back may still be on its way to the controller. */
     bool offered = p->found_told_ns && os_mono_ns(b->shard->os) - p->found_told_ns < 2 * b->parts.lag_max_ns;
     return p->damaged_below && p->leader_health == LEADER_WHOLE && p->dispensable_ns && !offered &&
@@ -180,14 +188,13 @@ static int64_t repair_next(struct broker *b)
     int64_t again_ms = 0;
     MAP_FOREACH(it, struct part, p, &b->parts.map)
     {
-        bool unfit = p->outdated || p->damaged_below;
-        if (!p->replicated || !(unfit || p->repairing)) continue;
-        const struct candidate x = {image_topic_by_id(&b->image, p->topic_id), p->index, p->dir,
-                                    &p->hindered_ns,
-                                    p->outdated && !p->missing_to && p->purge_point > log_end_offset(p->log)};
+        if (!p->replicated || p->health == REPLICA_WHOLE) continue;
+        const struct candidate x = {
+            image_topic_by_id(&b->image, p->topic_id), p->index, p->dir, &p->hindered_ns,
+            p->health == REPLICA_OUTDATED && !p->missing_to && p->purge_point > log_end_offset(p->log)};
         const struct image_part *ip = assignment_of(b, &x);
         again_ms = AGAIN_MS;
-        if (ip && !unfit && p->caught_up && is_in_sync(b, ip)) repair_finish(b, p);
+        if (ip && p->health == REPLICA_REPAIRING && p->caught_up && is_in_sync(b, ip)) repair_finish(b, p);
         if (ip && repair_attempt(b, &x, part_is_due(b, p, ip) && part_claim_files(p))) return SOON_MS;
     }
     LIST_FOREACH(l, &b->unopened)

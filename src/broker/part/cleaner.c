@@ -102,7 +102,7 @@ static bool examine(struct part *p, int64_t now_ms, struct candidate *x)
     if (!p->cfg.cleanup_compact || p->uncleanable || p->move || p->reader || p->files_wanted ||
         log_faulted(l))
         return false;
-    if (log_findings(p->log)->disputed || p->outdated)
+    if (log_findings(p->log)->disputed || p->health == REPLICA_OUTDATED)
         return false;                                    /* new segments would hide what is missing */
     if (!log_aborts_are_written(l)) return false;        /* a cleaning reads only the files */
     if (log_synced_offset(l) < log_active_segment(l)->base_offset) part_start_sync(p);

@@ -17,6 +17,7 @@ void part_fault(struct part *p, const char *reason, const char *what, const char
     logline(LOG_ERROR, log_directory(p->log), "%s failed (%s); the partition is offline until %s", what, why,
             repairable ? "it has been copied again" : "the broker restarts with a working disk");
     if (repairable) p->damaged_below = INT64_MAX;
+    part_health_update(p);
     log_fault(p->log);
     p->reopen_offset = -1;
     part_stop_journal(p);
@@ -91,6 +92,7 @@ int part_failed(struct part *p, int rc, const char *what)
 static void damage_set(struct part *p, int64_t below)
 {
     p->damaged_below = below;
+    part_health_update(p);
     part_reset_subscriptions(p); /* followers have to hear of it */
     if (p->home->writable_changed) p->home->writable_changed(p);
 }
@@ -169,6 +171,7 @@ void part_forget_damage(struct part *p)
     p->damaged_below = 0;
     p->damage_unfenced = false;
     p->lost_start = -1;
+    part_health_update(p);
     log_inventory_accept(p->log);
 }
 

@@ -147,8 +147,8 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     if (rc == 0 && !marked) rc = part_dir_check_case(ps->shard->os, path);
     /* A blank directory stays unmarked until there is a leader, so that the next start finds it blank, too.
      */
-    p->is_blank = rc == 0 && leaderless && !marked && log_end_offset(p->log) == 0;
-    if (rc == 0 && !marked && !p->is_blank) rc = part_dir_mark(ps->shard->os, path, topic_id);
+    bool blank = rc == 0 && leaderless && !marked && log_end_offset(p->log) == 0;
+    if (rc == 0 && !marked && !blank) rc = part_dir_mark(ps->shard->os, path, topic_id);
     if (rc) {
         log_free(p->log);
         producers_fini(&p->producers);
@@ -160,11 +160,11 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     if (o->recovery_point > log_end_offset(p->log)) {
         p->missing_from = log_end_offset(p->log);
         p->missing_to = o->recovery_point;
-        p->missing_are_due = true;
         logline(LOG_ERROR, path,
                 "records are missing: the log ends at offset %lld, but was synced up to %lld",
                 (long long)p->missing_from, (long long)p->missing_to);
     }
+    if (blank || p->missing_to) part_health_set(p, blank ? REPLICA_BLANK : REPLICA_SHORT);
     p->high_watermark = log_flushed_offset(p->log);
     producers_committed(&p->producers, p->high_watermark);
     part_name_in_root(p);
@@ -199,6 +199,7 @@ static void part_free(struct part *p)
     p->magic = 0;
     timer_cancel(p->home->shard, &p->flush_timer);
     free(p->isr);
+    free(p->old_files);
     log_free(p->log);
     producers_fini(&p->producers);
     free(p->topic);

@@ -9,6 +9,7 @@
 #include "conf/conf.h"
 #include "kp/batch.h"
 #include "log/log.h"
+#include "part/health.h"
 #include "part/producers.h"
 #include "part/trash.h"
 #include "repl/isr.h"
@@ -138,10 +139,6 @@ struct part {
     /* ---- what stands in its way (fault.c) ---- */
     const char *fenced;                 /* what is for good, in snake_case; NULL: nothing. See part_fenced */
     int64_t awaited_ns, awaited_offset; /* appends have waited since then for a sync beyond it; 0: none has */
-    int64_t missing_from, missing_to;   /* synced offsets that the log lacked when it was opened */
-    bool missing_are_due;               /* the partition has had no leader since */
-    bool missing_are_lost;              /* this replica became the leader without them */
-    bool is_blank;                      /* it found no files, and the partition has had no leader since */
     int64_t dropped_from, dropped_to;   /* span the committed offsets that it discarded for a leader */
     bool dropped_are_saved;             /* they were a mirror's, which has set them aside */
     const char *full;                   /* what the last write lacked, likewise; the next one may find it */
@@ -153,7 +150,10 @@ struct part {
     int64_t lost_told_ns;               /* when the controller was last told that it cannot be written */
     int64_t dispensable_ns;             /* it is damaged, and enough others are in sync since then; or 0 */
 
-    /* ---- repair (host/repair.h) ---- */
+    /* ---- its health (health.h) and repair (host/repair.h) ---- */
+    enum replica_health health;
+    int64_t missing_from, missing_to; /* synced offsets that the log lacked when it was opened */
+    bool missing_are_lost;            /* this replica became the leader without them */
     int64_t damaged_below;     /* the end of the last range that is damaged or missing; 0: none is known */
     int64_t damaged_from;      /* while there is one, the start of the first such range */
     bool damage_unfenced;      /* some of it lies behind no fence, so a truncation does not end it */
@@ -164,9 +164,7 @@ struct part {
     } failed_reads;            /* the latest series without a long pause */
     int64_t repair_end;        /* the leader's high watermark when the new copy began; 0: not known */
     enum leader_health leader_health;
-    bool outdated;         /* it ends below its leader's purge point */
-    bool yielded;          /* it has given up leading, and has not heard of a whole leader since */
-    bool repairing;        /* the files of its old log are set aside */
+    char *old_files;       /* the directory to which a repair has moved its old log; NULL: there is none */
     bool caught_up;        /* this log has reached a leader's high watermark since it was opened */
     int64_t found_told_ns; /* when the controller was last told that it is usable again; 0: never */
     int64_t blocking_ns;   /* since then, its damage may have kept an eligible replica out; 0: it has not */

@@ -79,9 +79,14 @@ bool parts_some_isolated(const struct parts *ps)
     return false;
 }
 
+static bool awaits_leader(const struct part *p)
+{
+    return p->health == REPLICA_BLANK || p->health == REPLICA_SHORT;
+}
+
 bool part_lacks_synced(const struct part *p)
 {
-    return p->missing_are_due && log_end_offset(p->log) < p->missing_to;
+    return awaits_leader(p) && log_end_offset(p->log) < p->missing_to;
 }
 
 /* ---- who waits for replicas ---- */
@@ -186,7 +191,6 @@ int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offs
 
 static void mark_blank_directory(struct part *p)
 {
-    p->is_blank = false;
     if (log_faulted(p->log)) return;
     int rc = part_dir_mark(p->home->shard->os, log_directory(p->log), p->topic_id);
     (void)part_failed(p, rc, "writing partition.metadata");
@@ -211,12 +215,13 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     if (new_epoch) p->leader_start_offset = -1;
     if (new_epoch) p->admitted_ns = 0;
     p->missing_are_lost |= leads && part_lacks_synced(p);
-    if (d->leader >= 0) p->missing_are_due = false;
+    bool was_blank = p->health == REPLICA_BLANK;
+    if (d->leader >= 0 && awaits_leader(p)) part_health_resume(p);
     bool begins = new_epoch || p->leader < 0; /* a partition is opened with its epoch */
     if (d->leader != p->leader) {
         p->leader_health = LEADER_UNHEARD;
-        p->outdated = false;
-        p->yielded |= p->damaged_below && p->leader == d->self;
+        if (p->health == REPLICA_OUTDATED) part_health_resume(p);
+        if (p->health == REPLICA_DAMAGED && p->leader == d->self) part_health_set(p, REPLICA_YIELDED);
     }
     if (leads) purge_clamp(p);
     p->replicated = d->replicas_n > 1;
@@ -236,7 +241,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         free(p->isr);
         p->isr = NULL;
     }
-    if (p->is_blank && d->leader >= 0) mark_blank_directory(p);
+    if (was_blank && d->leader >= 0) mark_blank_directory(p);
     part_advance(p);
     if (new_epoch) part_fire_watches(p);
     else part_publish(p);

@@ -153,7 +153,7 @@ static void want(struct follow *x)
 static int64_t ready_ns(struct follow *x, int64_t now_ns)
 {
     int64_t throttled_until_ns;
-    if (x->offsets || log_faulted(x->part->log) || x->part->outdated) return INT64_MAX;
+    if (x->offsets || log_faulted(x->part->log) || x->part->health == REPLICA_OUTDATED) return INT64_MAX;
     if (x->rests_until_ns > now_ns) return x->rests_until_ns;
     if (x->unplaced) {
         ask_offset(x, TIME_EARLIEST);
@@ -330,7 +330,7 @@ static int note_outdated(struct follow *x, const struct kp_fetch_response_partit
     logline(LOG_WARN, log_directory(p->log),
             "this replica ends at offset %lld, but the leader has removed tombstones or markers up to %lld",
             (long long)log_end_offset(p->log), (long long)d->purge_point - 1);
-    p->outdated = true;
+    part_health_set(p, REPLICA_OUTDATED);
     repair_schedule(x->fetcher->b);
     return ERR_BUSY;
 }
@@ -341,8 +341,8 @@ static void note_health(struct part *p, const struct kp_fetch_response_partition
     enum leader_health was = p->leader_health;
     if (d->error_code && d->error_code != KERR_OFFSET_OUT_OF_RANGE) return;
     p->leader_health = d->leader_damaged ? LEADER_DAMAGED : LEADER_WHOLE;
-    p->yielded &= d->leader_damaged;
-    if (p->leader_health != was && (p->damaged_below || p->repairing)) writable_check(p);
+    if (p->health == REPLICA_YIELDED && !d->leader_damaged) part_health_resume(p);
+    if (p->leader_health != was && (p->damaged_below || p->old_files)) writable_check(p);
 }
 
 static void note_leader(struct follow *x, const struct kp_fetch_response_partition_data *d)
@@ -350,10 +350,10 @@ static void note_leader(struct follow *x, const struct kp_fetch_response_partiti
     struct part *p = x->part;
     bool is_news = !p->caught_up && !x->behind;
     p->caught_up |= !x->behind;
-    if (p->repairing && !p->repair_end) p->repair_end = d->high_watermark;
-    if (p->repairing) throttle_configure(x->fetcher->b, p);
+    if (p->old_files && !p->repair_end) p->repair_end = d->high_watermark;
+    if (p->old_files) throttle_configure(x->fetcher->b, p);
     part_note_deleted(p, min_i64(d->log_start_offset, p->high_watermark));
-    if (is_news && (p->damaged_below || p->repairing)) writable_check(p);
+    if (is_news && (p->damaged_below || p->old_files)) writable_check(p);
 }
 
 static int take(struct follow *x, const struct kp_fetch_response_partition_data *d)

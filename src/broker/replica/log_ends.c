@@ -69,7 +69,8 @@ static void end_describe(log_end *end, const struct part *p)
     end->last_epoch = log_epoch_of(l, max_i64(end->end_offset - 1, log_start_offset(l)));
     if (end->last_epoch > p->leader_epoch) end->last_epoch = -1;
     epochs_describe(end, l);
-    end->lacks_synced = part_lacks_synced(p) || p->is_blank || end->end_offset < log_end_offset(l);
+    end->lacks_synced =
+        part_lacks_synced(p) || p->health == REPLICA_BLANK || end->end_offset < log_end_offset(l);
 }
 
 static void visit(struct os_msg *m, void *owner)

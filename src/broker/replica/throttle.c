@@ -38,7 +38,7 @@ static bool is_reassigned(const struct broker *b, const struct part *p)
  */
 static bool is_repaired(const struct part *p)
 {
-    return p->repairing && !p->caught_up && (!p->repair_end || log_end_offset(p->log) < p->repair_end);
+    return p->old_files && !p->caught_up && (!p->repair_end || log_end_offset(p->log) < p->repair_end);
 }
 
 void throttle_configure(struct broker *b, struct part *p)

@@ -64,7 +64,7 @@ static bool blocks_eligible(struct part *p, const struct image_part *ip)
 static bool hands_over(struct part *p, const struct image_part *ip, int32_t self)
 {
     bool has_successor = blocks_eligible(p, ip) || ip->isr_n > 1;
-    return p->damaged_below && ip->leader == self && has_successor && !p->yielded && part_confirmed(p);
+    return p->health == REPLICA_DAMAGED && ip->leader == self && has_successor && part_confirmed(p);
 }
 
 /* Until the new log has caught up, the leader may still credit it with the old one's records. It also
@@ -72,7 +72,7 @@ static bool hands_over(struct part *p, const struct image_part *ip, int32_t self
 static bool is_refilling(const struct part *p, const struct image_part *ip, int32_t self)
 {
     bool in_sync = ids_have(ids_of(ip->isr, ip->isr_n), self);
-    return p->repairing && !p->caught_up && ip->leader >= 0 && !in_sync;
+    return p->old_files && !p->caught_up && ip->leader >= 0 && !in_sync;
 }
 
 /* Two damaged replicas must not count on each other and leave together. The leader goes at once, and each

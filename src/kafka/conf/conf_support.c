@@ -122,6 +122,8 @@ enum conf_support conf_value_support(const struct conf_def *d, struct slice name
     enum conf_support support = names ? other_class_support(d) : d ? conf_def_support(d) : CONF_WORKS;
     if (support == CONF_WORKS || !value.p || (names ? all_are_built_in(value, names) : is_default(d, value)))
         return CONF_WORKS;
+    /* A request's placeholder is resolved later. A store's format is detected, whatever that yields. */
+    if (d && strstr(d->name, "store.type") && memmem(value.p, value.n, "${", 2)) return CONF_WORKS;
     strbuf_add_slice(why, name);
     strbuf_add_cstr(why, support_verb(support));
     if (names) strbuf_printf(why, "moldau loads no Java classes, and has only %s", names);

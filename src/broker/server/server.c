@@ -11,6 +11,7 @@
 #include "metrics/warnings.h"
 #include "mirror/mirror.h"
 #include "os/abandon.h"
+#include "server/guarded.h"
 #include "server/ephemeral.h"
 #include "server/life.h"
 #include "server/listener_settings.h"
@@ -347,6 +348,8 @@ static void directories_inspect(const struct conf *c, const struct inspection *o
 {
     struct node n = {0};
     bool node_is_here = storage_inspect(NULL, c, &n, out);
+    if (node_is_here && guarded_check_stored(NULL, c, n.meta_dir, out->problems))
+        strbuf_add_char(out->problems, '\n');
     tiers_inspect(NULL, c, &n, node_is_here, out);
     audit_inspect(c, node_is_here, out);
     storage_unlock(NULL, &n);

@@ -1,5 +1,4 @@
 #include "server/storage.h"
-#include "server/guarded.h"
 #include "log/journal.h"
 #include "log/old_format.h"
 
@@ -387,8 +386,6 @@ bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const 
         strbuf_add_cstr(out->problems, "\n");
     if ((meta_readable || os_stat(os, n->meta_dir, &(struct os_stat){0}) == ERR_NOENT) &&
         metadata_log_check(os, c, n, false, out->problems))
-        strbuf_add_cstr(out->problems, "\n");
-    if (meta_readable && guarded_check_stored(os, c, n->meta_dir, out->problems))
         strbuf_add_cstr(out->problems, "\n");
     if (meta_readable && !n->cluster_id[0] && (!conf_alone(c) || c->bootstrap_n > 1))
         strbuf_printf(out->notes, "%s is not formatted; run `moldau storage format` before the start\n",

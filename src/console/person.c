@@ -51,11 +51,13 @@ const struct mask *person_mask(const struct person *p, const struct setup *s, co
                                const char *topic, struct arena *a)
 {
     struct mask *all = arena_zalloc(a, 1, sizeof *all);
-    size_t n = 0;
-    bool any = false;
+    size_t n = 0, origins_n = 0;
+    bool any = false, origin_key = false;
     if (is_unmasked(p, s, c, topic)) return NULL;
     for (size_t i = 0; i < s->masks_n; i++) n += 3 * s->masks[i].fields.n;
+    for (size_t i = 0; i < s->masks_n; i++) origins_n += s->masks[i].topics.n;
     all->fields = arena_zalloc(a, n, sizeof *all->fields);
+    all->origins = arena_zalloc(a, origins_n, sizeof *all->origins);
     for (size_t i = 0; i < s->masks_n; i++) {
         const struct setup_mask *m = &s->masks[i];
         bool named = setup_mask_covers(m, s, c, topic);
@@ -64,6 +66,8 @@ const struct mask *person_mask(const struct person *p, const struct setup *s, co
         any = true;
         all->key |= named && m->key;
         all->nameless |= named;
+        origin_key |= m->key;
+        for (size_t k = 0; !named && k < m->topics.n; k++) all->origins[all->origins_n++] = m->topics.v[k];
         for (size_t k = 0; k < m->fields.n; k++) {
             const char *dot = strrchr(m->fields.v[k], '.'),
                        *slash = strrchr(m->fields.v[k], '/'); /* it may be a path */
@@ -72,6 +76,13 @@ const struct mask *person_mask(const struct person *p, const struct setup *s, co
             if (slash) all->fields[all->fields_n++] = slash + 1;
         }
     }
-    if (any) mask_init(all);
-    return any ? all : NULL;
+    if (!any) return NULL;
+    mask_init(all);
+
+    struct mask *of_origin = arena_zalloc(a, 1, sizeof *of_origin);
+    *of_origin = *all;
+    of_origin->nameless = true;
+    of_origin->key = origin_key;
+    all->of_origin = of_origin;
+    return all;
 }

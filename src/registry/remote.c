@@ -385,10 +385,15 @@ static bool name_ends_with(struct slice name, const char *end)
 void remote_note_header(struct remote_part *p, struct slice name, struct slice value)
 {
     if (slice_eq_cstr(name, p->key ? REMOTE_KEY_HEADER : REMOTE_VALUE_HEADER)) p->id_header = value;
-    bool names_origin = name_ends_with(name, "original-topic") || name_ends_with(name, ".errors.topic") ||
-                        slice_eq_cstr(name, "dead-letter-topic");
-    if (names_origin && value.n && value.n <= TOPIC_BYTES_MAX && !topic_name_is_failure_of(value, p->origin))
+    if (remote_header_names_origin(name) && value.n && value.n <= TOPIC_BYTES_MAX &&
+        !topic_name_is_failure_of(value, p->origin))
         p->origin = value;
+}
+
+bool remote_header_names_origin(struct slice name)
+{
+    return name_ends_with(name, "original-topic") || name_ends_with(name, ".errors.topic") ||
+           slice_eq_cstr(name, "dead-letter-topic");
 }
 
 static void path_of_topic_id(struct remote *r, struct slice topic, bool key, int32_t id)

@@ -30,6 +30,8 @@ struct remote_part {
 };
 /* Call it for each of the record's headers, in their order. */
 void remote_note_header(struct remote_part *p, struct slice name, struct slice value);
+/* Whether a header of this name says from which topic a dead letter or a retry came. */
+bool remote_header_names_origin(struct slice name);
 
 /* Whether a key or value claims to have a schema. id_header is the value of its header, or null. */
 bool remote_is_framed(struct slice framed, struct slice id_header);

@@ -15,6 +15,10 @@ struct mask {
     bool nameless; /* so is a value without named fields, and a binary key or header */
     bool all;      /* so are the whole value and all headers, since the names could not be compiled */
     struct pattern *words;
+    /* A dead letter from a topic with one of these prefixes gets the other mask, which shares `words`. */
+    const char **origins;
+    size_t origins_n;
+    const struct mask *of_origin;
 };
 
 /* Call it once the other members are set. */

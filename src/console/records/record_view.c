@@ -232,7 +232,7 @@ static bool part_mask(struct record_view_part *p, const struct mask *m, bool is_
                     (is_value && !(fields && has_named_fields(json, p->format == VIEW_MSGPACK)));
     /* The decoder has hidden a field that it knows by another name. */
     bool by_schema = p->schema_id >= 0 && memmem(p->text.p, p->text.n, hidden, strlen(hidden));
-    whole |= p->problem.n || p->may_have_schema; /* its schema may name a hidden field */
+    whole |= p->problem.n || (p->may_have_schema && m->nameless); /* its schema may name a hidden field */
     whole |= nameless && (m->nameless || by_schema || mask_found_in(m, p->bytes));
 
     if (fields && !whole && !nameless) {
@@ -271,14 +271,26 @@ void record_view_fini(struct record_view *v)
     }
 }
 
+static const struct mask *mask_for(const struct mask *m, const struct record *r)
+{
+    struct slice rest = r->headers, name, value;
+    while (m && m->origins_n && r->headers_n && record_header_next(&rest, &name, &value))
+        for (size_t i = 0; remote_header_names_origin(name) && i < m->origins_n; i++) {
+            size_t n = strlen(m->origins[i]);
+            if (value.p && value.n >= n && strncasecmp((const char *)value.p, m->origins[i], n) == 0)
+                return m->of_origin;
+        }
+    return m;
+}
+
 void record_view_set(struct record_view *v, const char *topic, int32_t partition, const struct record *r,
                      const struct mask *mask)
 {
     v->topic = topic;
     v->partition = partition;
     v->record = r;
-    v->mask = mask;
-    v->masked = mask && mask->nameless;
+    v->mask = mask_for(mask, r);
+    v->masked = v->mask && v->mask->nameless;
     v->parts[VIEW_KEY].ready = v->parts[VIEW_VALUE].ready = false;
 }
 

@@ -209,6 +209,14 @@ static void link_free(struct link *l)
     free(l);
 }
 
+static void wait_tell(const struct image *im, const struct link *l)
+{
+    struct strbuf why = {0};
+    (void)imports_check_nodes(im, &why);
+    logline(LOG_WARN, "mirror", "mirror %s waits: %s", l->name, strbuf_cstr(&why));
+    strbuf_fini(&why);
+}
+
 static void reconcile(struct timer *t, struct shard *s)
 {
     struct mirrors *ms = CONTAINER_OF(t, struct mirrors, reconcile);
@@ -228,6 +236,9 @@ static void reconcile(struct timer *t, struct shard *s)
         if (l->throttle != m.throttle) l->paid_ns = 0;
         l->throttle = m.throttle;
         l->paused = !mirror_copies(im, &m);
+        bool waits = l->paused && m.state == MIRROR_ACTIVE;
+        if (waits && !l->waits && s->id == 0) wait_tell(im, l);
+        l->waits = waits;
         if (s->id == 0 && !timer_armed(&l->round_timer)) round_start(l);
     }
     if (!list_empty(&ms->links)) copies_reconcile(ms);
@@ -242,7 +253,8 @@ static void add_gauges(struct broker *b, struct mirror_gauges *g)
         struct link *l = LIST_ENTRY(it, struct link, in_mirrors);
         if (l->dead) continue;
         struct mirror_gauge *sum = mirror_gauge_of(g, l->name);
-        sum->paused = l->paused;
+        sum->paused = l->paused && !l->waits;
+        sum->problems += l->waits && b->shard->id == 0;
         sum->copied_bytes += l->copied_bytes;
         for (size_t i = 0; i < l->summary.problems.n; i++) sum->problems += l->summary.problems.s[i] == '\n';
         MAP_FOREACH(at, struct part, p, &b->parts.map)

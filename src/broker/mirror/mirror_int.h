@@ -55,6 +55,7 @@ struct link {
     int64_t version;
     bool dead; /* replaced or deleted; it is freed when its job, round and reservation have ended */
     bool paused;
+    bool waits; /* it is paused only because of a registered node (mirror_copies) */
     int64_t throttle;
 
     /* ---- link.c ---- */

@@ -226,7 +226,7 @@ bool plan_offsets(struct plan *p, const struct census_group *source,
         if (here && o.offset >= here->offset && !plan_is_confirmed(&t->partitions[o.index])) {
             held |= o.offset > here->offset;
             if (here->offset != here->copied) continue;
-            /* The copied position is committed again, so that it does not expire. */
+            /* The copied position stays until the partition is confirmed. */
             o.offset = here->offset;
             o.leader_epoch = here->leader_epoch;
             o.metadata = here->metadata;

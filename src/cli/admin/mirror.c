@@ -355,6 +355,7 @@ static int promote(struct tool *t)
 static void print_missing(const struct mirror_survey *s)
 {
     int64_t silent_ms = 0;
+    bool all_heard = true;
     for (const struct mirror_topic *t = s->topics; t < s->topics + s->mirror->copies_n; t++)
         for (int32_t i = 0; i < t->copy->num_partitions; i++) {
             const struct kp_mirror_status_response_progress *at = t->partitions[i];
@@ -364,12 +365,12 @@ static void print_missing(const struct mirror_survey *s)
             else if (at->source_end_offset > at->end_offset)
                 printf("%.*s-%d: at least offsets %lld to %lld are missing.\n", MIRROR_TEXT(t->copy->name), i,
                        (long long)at->end_offset, (long long)at->source_end_offset - 1);
+            all_heard &= at && at->silent_ms >= 0;
             if (at) silent_ms = max_i64(silent_ms, at->silent_ms);
         }
-    printf("Whatever the source has accepted since its last answers may be missing. The oldest came %.1f "
-           "seconds "
-           "ago.\n",
-           (double)silent_ms / 1000);
+    printf("Whatever the source has accepted since its last answers may be missing.");
+    if (all_heard) printf(" The oldest came %.1f seconds ago.", (double)silent_ms / 1000);
+    printf("\n");
 }
 
 /* From transaction version 2 on, a marker has a higher epoch than its records. Before, only times tell. */

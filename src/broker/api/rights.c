@@ -79,9 +79,11 @@ static void ask_policies(const struct broker *b, struct req_context context, con
 
 static void judge(struct req *r, struct acl_ask *q, bool any, struct judgement *out)
 {
-    const struct acls *acls = access_list(&req_broker(r)->access);
+    struct acls list = *access_list(&req_broker(r)->access), *acls = &list;
     char host[CONN_HOST_BYTES];
     *out = (struct judgement){0};
+    if (r->origin && r->origin->needs_acl)
+        list.allow_unlisted = false; /* as on the broker that forwarded it */
     q->host = req_host(r, host);
     q->principal = slice_cstr(req_principal(r));
     q->also = slice_cstr(req_also(r));

@@ -248,6 +248,7 @@ static void describe_mirror(struct broker *b, const struct mirror *m, struct mir
     o->source = arena_slice_dup(a, m->source);
     o->topics = arena_slice_dup(a, m->topics);
     o->throttle = m->throttle;
+    o->copies_acls = mirror_runs(m) && m->copy_acls;
     describe_copies(b, a, o);
     struct slice address = login_named_address(&b->conf, m->source),
                  notes = image_config(m->stored, slice_cstr(MIRROR_MEMO_NOTES));

@@ -7,7 +7,8 @@ int guarded_check(const struct access *a, struct strbuf *why)
     strbuf_add_cstr(why,
                     "the cluster has ACLs, which this node would not enforce: add " ACCESS_AUTHORIZER_LINE
                     " and the cluster's super.users to its file. To switch authorization off, first remove "
-                    "the ACLs with `moldau acl clear`, while this node runs with those lines");
+                    "the ACLs with `moldau acl clear`, while this node and the controllers run with those "
+                    "lines and allow.everyone.if.no.acl.found=true");
     return ERR_INVALID_CONFIG;
 }
 

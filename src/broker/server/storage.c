@@ -282,6 +282,17 @@ static int metadata_log_check(struct os *os, const struct conf *c, const struct 
     return ERR_INVALID_CONFIG;
 }
 
+/* A new id would cut the cluster off from its backups and mirrors. */
+static int identity_check(struct os *os, const struct node *n, struct strbuf *why)
+{
+    if (n->cluster_id[0] || !path_has(os, n->meta_dir, METADATA_LOG)) return 0;
+    strbuf_printf(why,
+                  "%s has a metadata log but no meta.properties; put that file back, or run `moldau storage "
+                  "format -t CLUSTER_ID -c FILE` with the cluster's former id",
+                  n->meta_dir);
+    return ERR_INVALID_CONFIG;
+}
+
 int storage_check(struct os *os, const struct conf *c, struct node *n, struct storage **out,
                   struct strbuf *why)
 {
@@ -322,6 +333,7 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
     }
     if (rc == 0) rc = twins_check(st, why);
     if (rc == 0) rc = zookeeper_check(os, st, n, why);
+    if (rc == 0) rc = identity_check(os, n, why);
     return rc ? rc : metadata_log_check(os, c, n, c->bootstrap_n > 0, why);
 }
 
@@ -387,6 +399,8 @@ bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const 
     if ((meta_readable || os_stat(os, n->meta_dir, &(struct os_stat){0}) == ERR_NOENT) &&
         metadata_log_check(os, c, n, false, out->problems))
         strbuf_add_cstr(out->problems, "\n");
+    if (meta_readable && out->problems->n == problems_n && identity_check(os, n, out->problems))
+        strbuf_add_cstr(out->problems, "\n");
     if (meta_readable && !n->cluster_id[0] && (!conf_alone(c) || c->bootstrap_n > 1))
         strbuf_printf(out->notes, "%s is not formatted; run `moldau storage format` before the start\n",
                       n->meta_dir);
@@ -405,16 +419,6 @@ void storage_undo(struct os *os, struct storage *st)
     storage_free(st);
 }
 
-static void identity_loss_warn(struct os *os, const struct node *n)
-{
-    if (path_has(os, n->meta_dir, METADATA_LOG))
-        logline(
-            LOG_WARN, "storage",
-            "%s has a metadata log but no meta.properties, so the cluster's id changes; backups and mirrors "
-            "need the old one as cluster.id in that file",
-            n->meta_dir);
-}
-
 int storage_format(struct os *os, struct storage *st, struct node *n, struct prng *prng, struct strbuf *why)
 {
     int rc = 0;
@@ -423,7 +427,6 @@ int storage_format(struct os *os, struct storage *st, struct node *n, struct prn
         n->formatted = true;
         logline(LOG_INFO, "storage", "first start: formatting %s for the new cluster %s", n->dirs[0].path,
                 n->cluster_id);
-        identity_loss_warn(os, n);
     }
     for (int i = 0; i < st->n && rc == 0; i++) {
         struct meta *m = &st->places[i].meta;

@@ -144,7 +144,8 @@ static void env_add(const char *entry, const char *prefix, struct strbuf *out, s
     strbuf_add(&variable, entry, (size_t)(eq - entry));
     env_to_name(variable.s + strlen(prefix), &name);
     if (strcmp(prefix, "KAFKA_CFG_") == 0) env_join_listener(&name);
-    if (conf_name_is_known(strbuf_slice(&name))) {
+    /* conf_finish needs zookeeper.connect to recognize a broker that expects others. */
+    if (conf_name_is_known(strbuf_slice(&name)) || slice_eq_cstr(strbuf_slice(&name), "zookeeper.connect")) {
         env_add_escaped(out, strbuf_cstr(&name));
         strbuf_add_char(out, '=');
         if (!env_has_escapes(strbuf_cstr(&name), eq + 1) || !env_add_property_value(out, eq + 1)) {

@@ -361,6 +361,35 @@ static void quorum_check(const struct conf *c, struct strbuf *errors)
                       (long long)node_id);
 }
 
+/* Returns the setting by which the file shows that it expects other brokers, or NULL. */
+static const struct conf_def *sign_of_other_brokers(const struct conf *c)
+{
+    static const enum conf_id signs[] = {CONF_BROKER_ID, CONF_DEFAULT_REPLICATION_FACTOR,
+                                         CONF_OFFSETS_TOPIC_REPLICATION_FACTOR,
+                                         CONF_TRANSACTION_STATE_LOG_REPLICATION_FACTOR};
+    for (size_t i = 0; i < NELEMS(signs); i++) {
+        struct slice text = c->settings[signs[i]].text[CONF_LAYER_STATIC];
+        int64_t value;
+        if (text.p && conf_int_parse(java_trim(text), 2, INT32_MAX, &value) == 0) return conf_def(signs[i]);
+    }
+    return NULL;
+}
+
+/* Without a quorum, each broker of a ZooKeeper cluster would become a cluster of its own. */
+static void zookeeper_check(const struct conf *c, struct strbuf *errors)
+{
+    const struct conf_extra *address = conf_extra_find(c, slice_cstr("zookeeper.connect"));
+    const struct conf_def *sign = sign_of_other_brokers(c);
+    if (!c->solo || !address || !address->text[CONF_LAYER_STATIC].n || !sign) return;
+    strbuf_printf(errors,
+                  "zookeeper.connect is set and %s is above 1, but moldau does not use ZooKeeper, so each "
+                  "broker would be a separate cluster. If this broker is meant to be alone, remove "
+                  "zookeeper.connect. Otherwise give every broker process.roles=broker,controller, "
+                  "controller.listener.names=CONTROLLER, CONTROLLER://:9093 in listeners, and "
+                  "controller.quorum.voters=1@HOST1:9093,2@HOST2:9093,3@HOST3:9093\n",
+                  sign->name);
+}
+
 /* ---- numbers against numbers ---- */
 
 enum relation { AT_LEAST, AT_MOST, BELOW };
@@ -599,6 +628,7 @@ int conf_finish(struct conf *c, struct strbuf *errors)
         free(name);
     }
     guards_check(c, errors->n == before, errors);
+    zookeeper_check(c, errors);
     metrics_check(c, errors);
     check_mirror_aws_sources(c, errors);
     if (protect_check(c, errors)) strbuf_add_char(errors, '\n');

@@ -532,6 +532,7 @@ TEST(variables_of_the_environment_become_settings)
                             "KAFKA_LISTENER_NAME_A__B___C_SSL_KEY_PASSWORD=a\\b\nc=d",
                             "KAFKA_NUM_PARTITION=5",
                             "KAFKA_ZOOKEEPER_CONNECT=z",
+                            "KAFKA_ZOOKEEPER_USER=z",
                             "KAFKA_HEAP_OPTS=-Xmx1G",
                             "KAFKA_PORT_9092_TCP=x",
                             "KAFKA_CFG_SSL_CLIENT_AUHT=required",
@@ -548,11 +549,12 @@ TEST(variables_of_the_environment_become_settings)
     strbuf_fini(&errors);
     CHECK_STR(strbuf_cstr(&out), "num.partitions=3\n"
                                  "listener.name.a_b-c.ssl.key.password=a\\u005cb\\u000ac=d\n"
+                                 "zookeeper.connect=z\n"
                                  "num.partitions=4\n");
     CHECK_STR(strbuf_cstr(&warnings),
               "KAFKA_NUM_PARTITION is not a broker setting and is ignored; did you mean "
               "KAFKA_NUM_PARTITIONS?\n"
-              "KAFKA_ZOOKEEPER_CONNECT is not a broker setting and is ignored; moldau does not use "
+              "KAFKA_ZOOKEEPER_USER is not a broker setting and is ignored; moldau does not use "
               "ZooKeeper\n");
     strbuf_fini(&out);
     strbuf_fini(&warnings);

@@ -62,8 +62,7 @@ static void env_join_listener(struct strbuf *name)
         rest[-1] = '_';
 }
 
-/* The reverse of env_to_name, for names without underscores and dashes. */
-static void env_add_variable(struct strbuf *out, const char *prefix, const char *name)
+void conf_env_spell(struct strbuf *out, const char *prefix, const char *name)
 {
     strbuf_add_cstr(out, prefix);
     for (; *name; name++) strbuf_add_char(out, (char)(*name == '.' ? '_' : toupper((unsigned char)*name)));
@@ -76,20 +75,10 @@ static void env_warn(const char *variable, const char *prefix, struct slice name
     if (strstr(variable, "_ZOOKEEPER_")) strbuf_add_cstr(warnings, "; moldau does not use ZooKeeper");
     else if (near) {
         strbuf_add_cstr(warnings, "; did you mean ");
-        env_add_variable(warnings, prefix, near->name);
+        conf_env_spell(warnings, prefix, near->name);
         strbuf_add_char(warnings, '?');
     }
     strbuf_add_char(warnings, '\n');
-}
-
-static void env_refuse(const char *variable, const char *prefix, const char *meant, struct strbuf *errors)
-{
-    strbuf_printf(errors, "%s is not a broker setting, but looks like a safeguard; %s", variable,
-                  *meant ? "write " : "correct it");
-    if (*meant) env_add_variable(errors, prefix, meant);
-    if (strstr(meant, ".NAME."))
-        strbuf_add_cstr(errors, " (within a name, __ is an underscore and ___ a dash)");
-    strbuf_add_cstr(errors, ", or remove it\n");
 }
 
 static void env_add_escaped(struct strbuf *out, const char *p)
@@ -140,7 +129,7 @@ static void env_add(const char *entry, const char *prefix, struct strbuf *out, s
 {
     const char *eq = strchr(entry, '=');
     if (!eq) return;
-    struct strbuf variable = {0}, name = {0}, meant = {0};
+    struct strbuf variable = {0}, name = {0}, why = {0};
     strbuf_add(&variable, entry, (size_t)(eq - entry));
     env_to_name(variable.s + strlen(prefix), &name);
     if (strcmp(prefix, "KAFKA_CFG_") == 0) env_join_listener(&name);
@@ -156,13 +145,13 @@ static void env_add(const char *entry, const char *prefix, struct strbuf *out, s
         }
         strbuf_add_char(out, '\n');
     } else if (!env_is_foreign(variable.s)) {
-        if (eq[1] && conf_guard_is_missed(strbuf_slice(&name), &meant))
-            env_refuse(variable.s, prefix, strbuf_cstr(&meant), errors);
+        if (eq[1] && conf_guard_is_missed(strbuf_slice(&name), prefix, &why))
+            strbuf_printf(errors, "%s %s\n", variable.s, why.s);
         else env_warn(variable.s, prefix, strbuf_slice(&name), warnings);
     }
     strbuf_fini(&variable);
     strbuf_fini(&name);
-    strbuf_fini(&meant);
+    strbuf_fini(&why);
 }
 
 void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings, struct strbuf *errors)

@@ -7,5 +7,7 @@
 /* The KAFKA_ and then the KAFKA_CFG_ variables of env, as a server.properties. A variable that names no
  * setting is left out, with a line in warnings, or in errors if it resembles a guard (conf_guard.h). */
 void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings, struct strbuf *errors);
+/* Appends the variable for a setting whose name has no underscores or dashes. */
+void conf_env_spell(struct strbuf *out, const char *prefix, const char *name);
 
 #endif

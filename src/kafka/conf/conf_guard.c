@@ -1,5 +1,6 @@
 #include "conf/conf_guard.h"
 #include "base/err.h"
+#include "conf/conf_env.h"
 #include "conf/conf_int.h"
 #include "conf/conf_listener.h"
 
@@ -60,7 +61,12 @@ static const char *guard_meant(const char *name)
     static const struct {
         const char *pattern, *guard;
     } families[] = {{"*ssl.client.auth*", "ssl.client.auth"},
-                    {"tls.client.*", "ssl.client.auth"},
+                    {"*client.auth", "ssl.client.auth"},
+                    {"*clientauth*", "ssl.client.auth"},
+                    {"tls.*client*", "ssl.client.auth"},
+                    {"tls.*auth*", "ssl.client.auth"},
+                    {"*sasl.server.callback*", "sasl.server.callback.handler.class"},
+                    {"authori*.class*", "authorizer.class.name"},
                     {"authorizer*", "authorizer.class.name"},
                     {"*authorizer.class*", "authorizer.class.name"},
                     {"super.user*", "super.users"},
@@ -68,14 +74,22 @@ static const char *guard_meant(const char *name)
                     {"principal.builder*", "principal.builder.class"},
                     {"create.topic.policy*", "create.topic.policy.class.name"},
                     {"alter.config.policy*", "alter.config.policy.class.name"},
-                    {"min.insync*", "min.insync.replicas"},
+                    {"*transaction.*min.insync*", "transaction.state.log.min.isr"},
+                    {"*min.insync*", "min.insync.replicas"},
                     {"min.isr", "min.insync.replicas"},
-                    {"offsets.retention*", "offsets.retention.minutes"},
-                    {"log.retention*", ""},
-                    {"retention.*", ""},
+                    {"offsets.retention.check*", "offsets.retention.check.interval.ms"},
+                    {"*offsets.retention*", "offsets.retention.minutes"},
+                    {"log.retention.check*", "log.retention.check.interval.ms"},
+                    {"log.local.retention*", "log.local.retention.ms"},
+                    {"log.delete.retention*", "log.cleaner.delete.retention.ms"},
+                    {"log.retention*", "log.retention.ms"},
+                    {"*.log.retention*", "log.retention.ms"},
+                    {"retention.*", "log.retention.ms"},
                     {"moldau.*", ""}};
-    /* Confluent's servers have HTTP listeners with settings of the same names. */
-    static const char *const foreign[] = {"confluent.*", "kafka.rest.*", NULL};
+    /* Other programs have settings of the same names, and the authorizer's logger guards nothing. */
+    static const char *const foreign[] = {"confluent.*", "kafka.rest.*",           "cruise.control.*",
+                                          "zookeeper.*", "authorizer.zookeeper.*", "authorizer.log*",
+                                          NULL};
     if (matches_any(name, foreign)) return NULL;
     const char *guard = guard_nearest(name);
     if (guard) return guard;
@@ -97,23 +111,65 @@ static const char *prefixed_guard_meant(const char *name)
     return guard;
 }
 
-bool conf_guard_is_missed(struct slice name, struct strbuf *meant)
+static void spelling_add(struct strbuf *out, const char *env_prefix, const char *name)
+{
+    if (env_prefix) conf_env_spell(out, env_prefix, name);
+    else strbuf_add_cstr(out, name);
+}
+
+/* The same number in a smaller unit would delete records, so no single name is offered as the correction. */
+static void units_add(struct strbuf *out, const char *env_prefix, const char *guard)
+{
+    static const char *const units[] = {"ms", "minutes", "hours", "bytes"};
+    struct strbuf name = {0};
+    int found_n = 0;
+    for (size_t i = 0; i < NELEMS(units); i++) {
+        strbuf_reset(&name);
+        strbuf_printf(&name, "%.*s.%s", (int)(strrchr(guard, '.') - guard), guard, units[i]);
+        if (!conf_def_broker(strbuf_slice(&name))) continue;
+        strbuf_add_cstr(out, found_n++ ? " or " : "convert its value to the unit of ");
+        spelling_add(out, env_prefix, name.s);
+    }
+    strbuf_add_cstr(out, found_n ? " and write that" : "correct it");
+    strbuf_fini(&name);
+}
+
+static void advice_add(struct strbuf *out, const char *env_prefix, const char *guard, bool prefixed)
+{
+    const struct conf_def *d = prefixed ? conf_def_broker(slice_cstr(guard)) : NULL;
+    if (strstr(guard, "retention")) units_add(out, env_prefix, guard);
+    else if (!*guard) strbuf_add_cstr(out, "correct it");
+    else {
+        struct strbuf name = {0};
+        prefixed = d && conf_prefix_of(d->id) != CONF_PREFIX_NONE;
+        if (prefixed) strbuf_add_cstr(&name, LISTENER_PREFIX "NAME.");
+        if (prefixed && (d->id == CONF_SASL_JAAS_CONFIG || d->id == CONF_SASL_SERVER_CALLBACK_HANDLER_CLASS))
+            strbuf_add_cstr(&name, "MECHANISM.");
+        strbuf_add_cstr(&name, guard);
+        strbuf_add_cstr(out, "write ");
+        spelling_add(out, env_prefix, name.s);
+        if (prefixed && env_prefix)
+            strbuf_add_cstr(out, " (within a name, __ is an underscore and ___ a dash)");
+        strbuf_fini(&name);
+    }
+}
+
+bool conf_guard_is_missed(struct slice name, const char *env_prefix, struct strbuf *why)
 {
     enum { NAME_MAX_BYTES = 256 }; /* bounds the work for a client's name */
     if (conf_name_is_known(name) || name.n > NAME_MAX_BYTES) return false;
     char *plain = xstrndup(name.p, name.n);
     for (char *p = plain; *p; p++) *p = *p == '_' || *p == '-' ? '.' : (char)tolower((unsigned char)*p);
 
-    const char *guard = guard_nearest(plain) ? NULL : prefixed_guard_meant(plain);
-    const struct conf_def *d = guard ? conf_def_broker(slice_cstr(guard)) : NULL;
-    if (d && conf_prefix_of(d->id) != CONF_PREFIX_NONE)
-        strbuf_add_cstr(meant, d->id == CONF_SASL_JAAS_CONFIG ? LISTENER_PREFIX "NAME.MECHANISM."
-                                                              : LISTENER_PREFIX "NAME.");
-    if (!guard) guard = guard_meant(plain);
-    if (guard && !*guard && (d = conf_def_nearest(slice_cstr(plain))) != NULL) guard = d->name;
-    if (guard) strbuf_add_cstr(meant, guard);
+    const char *prefixed = guard_nearest(plain) ? NULL : prefixed_guard_meant(plain);
+    const char *guard = prefixed ? prefixed : guard_meant(plain);
+    const struct conf_def *nearest = guard && !*guard ? conf_def_nearest(slice_cstr(plain)) : NULL;
     free(plain);
-    return guard != NULL;
+    if (!guard) return false;
+    strbuf_add_cstr(why, "is not a broker setting, but looks like a safeguard; ");
+    advice_add(why, env_prefix, nearest ? nearest->name : guard, prefixed != NULL);
+    strbuf_add_cstr(why, ", or remove it");
+    return true;
 }
 
 /* ---- prefixes ---- */
@@ -196,12 +252,9 @@ int conf_guard_check(const struct conf *c, struct slice name, struct slice value
     const struct conf_def *prefixed = conf_def_prefixed(name);
     if (!java_trim(value).n) return 0; /* it asks for nothing */
     bool refused = prefixed ? is_guard(prefixed->name) && prefix_check(c, name, &text) == PREFIX_WRONG
-                            : conf_guard_is_missed(name, &text);
+                            : conf_guard_is_missed(name, NULL, &text);
     if (refused && prefixed) strbuf_add_slice(why, strbuf_slice(&text));
-    else if (refused)
-        strbuf_printf(why, "%.*s is not a broker setting, but looks like a safeguard; %s%s, or remove it",
-                      (int)name.n, (const char *)name.p, text.n ? "write " : "correct it",
-                      strbuf_cstr(&text));
+    else if (refused) strbuf_printf(why, "%.*s %s", (int)name.n, (const char *)name.p, text.s);
     strbuf_fini(&text);
     return refused ? ERR_INVALID_CONFIG : 0;
 }

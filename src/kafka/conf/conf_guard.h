@@ -5,9 +5,9 @@
 
 #include "conf/conf.h"
 
-/* Returns true if the name is no setting but resembles a guard. Appends that guard to meant, if one is near.
- */
-bool conf_guard_is_missed(struct slice name, struct strbuf *meant);
+/* Returns true if the name is no setting but resembles a guard, and appends the rest of a sentence about it.
+ * Unless env_prefix is NULL, that sentence spells settings as variables with this prefix. */
+bool conf_guard_is_missed(struct slice name, const char *env_prefix, struct strbuf *why);
 /* Returns true, and appends a sentence, if a listener's prefix keeps this setting from having an effect on
  * the node. c has been finished. */
 bool conf_prefix_is_ignored(const struct conf *c, struct slice name, struct strbuf *why);

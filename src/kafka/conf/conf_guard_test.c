@@ -1,12 +1,17 @@
 #include "conf/conf_guard.h"
 #include "base/err.h"
 #include "base/test.h"
+#include "conf/conf_env.h"
 
 TEST_MAIN
 
 #define NODE                                                                                                 \
     "listeners=OUTER://localhost:1,A.B://localhost:2\n"                                                      \
     "listener.security.protocol.map=OUTER:SASL_SSL,A.B:SSL,ELSEWHERE:SSL\n"
+
+#define UNITS                                                                                                \
+    "convert its value to the unit of log.retention.ms or log.retention.minutes or log.retention.hours or "  \
+    "log.retention.bytes"
 
 /* Returns whether a node with this line starts. Its errors are appended to why. */
 static bool starts(const char *line, struct strbuf *why)
@@ -38,9 +43,22 @@ TEST(a_line_that_would_leave_a_guard_unset_is_refused_with_its_correction)
         {"allow.everyone.if.no.acls.found=false", "write allow.everyone.if.no.acl.found,"},
         {"create.topic.policy.class=x", "write create.topic.policy.class.name,"},
         {"sasl.oauthbearer.expected.issuers=x", "write sasl.oauthbearer.expected.issuer,"},
-        {"log.retention.hour=-1", "write log.retention.hours,"},
-        {"log.retention.days=30", "log.retention.days is not a broker setting"},
-        {"retention.ms=-1", "write log.retention.ms,"},
+        {"log.retention.hour=-1", UNITS},
+        {"log.retention.days=30", UNITS},
+        {"log.retention.gb=30", UNITS},
+        {"log.retention.size=30", UNITS},
+        {"retention.ms=-1", UNITS},
+        {"KAFKA_LOG_RETENTION_HOURS=-1", UNITS},
+        {"kafka.log.retention.hours=-1", UNITS},
+        {"offsets.retention.hours=48", "convert its value to the unit of offsets.retention.minutes and"},
+        {"log.local.retention.hours=1", "unit of log.local.retention.ms or log.local.retention.bytes and"},
+        {"log.min.insync.replicas=2", "write min.insync.replicas,"},
+        {"default.min.insync.replicas=2", "write min.insync.replicas,"},
+        {"transaction.state.log.min.insync.replicas=2", "write transaction.state.log.min.isr,"},
+        {"authorization.class.name=x", "write authorizer.class.name,"},
+        {"listener.name.outer.client.auth=required", "write listener.name.NAME.ssl.client.auth,"},
+        {"listener.name.outer.plain.sasl.server.callback.handler=x",
+         "write listener.name.NAME.MECHANISM.sasl.server.callback.handler.class,"},
         {"cleanup.policy=compact", "write log.cleanup.policy,"},
         {"min.in.sync.replicas=2", "write min.insync.replicas,"},
         {"default.replication.facter=3", "write default.replication.factor,"},
@@ -82,17 +100,23 @@ TEST(harmless_lines_start)
         "group.consumer.assignors=com.example.Assignor,uniform", "transaction.two.phase.commit.enable=true",
         "unstable.api.versions.enable=true", "moldau.strict.settings=true", "num.partition=3",
         "ssl.client.auht=", "remote.log.storage.manager.class.name=com.example.Store\nrsm.config.dir=/x",
+        /* Kafka's own classes. */
+        "ssl.engine.factory.class=org.apache.kafka.common.security.ssl.DefaultSslEngineFactory",
+        "sasl.login.class=org.apache.kafka.common.security.kerberos.KerberosLogin",
+        "sasl.client.callback.handler.class=org.apache.kafka.common.security.authenticator."
+        "SaslClientCallbackHandler",
+        "ssl.provider=SunJSSE",
         /* Prefixes. */
         "listener.name.elsewhere.ssl.client.auth=required", "listener.name.a.b.ssl.client.auth=required",
         "listener.name.outer.scram-sha-512.sasl.jaas.config=x", "listener.name.none.max.connections=1",
         /* Settings that Kafka has removed. */
-        "zookeeper.connect=z", "zookeeper.set.acl=true", "zookeeper.ssl.client.enable=true",
-        "zookeeper.ssl.keystore.location=x", "zookeeper.ssl.truststore.password=x", "port=1", "host.name=h",
-        "advertised.host.name=h", "advertised.port=1", "inter.broker.protocol.version=3.0",
-        "log.message.format.version=3.0", "offsets.commit.required.acks=-1", "password.encoder.secret=x",
-        "control.plane.listener.name=C", "reserved.broker.max.id=1", "broker.id.generation.enable=false",
-        "log.cleanup.interval.mins=1", "leader.imbalance.per.broker.percentage=1",
-        "auto.include.jmx.reporter=true",
+        "authorizer.zookeeper.url=z", "zookeeper.ssl.client.auth=need", "zookeeper.connect=z",
+        "zookeeper.set.acl=true", "zookeeper.ssl.client.enable=true", "zookeeper.ssl.keystore.location=x",
+        "zookeeper.ssl.truststore.password=x", "port=1", "host.name=h", "advertised.host.name=h",
+        "advertised.port=1", "inter.broker.protocol.version=3.0", "log.message.format.version=3.0",
+        "offsets.commit.required.acks=-1", "password.encoder.secret=x", "control.plane.listener.name=C",
+        "reserved.broker.max.id=1", "broker.id.generation.enable=false", "log.cleanup.interval.mins=1",
+        "leader.imbalance.per.broker.percentage=1", "auto.include.jmx.reporter=true",
         /* Settings of clients and of other programs. */
         "security.protocol=SSL", "sasl.mechanism=PLAIN", "sasl.mechanisms=PLAIN", "sasl.username=a",
         "sasl.password=b", "ssl.ca.location=x", "ssl.key.location=x", "ssl.certificate.location=x",
@@ -100,12 +124,37 @@ TEST(harmless_lines_start)
         "acks=all", "producer.ssl.truststore.location=x", "confluent.license.topic.replication.factor=1",
         "confluent.metrics.reporter.ssl.truststore.location=x",
         "confluent.http.server.ssl.client.authentication=NONE", "kafka.rest.ssl.client.auth=true",
-        "cruise.control.metrics.topic.replication.factor=1"};
+        "cruise.control.metrics.topic.replication.factor=1",
+        "cruise.control.metrics.topic.min.insync.replicas=1"};
     for (size_t i = 0; i < NELEMS(lines); i++) {
         struct strbuf why = {0};
         (void)starts(lines[i], &why);
         CHECK_STR(strbuf_cstr(&why), "");
         strbuf_fini(&why);
+    }
+}
+
+TEST(a_variable_that_misses_a_guard_is_refused_with_its_correction)
+{
+    static char *const cases[][2] = {
+        {"KAFKA_LOG_RETENTION_DAYS=30",
+         "convert its value to the unit of KAFKA_LOG_RETENTION_MS or KAFKA_LOG_"},
+        {"KAFKA_CGF_LOG_RETENTION_HOURS=-1", "or KAFKA_LOG_RETENTION_HOURS or"},
+        {"KAFKA_TLS_ADMIN_CLIENT_AUHT=required", "write KAFKA_SSL_CLIENT_AUTH,"},
+        {"KAFKA_TLS_CLIENTAUTH=required", "write KAFKA_SSL_CLIENT_AUTH,"},
+        {"KAFKA_CFG_LISTENER_NAME_ADMIN_CLIENT_AUTH=required",
+         "write KAFKA_CFG_LISTENER_NAME_NAME_SSL_CLIENT_AUTH ("},
+        {"KAFKA_TLS_ADMIN_CLIENT_AUTH=required", ""},
+        {"KAFKA_AUTHORIZER_LOG_LEVEL=DEBUG", ""},
+    };
+    for (size_t i = 0; i < NELEMS(cases); i++) {
+        struct strbuf out = {0}, warnings = {0}, errors = {0};
+        conf_print_env((char *[]){cases[i][0], NULL}, &out, &warnings, &errors);
+        if (!*cases[i][1] || !strstr(strbuf_cstr(&errors), cases[i][1]))
+            CHECK_STR(strbuf_cstr(&errors), cases[i][1]);
+        strbuf_fini(&out);
+        strbuf_fini(&warnings);
+        strbuf_fini(&errors);
     }
 }
 
@@ -125,7 +174,7 @@ TEST(no_slip_of_one_letter_hides_a_setting_for_security)
             strbuf_reset(&meant);
             strbuf_printf(&name, "%s%.*s%s", prefixes[i % NELEMS(prefixes)], (int)at, d->name,
                           d->name + at + 1);
-            if (!conf_guard_is_missed(strbuf_slice(&name), &meant)) CHECK_STR(name.s, "refused");
+            if (!conf_guard_is_missed(strbuf_slice(&name), NULL, &meant)) CHECK_STR(name.s, "refused");
         }
     }
     strbuf_fini(&name);

@@ -27,10 +27,14 @@ static const struct {
     {CONF_REMOTE_LOG_METADATA_MANAGER_CLASS_NAME, "TopicBasedRemoteLogMetadataManager"},
     {CONF_SSL_KEYSTORE_TYPE, "JKS, PKCS12, PEM"},
     {CONF_SSL_TRUSTSTORE_TYPE, "JKS, PKCS12, PEM"},
+    {CONF_SSL_PROVIDER, "SunJSSE"},
+    {CONF_SSL_ENGINE_FACTORY_CLASS, "DefaultSslEngineFactory"},
+    {CONF_SASL_LOGIN_CLASS, "DefaultLogin, KerberosLogin"},
     {CONF_SASL_SERVER_CALLBACK_HANDLER_CLASS,
      "OAuthBearerValidatorCallbackHandler, OAuthBearerUnsecuredValidatorCallbackHandler, "
      "PlainServerCallbackHandler, ScramServerCallbackHandler"},
-    {CONF_SASL_CLIENT_CALLBACK_HANDLER_CLASS, "IAMClientCallbackHandler, IAMOAuthBearerLoginCallbackHandler"},
+    {CONF_SASL_CLIENT_CALLBACK_HANDLER_CLASS,
+     "SaslClientCallbackHandler, IAMClientCallbackHandler, IAMOAuthBearerLoginCallbackHandler"},
     {CONF_SASL_LOGIN_CALLBACK_HANDLER_CLASS,
      "OAuthBearerLoginCallbackHandler, OAuthBearerUnsecuredLoginCallbackHandler, "
      "IAMOAuthBearerLoginCallbackHandler"},

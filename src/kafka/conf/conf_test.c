@@ -790,7 +790,8 @@ TEST(settings_without_effect_are_named)
     CHECK_INT(finish(&f), ERR_INVALID_CONFIG);
     conf_report_init(&r, &f.c);
     CHECK_STR(strbuf_cstr(&r.unsupported),
-              "ssl.provider cannot be honoured: moldau loads no Java classes; remove the line\n"
+              "ssl.provider cannot be honoured: moldau loads no Java classes, and has only SunJSSE; remove "
+              "the line\n"
               "listener.name.a.principal.builder.class cannot be honoured: moldau loads no Java classes; "
               "remove the line\n");
     CHECK_STR(strbuf_cstr(&f.errors), r.unsupported.s);

@@ -97,13 +97,8 @@ static int conf_read(struct conf *c, const char *file, char **overrides, int ove
 int server_conf_finish(struct conf *c)
 {
     struct strbuf errors = {0}, warnings = {0};
-    size_t protected_n;
     int rc = conf_finish(c, &errors);
     if (rc == 0) rc = listeners_take_jaas_file(c, &warnings, &errors);
-    conf_list(c, CONF_MOLDAU_PROTECTED_TOPICS, &protected_n);
-    if (protected_n && !c->is_controller)
-        strbuf_add_cstr(&warnings, "moldau.protected.topics must be in the controllers' files too, or be set "
-                                   "with `moldau configs`\n");
     return conf_print(rc, &errors, &warnings);
 }
 
@@ -369,7 +364,7 @@ static int options_check(const struct options *o, struct conf *c)
     peers_check_mechanisms(c, conf_alone(c) ? &unknown : &r.unsupported);
     peers_check_scram(NULL, c, c->voters_n ? &r.unsupported : &unknown, &unknown);
     if (access_check(c, &why) || tokens_check(c, &why) || scram_users_check(c, &why) ||
-        settings_try_security(NULL, c, &unknown, &why))
+        settings_try_security(NULL, c, &unknown, &why) || settings_check_stored(NULL, c, &why))
         strbuf_printf(&r.unsupported, "%s\n", strbuf_cstr(&why));
     mirror_sources_check(NULL, c, &r.unsupported);
     directories_inspect(c, &(struct inspection){.problems = &r.unsupported, .notes = &unknown});

@@ -146,18 +146,103 @@ static bool file_is_to_blame(struct os *os, const struct conf *c, const struct s
     return is;
 }
 
-void settings_for_start(struct os *os, const struct conf *c, struct conf *out, struct secure_damage *damage)
+/* Initializes out with the stored settings above those of c, and returns whether there are any. */
+static bool stored_lay(struct os *os, const struct conf *c, struct conf *out)
 {
     struct stored x = {.conf = out};
-    struct strbuf why = {0};
     size_t n;
     conf_copy(out, c);
     const char *meta = conf_str(c, CONF_METADATA_LOG_DIR);
     struct slice dir = meta ? slice_cstr(meta) : conf_log_dirs(c, &n)[0];
     if (uses_security(c))
         stored_broker_settings(os, dir, (int32_t)conf_i64(c, CONF_NODE_ID), &x, stored_take);
-    if (x.any && (settings_resolve(os, out, NULL, &damage->unresolved) ||
-                  (security_try(os, out, PEERS_UNASKED, NULL, &why) && !file_is_to_blame(os, c, &why)))) {
+    return x.any;
+}
+
+struct stored_name {
+    const char *name;
+    enum conf_layer layer;
+};
+
+/* Returns the names of c's stored settings, on the heap. */
+static struct stored_name *stored_names(const struct conf *c, size_t *n)
+{
+    struct stored_name *v = xcalloc((CONF_BROKER_COUNT + c->extras_n) * CONF_LAYERS, sizeof *v);
+    *n = 0;
+    for (enum conf_layer layer = CONF_LAYER_DYNAMIC_DEFAULT; layer < CONF_LAYERS; layer++) {
+        for (enum conf_id id = 0; id < CONF_BROKER_COUNT; id++)
+            if (c->settings[id].text[layer].p) v[(*n)++] = (struct stored_name){conf_def(id)->name, layer};
+        for (size_t i = 0; i < c->extras_n; i++)
+            if (c->extras[i].text[layer].p) v[(*n)++] = (struct stored_name){c->extras[i].name, layer};
+    }
+    return v;
+}
+
+/* Tries the settings of c, without one of the stored ones unless that is NULL. */
+static int stored_try(struct os *os, const struct conf *c, const struct stored_name *without,
+                      struct strbuf *why)
+{
+    struct conf *copy = xmalloc(sizeof *copy);
+    conf_copy(copy, c);
+    int rc = without ? conf_set(copy, slice_cstr(without->name), (struct slice){0}, without->layer, why) : 0;
+    if (rc == 0) rc = settings_resolve(os, copy, NULL, why);
+    if (rc == 0) rc = security_try(os, copy, PEERS_UNASKED, NULL, why);
+    conf_fini(copy);
+    free(copy);
+    return rc;
+}
+
+/* Names a single setting if the others work without it, and otherwise all. */
+static void stored_advise(struct os *os, const struct conf *c, struct strbuf *out)
+{
+    struct strbuf ignored = {0};
+    size_t n, first = 0;
+    struct stored_name *v = stored_names(c, &n);
+    while (first < n && stored_try(os, c, &v[first], &ignored)) first++;
+    if (first < n) n = first + 1;
+    else first = 0;
+
+    for (size_t i = first; i < n; i++) {
+        if (i > first && v[i].layer == v[i - 1].layer) strbuf_add_char(out, ',');
+        else {
+            strbuf_printf(out, "%s`moldau configs --alter ", i > first ? "` and " : "");
+            if (v[i].layer == CONF_LAYER_DYNAMIC_DEFAULT) strbuf_add_cstr(out, "--broker-defaults");
+            else strbuf_printf(out, "--broker %lld", (long long)conf_i64(c, CONF_NODE_ID));
+            strbuf_add_cstr(out, " --delete-config ");
+        }
+        strbuf_add_cstr(out, v[i].name);
+    }
+    strbuf_add_char(out, '`');
+    strbuf_fini(&ignored);
+    free(v);
+}
+
+int settings_check_stored(struct os *os, const struct conf *c, struct strbuf *why)
+{
+    struct conf *stored = xmalloc(sizeof *stored);
+    struct strbuf cause = {0};
+    int rc = stored_lay(os, c, stored) ? stored_try(os, stored, NULL, &cause) : 0;
+    if (rc) {
+        strbuf_printf(
+            why,
+            "the stored settings for TLS and SASL cannot all be used, so a listener may admit nobody: %.*s. "
+            "Before you restart the node, correct them with --add-config, or return to the file's values "
+            "with ",
+            (int)strcspn(strbuf_cstr(&cause), "\n"), strbuf_cstr(&cause));
+        stored_advise(os, stored, why);
+    }
+    strbuf_fini(&cause);
+    conf_fini(stored);
+    free(stored);
+    return rc;
+}
+
+void settings_for_start(struct os *os, const struct conf *c, struct conf *out, struct secure_damage *damage)
+{
+    struct strbuf why = {0};
+    if (stored_lay(os, c, out) &&
+        (settings_resolve(os, out, NULL, &damage->unresolved) ||
+         (security_try(os, out, PEERS_UNASKED, NULL, &why) && !file_is_to_blame(os, c, &why)))) {
         const char *cause = strbuf_cstr(why.n ? &why : &damage->unresolved);
         logline(
             LOG_ERROR, "config",

@@ -26,6 +26,9 @@ void settings_for_start(struct os *os, const struct conf *c, struct conf *out, s
  * discards them. Blocks. */
 int settings_try_security(struct os *os, const struct conf *c, struct strbuf *warnings,
                           struct strbuf *why) MUST_USE;
+/* Fails, and names the command that corrects it, if settings_for_start would find damage. The settings of c
+ * have passed settings_try_security. Blocks. */
+int settings_check_stored(struct os *os, const struct conf *c, struct strbuf *why) MUST_USE;
 
 /* Logs the settings of the file that have no effect. */
 void settings_log_file(const struct conf *c);

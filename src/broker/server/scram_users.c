@@ -297,16 +297,40 @@ static bool cluster_credential(struct scram_users *u, const struct user *x, cred
     return f && scram_record_read(&u->arena, image_fact_record(f), out) == 0;
 }
 
+/* A node without earlier records cannot tell a user that was taken off the list from one added by hand. */
+static void unlisted_warn(struct scram_users *u, struct image_fact **stored, int stored_n)
+{
+    for (int i = 0; i < stored_n; i++) {
+        credential c;
+        if (scram_record_read(&u->arena, image_fact_record(stored[i]), &c) ||
+            user_find(u, c.mechanism, c.name) || user_find(u, 0, c.name))
+            continue;
+        logline(LOG_WARN, "config",
+                "user %.*s is not in " SETTING
+                ", but keeps its %s password, because this node cannot tell whether it was listed before; to "
+                "delete it, run `moldau configs`",
+                (int)c.name.n, (const char *)c.name.p, sasl_mechanism_name(mechanism_of(&c)));
+    }
+}
+
 /* Drops the changes that the cluster has already, and decides about the users that are unknown. */
 static void users_check_image(struct scram_users *u)
 {
     int stored_n;
-    free(image_facts(&u->zero->image, IMAGE_SCRAM, &stored_n));
+    struct image_fact **facts = image_facts(&u->zero->image, IMAGE_SCRAM, &stored_n);
+    if (u->n && !u->may_create) unlisted_warn(u, facts, stored_n);
+    free(facts);
+
     for (size_t i = 0; i < u->n; i++) {
         struct user *x = &u->v[i];
         credential stored;
-        if (x->state == USER_SETTLED) continue;
         bool exists = cluster_credential(u, x, &stored);
+        if (x->state == USER_SETTLED && x->is.mechanism && !exists)
+            logline(LOG_WARN, "config",
+                    "user %.*s is in " SETTING ", but its %s password has been deleted from the cluster; set "
+                                               "it with `moldau configs`, or take the user off the list",
+                    (int)x->is.name.n, (const char *)x->is.name.p, sasl_mechanism_name(mechanism_of(&x->is)));
+        if (x->state == USER_SETTLED) continue;
         if (x->password.p ? exists && credential_has_password(u, &stored, x->password) : !exists)
             x->state = USER_SETTLED;
         else if (!exists && (u->may_create || !stored_n)) x->state = USER_CHANGED;

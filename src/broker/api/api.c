@@ -1,6 +1,7 @@
 /* From a request's key to its handler. */
 #include "api/api.h"
 #include "api/handlers.h"
+#include "api/protected.h"
 #include "kp/kp_api.h"
 
 #include <stdio.h>
@@ -83,8 +84,8 @@ void api_handle(struct req *r)
         /* Produce lists 0 because librdkafka looks for it, and refuses what has no schema any more. */
         int16_t least = r->key == KP_API_PRODUCE ? KP_PRODUCE_FIRST : h->min;
         if (r->version >= least && r->version <= h->max) {
-            if (only_controllers_answer(r)) api_forward(r);
-            else h->handle(r);
+            if (!only_controllers_answer(r)) h->handle(r);
+            else if (!protected_refuse_deletion(r) && !protected_refuse_settings(r)) api_forward(r);
             return;
         }
         if (is_of_zookeeper(r)) {

@@ -25,6 +25,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 enum {
     RESOURCE_TOPIC = 2,
@@ -620,15 +621,41 @@ static int guard_check(const struct conf *node, struct change c, struct strbuf *
     return conf_guard_check(node, c.name, c.value, why);
 }
 
+static bool is_of_endpoint(const struct image_broker *x, struct slice name)
+{
+    static const char prefix[] = "listener.name.";
+    const size_t at = sizeof prefix - 1;
+    for (int i = 0; i < x->endpoints_n; i++) {
+        struct slice l = x->endpoints[i].listener;
+        if (name.n > at + l.n && name.p[at + l.n] == '.' &&
+            strncasecmp((const char *)name.p + at, (const char *)l.p, l.n) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the settings whose listeners the prefix of a name must be among, or NULL if it needs no such check.
+ * Another broker registers only the listeners that it advertises, so those of this node count as well. The
+ * broker that has forwarded a request may know more of them than the controller. */
+static const struct conf *prefix_judge_of(struct req *r, int64_t id, struct slice name)
+{
+    const struct broker *b = req_broker(r);
+    if (id == b->node->id) return &b->conf;
+    for (int i = 0; i < b->image.brokers_n && !r->origin; i++)
+        if (b->image.brokers[i].id == id && !is_of_endpoint(&b->image.brokers[i], name)) return &b->conf;
+    return NULL;
+}
+
 /* An Apache Kafka controller stores a broker's settings unchecked, and protects no topic. Only the broker
  * itself knows the names of its log directories. */
-static int change_check_here(const struct broker *b, int8_t type, struct slice resource, struct change c,
+static int change_check_here(struct req *r, int8_t type, struct slice resource, struct change c,
                              struct strbuf *why)
 {
     if (type != RESOURCE_BROKER || (c.op != OP_SET && c.op != OP_APPEND)) return 0;
+    const struct broker *b = req_broker(r);
     int64_t id;
-    bool is_own = text_i64(resource, &id) && id == b->node->id;
-    if (guard_check(is_own ? &b->conf : NULL, c, why)) return ERR_INVALID_REQUEST;
+    if (!text_i64(resource, &id)) id = -1;
+    if (guard_check(prefix_judge_of(r, id, c.name), c, why)) return ERR_INVALID_REQUEST;
     if (!conf_alone(&b->conf) && c.op == OP_SET && c.value.p) {
         const struct conf_override set = {c.name, c.value};
         int rc = conf_set_check(c.name, c.value, layer_of(resource), why);
@@ -639,18 +666,18 @@ static int change_check_here(const struct broker *b, int8_t type, struct slice r
         return refuse(why, ERR_INVALID_REQUEST, "%s protects nothing while the controllers run Apache Kafka.",
                       c.name);
 
-    if (!is_own || !b->conf.is_broker) return 0;
+    if (id != b->node->id || !b->conf.is_broker) return 0;
     return slice_eq_cstr(c.name, CORDONED_LOG_DIRS) ? cordons_check(b, c.value, why) : 0;
 }
 
-static int32_t resources_refused(const struct broker *b, const struct alter_resource *v, int32_t n)
+static int32_t resources_refused(struct req *r, const struct alter_resource *v, int32_t n)
 {
     struct strbuf why = {0};
     int32_t refused = 0;
     for (const struct alter_resource *x = v; x < v + n; x++) {
         int rc = 0;
         for (int32_t k = 0; rc == 0 && k < x->n; k++)
-            rc = change_check_here(b, x->type, x->name, x->changes[k], &why);
+            rc = change_check_here(r, x->type, x->name, x->changes[k], &why);
         refused += rc || x->type == RESOURCE_BROKER_LOGGER;
         strbuf_reset(&why);
     }
@@ -689,24 +716,30 @@ static struct alter_resource *resources_of_legacy(const struct kp_alter_configs_
     return v;
 }
 
-bool api_configs_stay_here(struct req *r)
+/* Returns the resources of a request that alters settings, in a. Any other request has none. */
+static struct alter_resource *resources_peek(struct req *r, struct arena *a, int32_t *n)
 {
     struct kp_incremental_alter_configs_request in;
     struct kp_alter_configs_request legacy;
-    struct arena a = {0};
-    const struct alter_resource *v = NULL;
-    int32_t n = 0;
+    *n = 0;
     if (r->key == KP_API_INCREMENTAL_ALTER_CONFIGS &&
-        kp_incremental_alter_configs_request_read(api_reader(r), &a, r->version, &in) == 0) {
-        v = resources_of_incremental(&in, &a);
-        n = in.resources_n;
-    } else if (r->key == KP_API_ALTER_CONFIGS &&
-               kp_alter_configs_request_read(api_reader(r), &a, r->version, &legacy) == 0) {
-        v = resources_of_legacy(&legacy, &a);
-        n = legacy.resources_n;
+        kp_incremental_alter_configs_request_read(api_reader(r), a, r->version, &in) == 0) {
+        *n = in.resources_n;
+        return resources_of_incremental(&in, a);
     }
+    if (r->key != KP_API_ALTER_CONFIGS ||
+        kp_alter_configs_request_read(api_reader(r), a, r->version, &legacy))
+        return NULL;
+    *n = legacy.resources_n;
+    return resources_of_legacy(&legacy, a);
+}
 
-    bool all = n > 0 && resources_refused(req_broker(r), v, n) == n;
+bool api_configs_stay_here(struct req *r)
+{
+    struct arena a = {0};
+    int32_t n;
+    const struct alter_resource *v = resources_peek(r, &a, &n);
+    bool all = n > 0 && resources_refused(r, v, n) == n;
     arena_fini(&a);
     return all;
 }
@@ -718,7 +751,7 @@ static bool alter_refused_here(struct altering *al, struct alter_resource *x)
     int rc = 0;
     strbuf_init(&why);
     for (int32_t i = 0; rc == 0 && i < x->n; i++)
-        rc = change_check_here(req_broker(al->r), x->type, x->name, x->changes[i], &why);
+        rc = change_check_here(al->r, x->type, x->name, x->changes[i], &why);
     if (rc && !x->error) {
         x->error = err_kafka(rc);
         x->message = keep(&al->r->arena, &why);
@@ -727,17 +760,22 @@ static bool alter_refused_here(struct altering *al, struct alter_resource *x)
     return rc != 0;
 }
 
-/* Sends it to the controller, unless api_configs_stay_here holds. */
-static void alter(struct altering *al)
+static void alter_mark_twice(struct altering *al)
 {
-    struct broker *b = req_broker(al->r);
     struct seen seen;
-    bool local = al->n > 0;
-    seen_init(&seen, &al->r->arena, (size_t)al->n, prng_next(&b->prng));
+    seen_init(&seen, &al->r->arena, (size_t)al->n, prng_next(&req_broker(al->r)->prng));
     for (int32_t i = 0; i < al->n; i++) {
         int32_t first = seen_note(&seen, al->v[i].name, al->v[i].type, i);
         if (first >= 0) al->v[i].twice = al->v[first].twice = true;
     }
+}
+
+/* Sends it to the controller, unless api_configs_stay_here holds. */
+static void alter(struct altering *al)
+{
+    struct broker *b = req_broker(al->r);
+    bool local = al->n > 0;
+    alter_mark_twice(al);
     for (int32_t i = 0; i < al->n; i++) {
         struct alter_resource *x = &al->v[i];
         if (!x->twice) x->error = configs_denied(al->r, ACL_ALTER_CONFIGS, x->type, x->name);
@@ -764,6 +802,23 @@ static bool alter_too_many(struct altering *al)
     return n > CHANGES_MAX;
 }
 
+static bool alter_has_broker(const struct altering *al)
+{
+    for (int32_t i = 0; i < al->n; i++)
+        if (al->v[i].type == RESOURCE_BROKER) return true;
+    return false;
+}
+
+/* Each change is compared with the settings from before the request. */
+static int alter_apart(struct broker *zero, struct altering *al, struct alter_resource *x, bool has_broker,
+                       struct ctl_records *rs, struct strbuf *why)
+{
+    if (has_broker && x->type == RESOURCE_TOPIC && protect_has(&zero->conf, x->name))
+        return refuse(why, ERR_POLICY_VIOLATION,
+                      "Topic %s is protected; change it in a request without brokers.", x->name);
+    return alter_one(zero, al, x, rs, why);
+}
+
 static void alter_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
 {
     (void)now;
@@ -771,18 +826,13 @@ static void alter_build(struct ctl_op *op, struct broker *zero, struct ctl_now *
     if (alter_too_many(al)) return;
     struct strbuf why;
     strbuf_init(&why);
-    bool has_broker = false;
-    for (int32_t i = 0; i < al->n; i++) has_broker |= al->v[i].type == RESOURCE_BROKER;
+    bool has_broker = alter_has_broker(al);
     for (int32_t i = 0; i < al->n; i++) {
         struct alter_resource *x = &al->v[i];
         if (x->error) continue;
         int rc = x->twice ? ERR_INVALID_REQUEST : 0;
         if (rc) strbuf_add_cstr(&why, "Each resource must appear at most once.");
-        /* Each change is compared with the settings from before the request. */
-        else if (has_broker && x->type == RESOURCE_TOPIC && protect_has(&zero->conf, x->name))
-            rc = refuse(&why, ERR_POLICY_VIOLATION,
-                        "Topic %s is protected; change it in a request without brokers.", x->name);
-        else rc = alter_one(zero, al, x, rs, &why);
+        else rc = alter_apart(zero, al, x, has_broker, rs, &why);
         if (rc) {
             x->error = err_kafka(rc);
             x->message = why.n                            ? keep(&al->r->arena, &why)
@@ -824,6 +874,38 @@ static void alter_done(struct ctl_op *op, struct shard *home)
         out.responses[i] = (struct kp_alter_configs_response_resource){al->v[i].error, al->v[i].message,
                                                                        al->v[i].type, al->v[i].name};
     API_REPLY(r, alter_configs, &out);
+}
+
+bool protected_refuse_settings(struct req *r)
+{
+    struct broker *b = req_broker(r);
+    struct altering al = {
+        .r = r, .validate_only = true, .incremental = r->key == KP_API_INCREMENTAL_ALTER_CONFIGS};
+    if (!protect_file_has_any(&b->conf) || !(al.v = resources_peek(r, &r->arena, &al.n))) return false;
+    alter_mark_twice(&al);
+    struct strbuf why = {0};
+    bool any = false, has_broker = alter_has_broker(&al);
+    for (struct alter_resource *x = al.v; x < al.v + al.n; x++) {
+        bool is_protected = x->type == RESOURCE_TOPIC && protect_file_has(&b->conf, x->name);
+        int rc = !x->twice && (is_protected || x->type == RESOURCE_BROKER)
+                     ? alter_apart(b, &al, x, has_broker, NULL, &why)
+                     : 0;
+        /* After any error, it is unknown what the change would do to a protected topic. */
+        bool refused = is_protected ? rc != 0 : rc == ERR_POLICY_VIOLATION;
+        x->error = refused ? err_kafka(rc) : KERR_POLICY_VIOLATION;
+        x->message = refused ? keep(&r->arena, &why) : slice_cstr(PROTECTED_BYSTANDER);
+        strbuf_reset(&why);
+        any |= refused;
+    }
+    strbuf_fini(&why);
+    if (!any) return false;
+
+    for (struct alter_resource *x = al.v; x < al.v + al.n; x++) {
+        int16_t denied = configs_denied(r, ACL_ALTER_CONFIGS, x->type, x->name);
+        if (denied) x->error = denied, x->message = slice_cstr(kafka_error_text(denied));
+    }
+    alter_done(&al.op, b->shard);
+    return true;
 }
 
 static void alter_begin(struct req *r, struct alter_resource *v, int32_t n, bool validate_only,

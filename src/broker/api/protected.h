@@ -1,5 +1,5 @@
 /* Refuses the changes of settings that would cost a topic of moldau.protected.topics records. Both checks
- * run on the controller, and get all overrides of the resource as they are and as they would be. */
+ * get all overrides of the resource as they are and as they would be. */
 #ifndef MOLDAU_API_PROTECTED_H
 #define MOLDAU_API_PROTECTED_H
 
@@ -18,5 +18,13 @@ int protected_topic_check(const struct broker *zero, const struct settings_chang
                           struct strbuf *why) MUST_USE;
 int protected_broker_check(const struct broker *zero, const struct settings_change *c,
                            struct strbuf *why) MUST_USE;
+
+/* A controller does not know the list in a broker's file, so the broker calls these before it forwards a
+ * request. If one entry would harm a topic of that list, they refuse all entries, respond and return true. */
+struct req;
+bool protected_refuse_deletion(struct req *r);
+bool protected_refuse_settings(struct req *r);
+#define PROTECTED_BYSTANDER                                                                                  \
+    "The same request would harm a topic of " PROTECTED_TOPICS ". Repeat it without that part."
 
 #endif

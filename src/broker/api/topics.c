@@ -8,7 +8,7 @@
 #include "kp/delete_topics.h"
 #include "conf/conf_tiers.h"
 #include "tiered/event.h"
-#include "conf/protect.h"
+#include "api/protected.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -269,6 +269,13 @@ static const char *deletion_refusal(const struct conf *c, const char *topic)
            "`moldau configs --alter --broker-defaults --add-config " DELETE_INTERNAL_TOPICS "=true`";
 }
 
+static void deletion_refuse(struct delete *d, struct kp_delete_topics_response_deletable_topic_result *o,
+                            const char *message)
+{
+    o->error_code = d->r->version < 3 ? KERR_INVALID_REQUEST : KERR_TOPIC_DELETION_DISABLED;
+    o->error_message = slice_cstr(message);
+}
+
 static void delete_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
 {
     (void)now;
@@ -294,9 +301,9 @@ static void delete_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
                 slice_cstr(TIERED_TOPIC " cannot be deleted while a topic has remote.storage.enable=true.");
             continue;
         } else if (deletion_refusal(&zero->conf, found[i]->name)) {
-            o->error_code = d->r->version < 3 ? KERR_INVALID_REQUEST : KERR_TOPIC_DELETION_DISABLED;
-            o->error_message = slice_cstr(arena_printf(&d->r->arena, "Topic %s %s.", found[i]->name,
-                                                       deletion_refusal(&zero->conf, found[i]->name)));
+            deletion_refuse(d, o,
+                            arena_printf(&d->r->arena, "Topic %s %s.", found[i]->name,
+                                         deletion_refusal(&zero->conf, found[i]->name)));
             continue;
         } else if (!quota_changes_allow(&d->quota, zero, found[i]->parts_n))
             o->error_code = KERR_THROTTLING_QUOTA_EXCEEDED;
@@ -347,11 +354,10 @@ static void delete_authorize(struct delete *d)
     }
 }
 
-void api_delete_topics(struct req *r)
+/* Begins the response, with an entry for each topic of the request. */
+static void delete_list(struct delete *d)
 {
-    struct delete *d = arena_zalloc(&r->arena, 1, sizeof *d);
-    d->r = r;
-    if (!API_READ(r, delete_topics, &d->in)) return;
+    struct req *r = d->r;
     kp_delete_topics_response_init(&d->out);
     int32_t n = r->version >= 6 ? d->in.topics_n : d->in.topic_names_n;
     struct seen seen;
@@ -382,6 +388,48 @@ void api_delete_topics(struct req *r)
         d->out.responses[first].error_message =
             slice_cstr(has_id ? "Duplicate topic id." : "Duplicate topic name.");
     }
+}
+
+/* Returns the name of the entry's topic if this node's file protects it, and otherwise a null slice. */
+static struct slice protected_name(const struct broker *b,
+                                   const struct kp_delete_topics_response_deletable_topic_result *o)
+{
+    const struct image_topic *t = o->name.p ? NULL : image_topic_by_id(&b->image, o->topic_id);
+    struct slice name = t ? slice_cstr(t->name) : o->name;
+    return !o->error_code && name.p && protect_file_has(&b->conf, name) ? name : (struct slice){0};
+}
+
+bool protected_refuse_deletion(struct req *r)
+{
+    const struct broker *b = req_broker(r);
+    struct delete d = {.r = r};
+    if (r->key != KP_API_DELETE_TOPICS || !protect_file_has_any(&b->conf)) return false;
+    if (!API_READ(r, delete_topics, &d.in)) return true;
+    delete_list(&d);
+    bool any = false;
+    for (int32_t i = 0; i < d.out.responses_n; i++) any |= protected_name(b, &d.out.responses[i]).p != NULL;
+    if (!any) return false;
+
+    delete_authorize(&d);
+    for (int32_t i = 0; i < d.out.responses_n; i++) {
+        struct kp_delete_topics_response_deletable_topic_result *o = &d.out.responses[i];
+        struct slice name = protected_name(b, o);
+        if (name.p)
+            deletion_refuse(&d, o,
+                            arena_printf(&r->arena, "Topic %.*s is in " PROTECTED_TOPICS ".", (int)name.n,
+                                         (const char *)name.p));
+        else if (!o->error_code) deletion_refuse(&d, o, PROTECTED_BYSTANDER);
+    }
+    API_REPLY(r, delete_topics, &d.out);
+    return true;
+}
+
+void api_delete_topics(struct req *r)
+{
+    struct delete *d = arena_zalloc(&r->arena, 1, sizeof *d);
+    d->r = r;
+    if (!API_READ(r, delete_topics, &d->in)) return;
+    delete_list(d);
     delete_authorize(d);
     quota_changes_init(&d->quota, r, 5);
     d->op.build = delete_build;

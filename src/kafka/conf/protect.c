@@ -43,13 +43,29 @@ static bool matches(struct slice pattern, struct slice name)
     return true;
 }
 
+static bool layer_has(const struct conf *c, int layer, struct slice topic)
+{
+    for (struct slice list = c->settings[CONF_MOLDAU_PROTECTED_TOPICS].text[layer]; list.n;)
+        if (matches(java_trim(text_take_until(&list, ',')), topic)) return true;
+    return false;
+}
+
 /* A list that is set at run time adds to that of the file, instead of replacing it. */
 bool protect_has(const struct conf *c, struct slice topic)
 {
     for (int layer = 0; layer < CONF_LAYERS; layer++)
-        for (struct slice list = c->settings[CONF_MOLDAU_PROTECTED_TOPICS].text[layer]; list.n;)
-            if (matches(java_trim(text_take_until(&list, ',')), topic)) return true;
+        if (layer_has(c, layer, topic)) return true;
     return false;
+}
+
+bool protect_file_has(const struct conf *c, struct slice topic)
+{
+    return layer_has(c, CONF_LAYER_STATIC, topic);
+}
+
+bool protect_file_has_any(const struct conf *c)
+{
+    return c->settings[CONF_MOLDAU_PROTECTED_TOPICS].text[CONF_LAYER_STATIC].n > 0;
 }
 
 bool protect_has_any(const struct conf *c)

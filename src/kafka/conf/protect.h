@@ -11,6 +11,9 @@
 int protect_check(const struct conf *c, struct strbuf *why) MUST_USE;
 bool protect_has(const struct conf *c, struct slice topic);
 bool protect_has_any(const struct conf *c);
+/* The same for the file's list alone, which other nodes do not know. */
+bool protect_file_has(const struct conf *c, struct slice topic);
+bool protect_file_has_any(const struct conf *c);
 /* Whether a topic with the second settings deletes records that it keeps with the first. */
 bool protect_keeps_less(const struct conf_topic *was, const struct conf_topic *now);
 

@@ -41,7 +41,7 @@ struct load {
     int64_t from; /* records below are in the snapshot */
     bool snapshot;
     bool initial; /* the snapshot at offset 0: its metadata records count only once they are in the log */
-    bool misfit; /* a record that the image does not take, of a type that this code knows */
+    bool misfit;  /* a record that the image does not take, of a type that this code knows */
     int64_t misfit_offset;
     struct raft_point last; /* the end of the batches that were read */
     bool disordered;        /* their offsets or epochs, which no checksum covers, do not follow each other */
@@ -205,8 +205,7 @@ static bool others_vote(struct controller *c, struct raft_point mark)
 
     struct quorum q = {0};
     enum stored_extent stored = stored_scan(c->zero->shard->os, c->dir, &q, scan_record);
-    /* Without a format, a node may list itself as the only bootstrap server. */
-    bool is_new = stored == STORED_NOTHING && conf->bootstrap_n > (c->zero->node->cluster_id[0] ? 0 : 1);
+    bool is_new = stored == STORED_NOTHING && conf->bootstrap_n > 0;
     bool has_lost_them = stored == STORED_PARTLY && mark.offset > 0 && !conf->voters_n;
     bool others = q.voters ? quorum_only_voter(&q) != c->zero->node->id : is_new || has_lost_them;
     if (!q.voters && stored == STORED_ALL && !conf->voters_n)
@@ -592,13 +591,12 @@ static int first_records(struct controller *c, struct load *x, struct ctl_record
     return put_now(c, x, rs);
 }
 
-/* A first start of a directory that nobody formatted is `storage format --standalone` where other nodes could
- * find this controller; a node without a controller listener, or with voters in its configuration, has the
- * static quorum. */
+/* A node without a quorum's settings formats itself: like `storage format --standalone` if it has a
+ * controller listener, at which other nodes could find it, and otherwise with the static quorum. */
 static void found_quorum(struct controller *c, const struct node *node)
 {
     const struct conf_listener *l = conf_controller_listener(&c->zero->conf);
-    if (c->quorum.kraft_version || c->zero->conf.voters_n || !l || !node->formatted) return;
+    if (c->quorum.kraft_version || !l || !node->formatted) return;
     const struct conf_listener e = conf_controller_endpoint(&c->zero->conf, l);
     quorum_found(&c->quorum, node->id, node->meta_dir_id, e.name, e.host, (uint16_t)e.port);
     for (int i = 0; i < c->zero->shard->n; i++) c->zero->shard->peers[i]->broker->image.kraft_version = 1;

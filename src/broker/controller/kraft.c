@@ -204,7 +204,6 @@ static void answered(struct client_call *call, int rc)
     e->ev.answered.id = x->id;
     kraft_answer_read(x, rc, &e->arena, &e->ev.answered.answer);
     kraft_announce_answered(k, x, &e->ev.answered.answer);
-    kraft_founder_answered(k, x, &e->ev.answered.answer);
     fetch_size_adapt(k, x, rc, &e->ev.answered.answer);
     if (rc == 0) redial_if_leaderless(k, call->node, &e->ev.answered.answer);
     if (e->ev.answered.answer.error != KERR_INCONSISTENT_CLUSTER_ID)
@@ -514,7 +513,6 @@ void kraft_start(struct broker *zero)
     e->ev.start.election =
         (struct raft_election){st->epoch, st->leader_id, {st->voted_id, st->voted_dir}, st->catching_up};
     e->ev.start.synced = k->synced;
-    kraft_founder_start(k);
     kraft_run(k);
 }
 
@@ -574,7 +572,6 @@ void kraft_skip_time(struct broker *zero, int64_t ms)
 void kraft_hang_up(struct kraft *k)
 {
     timer_cancel(k->c->zero->shard, &k->announce);
-    timer_cancel(k->c->zero->shard, &k->founder);
     while (!list_empty(&k->calls)) kraft_call_free(LIST_ENTRY(k->calls.next, struct kraft_call, link));
     if (k->client) client_free(k->client);
     if (k->asks) client_free(k->asks);

@@ -13,7 +13,6 @@ struct kraft;
 
 #define METADATA_TOPIC "__cluster_metadata"
 #define METADATA_TOPIC_ID ((struct uuid){{[15] = 1}})
-#define KRAFT_DOUBT_FILE ".moldau-founded-alone" /* beside the metadata log; see kraft_founder.c */
 
 /* A request that came; the caller's until done. It waits no longer than it asks for, so none is cancelled. */
 struct kraft_asked {

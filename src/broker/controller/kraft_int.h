@@ -51,13 +51,13 @@ struct kraft {
      * until followers have fetched it, and the requests of a connection run one after the other. */
     struct client *asks;
     struct client *forwards; /* clients' requests, which must not delay a change of the in-sync replicas */
-    struct client *beats; /* who is silent for long is given up, however long a change takes */
+    struct client *beats;    /* who is silent for long is given up, however long a change takes */
     struct list events, calls;
     struct kraft_event *at;      /* its effects are being carried out */
     struct raft_effects effects; /* of it */
     bool started;
     bool running;
-    struct timer tick, announce, founder;
+    struct timer tick, announce;
     struct os_job persist; /* of the quorum-state file */
     struct timer persist_again;
     struct strbuf state;
@@ -74,9 +74,6 @@ struct kraft {
     int fetch_halvings;  /* of the configured size of fetches, for a slow network */
     int64_t heard_ms;    /* when the leader last answered what it should */
     int64_t redial_ms;   /* no bootstrap server is dialed anew before */
-    int64_t founded_ms;  /* of the wall clock; see kraft_founder.c */
-    bool answers_itself; /* at its bootstrap address */
-    int32_t leaderless_asks; /* in a row, at that address */
     bool syncing, rests; /* rests: the effects wait for the sync that runs, or for the shards */
     int64_t synced;      /* everything below is on the disk */
     int64_t full_ms;     /* since then, fetched records have found no room; 0: they do */
@@ -108,11 +105,6 @@ void kraft_send(struct kraft *k, const struct raft_send *s);
 void kraft_announce(struct kraft *k);
 /* Ignores the answers to other calls. */
 void kraft_announce_answered(struct kraft *k, const struct kraft_call *x, const struct raft_answer *a);
-
-/* ---- kraft_founder.c ---- */
-void kraft_founder_start(struct kraft *k);
-/* Ignores the answers to other calls. */
-void kraft_founder_answered(struct kraft *k, const struct kraft_call *x, const struct raft_answer *a);
 
 /* ---- kraft_log.c ---- */
 void kraft_log_init(struct kraft *k, struct raft_log *out);

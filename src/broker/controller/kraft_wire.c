@@ -45,8 +45,7 @@ static void *vote(struct kraft *k, struct arena *a, const struct raft_request *q
     struct kp_vote_request *o = arena_alloc(a, sizeof *o);
     kp_vote_request_init(o);
     ONE_PARTITION(a, o, topic_name, kp_vote_request_topic_data, kp_vote_request_partition_data, p);
-    /* A founder that shares its name must learn who leads there, even in a cluster with another id. */
-    if (q->to.id >= 0 || !k->answers_itself) o->cluster_id = cluster_id(k);
+    o->cluster_id = cluster_id(k);
     o->voter_id = q->to.id;
     p->replica_epoch = q->epoch;
     p->replica_id = q->from.id;

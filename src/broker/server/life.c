@@ -16,7 +16,6 @@
 #include "controller/kraft.h"
 #include "replica/nodes.h"
 #include "access/old_names.h"
-#include "server/founding.h"
 #include "server/guarded.h"
 #include "server/peers.h"
 #include "server/scram_users.h"
@@ -440,19 +439,7 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     }
     sv->conf.others = controller_joins(&sv->brokers[0]);
     for (int i = 0; i < sv->shards_n; i++) sv->brokers[i].conf.others = sv->conf.others;
-    enum founding_doubt doubt = FOUNDING_SURE;
-    if (!sv->node.cluster_id[0] && (sv->conf.others || founding_meets_other(loops[0], &sv->conf, &doubt))) {
-        strbuf_printf(why,
-                      "%s is not formatted, and this node is part of a multi-node cluster: format it with "
-                      "that cluster's id using `moldau storage format -t CLUSTER_ID -c FILE%s`",
-                      sv->node.meta_dir,
-                      sv->conf.is_controller && !sv->conf.voters_n ? " --no-initial-controllers" : "");
-        storage_undo(sv->shards[0].os, st);
-        free(images);
-        return ERR_INVALID_CONFIG;
-    }
-    if (doubt != FOUNDING_SURE) rc = founding_mark(loops[0], sv->node.meta_dir, doubt, why);
-    if (rc == 0) rc = storage_format(sv->shards[0].os, st, &sv->node, prng, why);
+    rc = storage_format(sv->shards[0].os, st, &sv->node, prng, why);
     if (rc == 0) last_run_note_leftovers(sv);
     if (rc == 0) mirrors_remove_leftovers(&sv->brokers[0]);
     if (rc == 0 && sv->conf.others) rc = controller_join(&sv->brokers[0], &sv->node, why);

@@ -293,6 +293,21 @@ static int identity_check(struct os *os, const struct node *n, struct strbuf *wh
     return ERR_INVALID_CONFIG;
 }
 
+/* An empty directory may be a volume that is not mounted, or that of a node which is meant to join others. */
+static int format_check(const struct conf *c, const struct node *n, struct strbuf *why)
+{
+    if (n->cluster_id[0] || c->solo) return 0;
+    strbuf_printf(
+        why,
+        "%s is not formatted. If it should have data, check that its volume is mounted. Otherwise run "
+        "`moldau storage format -t CLUSTER_ID -c FILE`%s",
+        n->meta_dir,
+        c->is_controller && !c->voters_n
+            ? ", with --standalone to found a cluster or --no-initial-controllers to join one"
+            : "");
+    return ERR_INVALID_CONFIG;
+}
+
 int storage_check(struct os *os, const struct conf *c, struct node *n, struct storage **out,
                   struct strbuf *why)
 {
@@ -334,6 +349,7 @@ int storage_check(struct os *os, const struct conf *c, struct node *n, struct st
     if (rc == 0) rc = twins_check(st, why);
     if (rc == 0) rc = zookeeper_check(os, st, n, why);
     if (rc == 0) rc = identity_check(os, n, why);
+    if (rc == 0) rc = format_check(c, n, why);
     return rc ? rc : metadata_log_check(os, c, n, c->bootstrap_n > 0, why);
 }
 
@@ -401,9 +417,9 @@ bool storage_inspect(struct os *os, const struct conf *c, struct node *n, const 
         strbuf_add_cstr(out->problems, "\n");
     if (meta_readable && out->problems->n == problems_n && identity_check(os, n, out->problems))
         strbuf_add_cstr(out->problems, "\n");
-    if (meta_readable && !n->cluster_id[0] && (!conf_alone(c) || c->bootstrap_n > 1))
-        strbuf_printf(out->notes, "%s is not formatted; run `moldau storage format` before the start\n",
-                      n->meta_dir);
+    /* Files are often checked before their directories are formatted, so this is only a note. */
+    if (meta_readable && out->problems->n == problems_n && format_check(c, n, out->notes))
+        strbuf_add_cstr(out->notes, "\n");
     storage_free(st);
     return meta_readable;
 }

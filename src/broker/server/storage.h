@@ -21,7 +21,8 @@ int storage_meta_write(struct os *os, const char *dir, const struct meta *m) MUS
 /* In three steps, each with a sentence in why when it fails:
  * storage_check makes missing directories, locks all and reads their meta.properties; one that the disk
  * refuses is logged and left offline, unless it is the last or holds the metadata log. A controller is
- * refused if its metadata log lies in another log directory than the settings say. */
+ * refused if its metadata log lies in another log directory than the settings say. Only a node
+ * without a quorum's settings may be unformatted, and only if it has no metadata log. */
 struct storage;
 int storage_check(struct os *os, const struct conf *c, struct node *n, struct storage **out,
                   struct strbuf *why) MUST_USE;

@@ -161,7 +161,8 @@ static void stand_alone(struct format *f)
     const struct conf_listener *l = conf_controller_listener(&f->dirs.conf);
     if (!f->dirs.conf.is_controller) cli_die("You can only use --standalone on a controller.");
     if (!l) return; /* a solo broker: it has no controller listener to be found at */
-    if (conf_needs_host_name(&f->dirs.conf)) os_host_name(NULL, f->dirs.conf.host_name, sizeof f->dirs.conf.host_name);
+    if (conf_needs_host_name(&f->dirs.conf))
+        os_host_name(NULL, f->dirs.conf.host_name, sizeof f->dirs.conf.host_name);
     const struct conf_listener e = conf_controller_endpoint(&f->dirs.conf, l);
     f->endpoints[0].host = slice_cstr(e.host);
     f->endpoints[0].port = (uint16_t)e.port;
@@ -386,16 +387,6 @@ static struct slice *in_state(const struct format *f, enum storage_dir_state sta
     return v;
 }
 
-/* A service formats at each start. If most voters of a static quorum find empty disks, they found a new
- * cluster. A file on another disk shows that this one is not new. */
-static void static_voter_check(const struct format *f, const char *mark, const char *empty_dir)
-{
-    if (!is_metadata_dir(f, empty_dir) || os_stat(NULL, mark, &(struct os_stat){0}) == ERR_NOENT) return;
-    cli_die("Controller %d has lost its metadata, and could found a new cluster. Once all other controllers "
-            "are running and one of them leads, remove %s and start again.",
-            f->dirs.node_id, mark);
-}
-
 static bool has_metadata_log(const char *dir)
 {
     char path[4200];
@@ -428,18 +419,13 @@ static void format_all(struct format *f)
         printf("I/O error trying to read log directory %s. Ignoring...\n", (const char *)failed[i].p);
     fflush(stdout);
     if (failed_n && !empty_n && !done_n) cli_die("No available log directories to format.");
-    const char *mark =
-        f->dirs.conf.is_controller && f->dirs.conf.voters_n ? getenv("MOLDAU_FORMAT_MARK") : NULL;
     for (size_t i = 0; i < empty_n; i++) moved_log_check(f, (const char *)empty[i].p);
-    for (size_t i = 0; mark && i < empty_n; i++) static_voter_check(f, mark, (const char *)empty[i].p);
     if (empty_n)
         printf("Bootstrap metadata: BootstrapMetadata(records=[%s], metadataVersionLevel=%d, source=format "
                "command)\n",
                strbuf_cstr(&f->records_text), f->release->level);
     else printf("All of the log directories are already formatted.\n");
     for (size_t i = 0; i < empty_n; i++) format_dir(f, (const char *)empty[i].p);
-    if (mark && os_stat(NULL, mark, &(struct os_stat){0}) && os_write_file_atomic(NULL, mark, "", 0))
-        cli_die("cannot write %s: %s", mark, os_why());
     free(done);
     free(failed);
     free(empty);

@@ -10,9 +10,6 @@ reloads() { grep -c 'SSL: reloaded' "$1/log" || true; }
 start() {
     local program=moldau
     [ ! -f "$HOST/program" ] || program=$(cat "$HOST/program")
-    # shellcheck disable=SC1091
-    . "$HOST/etc/moldau/cluster"
-    eval "$(sed -n "/^ExecStartPre=/{s|.*/usr/bin/||; s|%i|kafka|; s|/etc|$HOST/etc|; p}" "$UNIT")"
     "$program" server "$HOST/etc/moldau/kafka.properties" < /dev/null >> "$HOST/log" 2>&1 &
     echo $! > "$HOST/pid"
 }

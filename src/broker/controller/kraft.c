@@ -283,7 +283,8 @@ static void speak(struct kraft *k)
     if (fx->awaited_id >= 0 && tells(k, "an empty log"))
         logline(LOG_WARN, "controller",
                 "this controller started without metadata, so it does not vote until it has heard from node "
-                "%d, which may have the only copy of a change. If that node is lost for good, see `moldau "
+                "%d, which may have the only copy of a change. A new cluster starts once all its voters run. "
+                "If that node is lost for good, see `moldau "
                 "storage recover-quorum`",
                 fx->awaited_id);
     if (fx->changed) {

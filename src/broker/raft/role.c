@@ -14,9 +14,9 @@
  * 4. A voter that starts with an empty log supports only the longest log, until it has caught up. */
 #include "raft/raft_int.h"
 
-/* So short a log has only the first records of leaders, and no metadata. A dynamic quorum's first leader also
- * writes the version and the voters. */
-#define FOUNDING_RECORDS(r) (raft_version_now(r) < 1 ? 3 : 5)
+/* The voters of a new quorum start at about the same time, so one is reported as missing only after this many
+ * attempts at an election. */
+#define QUIET_STANDS 5
 
 static const struct raft_key nobody = {.id = -1};
 
@@ -136,7 +136,8 @@ static bool can_stand(const struct raft *r)
 }
 /* A voter that starts with an empty log may have lost its disk, and with it records that were committed on
  * the strength of its copy. Some other voter has those, and without a leader each of them asks for votes. So
- * unless the quorum is new, it waits until all have asked, and then supports only the longest log. The voters
+ * it waits until all have asked, and then supports only the longest log. That holds for a new quorum too,
+ * which looks the same as one in which most voters have lost their disks. The voters
  * of a dynamic quorum may have changed since the formatting, so it waits for those that the candidate names
  * too. Apache Kafka names none. */
 static void note_candidate(struct raft *r, const struct raft_request *q)
@@ -153,10 +154,10 @@ static bool may_support(const struct raft *r, struct raft_point last, const int3
 {
     struct raft_voters v = raft_voters_now(r);
     if (!r->blank.active || !raft_is_voter(r)) return true;
-    for (int32_t i = 0; i < v.n + named_n && last.offset > FOUNDING_RECORDS(r); i++) {
+    for (int32_t i = 0; i < v.n + named_n; i++) {
         int32_t id = i < v.n ? v.v[i].key.id : named[i - v.n];
         if (id == r->conf.self.key.id || i64s_has(&r->blank.heard, id)) continue;
-        r->e->awaited_id = id;
+        if (last.offset > 0 || r->stands_n > QUIET_STANDS) r->e->awaited_id = id;
         return false;
     }
     if (raft_point_reaches(last, r->blank.longest)) return true;

@@ -158,12 +158,31 @@ TEST(a_voter_with_an_empty_log_supports_only_the_longest_of_all)
     for (int16_t version = 0; version <= 1; version++) {
         const struct raft_point shorter = {5 + version, 3}, longer = {6 + version, 3};
         struct lone *l = lone_new(3, "", 0, no_leader, version);
-        bool founder = lone_grants(l, 1, (struct raft_point){1, 1}), early = lone_grants(l, 1, shorter);
+        bool early = lone_grants(l, 1, shorter);
         int32_t awaited = l->e.awaited_id;
         bool longest = lone_grants(l, 2, longer), late = lone_grants(l, 1, shorter);
         lone_free(l);
-        CHECK(founder && !early && longest && !late);
+        CHECK(!early && longest && !late);
         CHECK_INT(awaited, 2);
+    }
+}
+TEST(a_first_election_waits_for_every_voter)
+{
+    const struct raft_point empty = {0, 0};
+    for (int16_t version = 0; version <= 1; version++) {
+        struct lone *l = lone_new(3, "", 0, no_leader, version);
+        bool early = lone_grants(l, 1, empty);
+        int32_t awaited = l->e.awaited_id;
+        lone_tick(l, 2000);
+        lone_told(l, 1, (struct raft_answer){.epoch = 3, .leader_id = -1, .vote_granted = true});
+        enum raft_role without = l->s.role;
+        bool last = lone_grants(l, 2, empty);
+        enum raft_role with = l->s.role;
+        lone_free(l);
+        CHECK(!early && last);
+        CHECK_INT(awaited, -1);
+        CHECK_INT(without, RAFT_PROSPECTIVE);
+        CHECK_INT(with, RAFT_CANDIDATE);
     }
 }
 TEST(a_voter_that_restarts_while_it_fills_an_empty_log_still_waits_for_all)

@@ -38,6 +38,8 @@ ENV PATH=/opt/kafka/bin:/usr/bin
 # Group 0 owns the writable directories, so that any user ID works.
 USER 1000:0
 WORKDIR /home/appuser
+# Not /var/lib/kafka/data: a new volume there would hide the data of those who mount its parent.
+VOLUME /var/lib/kafka
 # No EXPOSE: under Podman 4.3, Testcontainers for Node.js waits in vain for such a port to be published.
 # Not an ENTRYPOINT: Testcontainers and many compose files replace the command.
 CMD ["/etc/kafka/docker/run"]

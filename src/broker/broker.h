@@ -33,7 +33,9 @@ struct node {
     struct client_security *peers_security;       /* towards other brokers; NULL: PLAINTEXT */
     struct client_security *controllers_security; /* towards controllers; the same */
     const struct tiered_place *tiers;             /* NULL: no store is configured */
-    char *tier_cache_dir; /* an existing directory, perhaps a log directory; set if `tiers` is */
+    const char *tier_marker;   /* the file with the store's ID; NULL unless the store is a directory */
+    struct uuid tier_store_id; /* what that file had at the start; zero if that is unknown */
+    char *tier_cache_dir;      /* an existing directory, perhaps a log directory; set if `tiers` is */
 };
 
 struct controller;
@@ -92,11 +94,11 @@ struct broker {
     struct mirrors *mirrors;     /* NULL: the cluster has had no mirror */
     /* Adds this shard's part to the metrics of mirrors; NULL while `mirrors` is. */
     void (*mirror_gauges)(struct broker *b, struct mirror_gauges *g);
-    struct tiers *tiers;         /* NULL: there is no remote store */
-    struct insync *insync;       /* NULL: no other node can follow */
+    struct tiers *tiers;   /* NULL: there is no remote store */
+    struct insync *insync; /* NULL: no other node can follow */
     struct throttle {
-        int64_t until_ns;       /* the rate is used up */
-        int64_t paid_ns;        /* shard 0: the time that the bytes of all shards have taken up */
+        int64_t until_ns; /* the rate is used up */
+        int64_t paid_ns;  /* shard 0: the time that the bytes of all shards have taken up */
     } throttles[THROTTLE_SIDES_N];
     struct uuid *tiered_deleted; /* the tiered topics whose deletion this shard has seen (tier/removal.c) */
     size_t tiered_deleted_n, tiered_deleted_cap;
@@ -110,7 +112,7 @@ struct broker {
     } remote_debts[2];   /* shard 0: of the quotas for downloads and uploads (tier/worker.c) */
     struct tally *tally; /* what went wrong in groups of this shard */
     struct fetch_sessions *sessions;
-    struct map queues;                     /* of share groups */
+    struct map queues;      /* of share groups */
     int64_t queues_skipped; /* offsets that were deleted before their share group had finished them */
     struct share_sessions *share_sessions; /* NULL: there was none yet */
     struct share_asks *share_asks;         /* likewise */
@@ -132,7 +134,7 @@ struct broker {
     struct timer tick;
     int producing;       /* Produce requests under way */
     int64_t produced_ns; /* when the last one ended; 0: none has */
-    int64_t bytes_out; /* of records, in answers to fetches */
+    int64_t bytes_out;   /* of records, in answers to fetches */
     struct traffic *traffic;
     int64_t isr_shrinks, isr_expands, unclean_elections; /* since the start; shard 0 */
     int64_t retain_ns;                                   /* when retention is due next */
@@ -155,12 +157,12 @@ struct broker {
     struct timer repair; /* host/repair.h */
     struct timer checkpoint_soon;
     struct i64s failing_dirs; /* the log directories whose last checkpoint met a disk error */
-    bool checkpoint_failed; /* shard 0: the last one could not be written */
-    bool checkpointing;     /* shard 0: one is under way; two would write over each other's files */
-    bool checkpoint_again;  /* it was asked for meanwhile */
+    bool checkpoint_failed;   /* shard 0: the last one could not be written */
+    bool checkpointing;       /* shard 0: one is under way; two would write over each other's files */
+    bool checkpoint_again;    /* it was asked for meanwhile */
     struct os_msg checkpoint_msg;
-    bool checkpoint_asked; /* that message is on its way to shard 0, or back */
-    enum node_phase phase; /* shard 0 */
+    bool checkpoint_asked;       /* that message is on its way to shard 0, or back */
+    enum node_phase phase;       /* shard 0 */
     int64_t session_ends_ns;     /* shard 0: by the last accepted heartbeat; 0: the broker has sent none */
     struct incidents *incidents; /* shard 0: changes of metadata that are about to be logged */
     struct warnings *warnings;   /* shard 0 */
@@ -205,5 +207,11 @@ const struct image_endpoint *broker_endpoint(const struct broker *b, const struc
 /* Returns the log directory with this configured or absolute path, or -1. */
 int broker_dir_named(const struct node *node, struct slice path);
 bool topic_is_internal(struct slice name);
+
+/* Returns the ID of this node's store while the cluster has none, and otherwise zero. */
+static inline struct uuid broker_store_offer(const struct broker *b)
+{
+    return conf_has(&b->conf, CONF_MOLDAU_REMOTE_STORAGE_ID) ? (struct uuid){0} : b->node->tier_store_id;
+}
 
 #endif

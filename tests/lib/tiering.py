@@ -51,6 +51,11 @@ def until_remote(cluster, topic, partition=0):
     until(topic + " to be remote", lambda: offset(cluster, topic, "earliest-local", partition) == offset(cluster, topic, "latest", partition))
 
 
+def store_id(store: str) -> str:
+    with open(store + "/.moldau-tiers") as f:
+        return f.read().strip()
+
+
 def objects(store, suffix=""):
     """The keys in a directory store, sorted."""
     return sorted(os.path.relpath(p, store) for p in glob.glob(store + "/**/*" + suffix, recursive=True) if os.path.isfile(p))

@@ -506,6 +506,16 @@ void ctl_cordon(const struct image *im, int32_t id, struct uuid *dirs, int32_t n
     put_change(&r, rs);
 }
 
+void ctl_adopt_store(const struct image *im, struct uuid id, struct ctl_records *rs)
+{
+    enum { RESOURCE_BROKER = 4 };
+    struct slice name = slice_cstr(conf_def(CONF_MOLDAU_REMOTE_STORAGE_ID)->name);
+    char text[UUID_TEXT_BYTES];
+    if (uuid_is_zero(id) || image_config(image_configs(im, RESOURCE_BROKER, KP_EMPTY), name).p) return;
+    uuid_format(id, text);
+    ctl_set_config(RESOURCE_BROKER, KP_EMPTY, name, slice_cstr(text), rs);
+}
+
 int ctl_broker_heartbeat(const struct image *im, struct ctl_now *now,
                          const struct kp_broker_heartbeat_request *q, struct ctl_records *rs,
                          struct ctl_heartbeat *out)
@@ -535,6 +545,7 @@ int ctl_broker_heartbeat(const struct image *im, struct ctl_now *now,
         else if (!b->fenced) r.fenced = 1;
         e.gone = b->id;
     }
+    ctl_adopt_store(im, q->store_id, rs);
     heartbeat_dirs(b, q, &e, &r);
     put_change(&r, rs);
     e.reported = x->ends_n > 0;

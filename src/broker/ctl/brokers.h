@@ -67,6 +67,8 @@ struct ctl_heartbeat {
 int ctl_broker_heartbeat(const struct image *im, struct ctl_now *now,
                          const struct kp_broker_heartbeat_request *q, struct ctl_records *rs,
                          struct ctl_heartbeat *out) MUST_USE;
+/* Records the ID of the directory for tiered storage, unless it is zero or the cluster has one. */
+void ctl_adopt_store(const struct image *im, struct uuid id, struct ctl_records *rs);
 /* Records which log directories of a broker are cordoned, if that has changed. */
 void ctl_cordon(const struct image *im, int32_t id, struct uuid *dirs, int32_t n, struct ctl_records *rs);
 /* Fences the broker that has been silent for too long for the longest time, and names it; -1: there is none.

@@ -55,6 +55,7 @@ static void record_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
     struct uuid *dirs = xcalloc((size_t)zero->node->dirs_n + 1, sizeof *dirs);
     (void)op, (void)now;
     ctl_cordon(&zero->image, zero->node->id, dirs, cordons_list(zero, dirs), rs);
+    ctl_adopt_store(&zero->image, broker_store_offer(zero), rs);
     free(dirs);
 }
 
@@ -63,7 +64,8 @@ static void record_done(struct ctl_op *op, struct shard *home)
     struct cordons_recorder *r = CONTAINER_OF(op, struct cordons_recorder, op);
     r->busy = false;
     if (op->err)
-        logline(LOG_WARN, "broker", "cannot record the cordoned log directories: %s", err_text(op->err));
+        logline(LOG_WARN, "broker", "cannot record the cordoned log directories or the store's ID: %s",
+                err_text(op->err));
     if (r->again) cordons_record(r, home->broker);
 }
 
@@ -73,7 +75,7 @@ void cordons_record(struct cordons_recorder *r, struct broker *zero)
     size_t n;
     (void)conf_list(&zero->conf, CONF_CORDONED_LOG_DIRS, &n);
     r->again = r->busy;
-    if (r->busy || !self || (!n && !self->cordoned_n)) return;
+    if (r->busy || !self || (!n && !self->cordoned_n && uuid_is_zero(broker_store_offer(zero)))) return;
     *r = (struct cordons_recorder){.op = {.build = record_build, .done = record_done}, .busy = true};
     ctl_submit(zero, &r->op);
 }

@@ -13,8 +13,8 @@ int32_t cordons_list(const struct broker *b, struct uuid *out);
 uint64_t cordons_digest(const struct broker *b);
 /* Checks a value of cordoned.log.dirs against this node's directories. Returns 0 or ERR_INVALID_REQUEST. */
 int cordons_check(const struct broker *b, struct slice value, struct strbuf *why) MUST_USE;
-/* Records the cordons in the metadata, for a broker that is its own controller and sends no heartbeats. r is
- * zero at first, and must outlive the controller. */
+/* Records the cordons and the store's ID in the metadata, for a broker that is its own controller and sends
+ * no heartbeats. r is zero at first, and must outlive the controller. */
 struct cordons_recorder {
     struct ctl_op op;
     bool busy, again;

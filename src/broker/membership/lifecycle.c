@@ -321,6 +321,7 @@ void lifecycle_log_ends(struct lifecycle *l, struct kp_broker_heartbeat_request_
     q->broker_epoch = l->epoch;
     q->current_metadata_offset = kraft_applied(l->b) - 1;
     q->want_shut_down = l->state == LEAVING;
+    q->store_id = broker_store_offer(l->b);
     q->log_ends = v;
     q->log_ends_n = n;
     q->disks = l->report.disks;

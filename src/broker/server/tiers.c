@@ -2,14 +2,15 @@
 #include "base/grow.h"
 #include "base/percent.h"
 #include "conf/conf_tiers.h"
+#include "controller/stored.h"
 #include "libs/jansson.h"
 #include "server/storage.h"
+#include "tier/marker.h"
 #include "tiered/ledger.h"
 
 #include <stdlib.h>
 #include <strings.h>
 
-#define MARKER ".moldau-tiers"
 #define LAST_STORE ".moldau-store"
 #define IDENTITY_BYTES_MAX 65536
 #define CATALOG_PREFIX "remote-segments-"
@@ -143,7 +144,7 @@ static int place_open(struct tiers_setup *t, struct os *os, const struct conf *c
     conf_store_init(&s, c, &t->arena);
     t->place = (struct tiered_place){.store = {.url = s.url,
                                                .dots = true,
-                                               .marker = MARKER,
+                                               .marker = TIER_MARKER,
                                                .addressing = s.path_style < 0 ? STORE_BUCKET_ANYWHERE
                                                              : s.path_style   ? STORE_BUCKET_IN_PATH
                                                                               : STORE_BUCKET_IN_HOST,
@@ -185,6 +186,7 @@ static const char *identity_read(struct tiers_setup *t, struct os *os, const str
     return last;
 }
 
+/* ---- a store in a directory ---- */
 /* A topic's objects lie in a folder whose name ends with its id. A mount point may hold other folders. */
 static int entry_cb(void *arg, const char *name, bool is_dir)
 {
@@ -195,47 +197,69 @@ static int entry_cb(void *arg, const char *name, bool is_dir)
     return 0;
 }
 
-/* An empty directory where segments should be is most likely a mount point without its disk. */
-static int directory_check(struct tiers_setup *t, struct os *os, const char *root, const struct node *n,
-                           struct strbuf *why)
+static void store_id_take(void *arg, bool of_node, struct slice name, struct slice value)
 {
-    const char *marker = arena_printf(&t->arena, "%s/" MARKER, root);
-    struct os_stat st;
-    bool has_objects = false;
-    if (os_stat(os, marker, &st) == 0) return 0;
-    const char *prefix = t->place.key_prefix, *slash = strrchr(prefix, '/');
-    int rc = os_list_dir(os, root, entry_cb, &has_objects);
-    if (rc == 0 && slash) /* that folder need not exist */
-        (void)!os_list_dir(os, arena_printf(&t->arena, "%s/%.*s", root, (int)(slash - prefix), prefix),
-                           entry_cb, &has_objects);
-    const char *evidence = rc == 0 && !has_objects ? evidence_find(os, n, &t->arena) : NULL;
-    if (rc == 0 && !has_objects && !evidence && strcmp(identity_read(t, os, n), store_identity(t)) == 0) {
-        strbuf_printf(why, "%s has lost its marker; is its disk mounted? If so, create the file %s", root,
-                      marker);
-        return ERR_INVALID_CONFIG;
-    }
-    if (evidence) {
-        strbuf_printf(why,
-                      "%s is empty, but %s refers to segments in it; is its disk mounted? To go on without "
-                      "them, create the file %s",
-                      root, evidence, marker);
-        return ERR_INVALID_CONFIG;
-    }
-    if (rc) strbuf_printf(why, "cannot use the directory %s: %s", root, os_why());
-    return rc;
+    (void)of_node;
+    if (!slice_eq_cstr(name, conf_def(CONF_MOLDAU_REMOTE_STORAGE_ID)->name)) return;
+    strbuf_reset(arg);
+    strbuf_add_slice(arg, value);
 }
 
-static int directory_mark(struct tiers_setup *t, struct os *os, const char *root, const struct node *n,
-                          struct strbuf *why)
+/* Returns the cluster's ID of its store, as far as this node knows, or NULL. */
+static const char *store_id_find(struct tiers_setup *t, struct os *os, const struct conf *c,
+                                 const struct node *n)
 {
-    const char *marker = arena_printf(&t->arena, "%s/" MARKER, root);
+    struct strbuf stored = {0};
+    if (n->meta_dir) stored_broker_settings(os, slice_cstr(n->meta_dir), n->id, &stored, store_id_take);
+    const char *id =
+        stored.n ? arena_printf(&t->arena, "%s", stored.s) : conf_str(c, CONF_MOLDAU_REMOTE_STORAGE_ID);
+    strbuf_fini(&stored);
+    return id;
+}
+
+static const char *marker_path(struct tiers_setup *t, const char *root)
+{
+    return arena_printf(&t->arena, "%s/" TIER_MARKER, root);
+}
+
+/* Without an ID, the segments may be those of Apache Kafka or of an earlier release, and an empty mount point
+ * must not become the cluster's store. */
+static int directory_check(struct tiers_setup *t, struct os *os, const char *root, const char *id,
+                           const struct node *n, struct strbuf *why)
+{
+    const char *marker = marker_path(t, root);
     struct os_stat st;
-    if (os_stat(os, marker, &st) == 0) return 0;
-    int rc = directory_check(t, os, root, n, why);
+    bool has_objects = false;
+    int rc = os_stat(os, marker, &st);
+    bool has_marker = rc == 0;
+    if (!has_marker && (rc = os_list_dir(os, root, entry_cb, &has_objects)) != 0) {
+        strbuf_printf(why, "cannot use the directory %s: %s", root, os_why());
+        return rc;
+    }
+    if (id) return tier_marker_check(os, marker, id, why);
+    if (has_marker) return 0;
+
+    const char *prefix = t->place.key_prefix, *slash = strrchr(prefix, '/');
+    if (slash) /* that folder need not exist */
+        (void)!os_list_dir(os, arena_printf(&t->arena, "%s/%.*s", root, (int)(slash - prefix), prefix),
+                           entry_cb, &has_objects);
+    const char *evidence = has_objects ? NULL : evidence_find(os, n, &t->arena);
+    if (!evidence) return 0;
+    strbuf_printf(why,
+                  "%s is empty, but %s refers to segments in it; is its disk mounted? To go on without "
+                  "them, create the file %s",
+                  root, evidence, marker);
+    return ERR_INVALID_CONFIG;
+}
+
+static int directory_open(struct tiers_setup *t, struct os *os, const struct conf *c, const char *root,
+                          struct node *n, struct strbuf *why)
+{
+    n->tier_marker = marker_path(t, root);
+    int rc = directory_check(t, os, root, store_id_find(t, os, c, n), n, why);
     if (rc) return rc;
-    int fd = os_open(os, marker, OS_WRITE | OS_CREATE);
-    if (fd >= 0) os_close(os, fd);
-    rc = fd < 0 ? fd : os_fsync_dir(os, root);
+    rc = tier_marker_stamp(os, n->tier_marker, &n->tier_store_id);
+    if (rc == 0) rc = os_fsync_dir(os, root);
     if (rc) strbuf_printf(why, "cannot use the directory %s: %s", root, os_why());
     return rc;
 }
@@ -296,7 +320,7 @@ static int store_try(struct tiers_setup *t, struct os *os, const struct conf *c,
     const char *url = t->place.store.url;
     bool in_s3 = strncasecmp(url, "s3://", 5) == 0;
     char *root = rc ? NULL : tiers_directory(url);
-    if (root) rc = directory_mark(t, os, root, n, &cause);
+    if (root) rc = directory_open(t, os, c, root, n, &cause);
     if (rc == 0) rc = store_probe(t, s, n->id, &cause);
     if (rc == 0) logline(LOG_INFO, "tiers", "remote segments are stored in %s", url);
     else if (err_passes(rc) || (in_s3 && rc == ERR_IO) || ((in_s3 || root) && !store_is_new(t, os, n))) {
@@ -358,12 +382,12 @@ int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struc
 }
 
 /* ---- predicting the start ---- */
-static void store_inspect(struct tiers_setup *t, struct os *os, const struct node *n, bool node_is_here,
-                          const struct inspection *out)
+static void store_inspect(struct tiers_setup *t, struct os *os, const struct conf *c, const struct node *n,
+                          bool node_is_here, const struct inspection *out)
 {
     struct strbuf why = {0};
     char *root = tiers_directory(t->place.store.url);
-    int rc = root ? directory_check(t, os, root, n, &why) : 0;
+    int rc = root ? directory_check(t, os, root, store_id_find(t, os, c, n), n, &why) : 0;
     /* Other errors may come from the rights of whoever runs the check. */
     bool certain = rc == ERR_NOENT || rc == ERR_INVALID_CONFIG || (rc && storage_path_is_blocked(os, root));
     if (!root) strbuf_printf(out->notes, "Not checked: whether %s can be used\n", t->place.store.url);
@@ -387,7 +411,7 @@ void tiers_inspect(struct os *os, const struct conf *c, const struct node *n, bo
     if (conf_has_store(c) ? place_open(&t, os, c, &s, &why)
                           : evidence_refuse(evidence_find(os, n, &t.arena), &why))
         strbuf_printf(out->problems, "%s\n", strbuf_cstr(&why));
-    else if (s) store_inspect(&t, os, n, node_is_here, out);
+    else if (s) store_inspect(&t, os, c, n, node_is_here, out);
     if (s && cache && storage_path_is_blocked(os, cache))
         strbuf_printf(out->problems, "cannot write to %s (moldau.remote.cache.dir): not a directory\n",
                       cache);

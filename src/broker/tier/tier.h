@@ -8,7 +8,8 @@
  *   checkpoint_file.c   saves the catalogs, so that a start reads only the end of that topic
  *   step.c              what a partition does next: retention, upload.c, removal.c
  *   reader.c, cache.c   remote reads; seed.c begins a new replica
- *   worker.c, scan.c    calls to the store, on threads */
+ *   worker.c, scan.c    calls to the store, on threads
+ *   marker.h            whether a directory is the store of this cluster */
 #ifndef MOLDAU_TIER_H
 #define MOLDAU_TIER_H
 

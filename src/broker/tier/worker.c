@@ -3,6 +3,7 @@
  * A quota is a debt of bytes that shard 0 pays off at the current rate. A job starts when there is no debt,
  * and adds its own bytes, so that a changed rate applies at once. */
 #include "tier/worker.h"
+#include "tier/marker.h"
 
 #include <stdlib.h>
 
@@ -16,6 +17,7 @@ struct tier_tools {
     struct list link;
     struct store *store;
     struct strbuf buffer;
+    struct strbuf store_id; /* that a directory must have; empty while the cluster has none */
     bool used;
 };
 
@@ -24,6 +26,7 @@ static void tools_free(struct tier_tools *x)
     list_remove(&x->link);
     store_close(x->store);
     strbuf_fini(&x->buffer);
+    strbuf_fini(&x->store_id);
     free(x);
 }
 
@@ -94,6 +97,9 @@ static void job_run(struct os_job *job)
     struct tier_job *j = CONTAINER_OF(job, struct tier_job, job);
     bool remote = j->kind != TIER_WORK_LOCAL;
     j->rc = remote && !j->tools->store ? store_open(j->os, &j->place->store, &j->tools->store, &j->why) : 0;
+    if (j->rc == 0 && remote && j->tools->store_id.n &&
+        tier_marker_check(j->os, j->workers->b->node->tier_marker, j->tools->store_id.s, &j->why))
+        j->rc = ERR_IO;
     if (j->rc) return;
     j->store = remote ? j->tools->store : NULL;
     if (remote) store_cancel_by(j->store, &j->cancelled);
@@ -136,10 +142,14 @@ static void job_done(struct os_job *job, void *owner)
 
 static void job_start(struct tier_line *line, struct tier_job *j)
 {
+    const struct broker *b = line->workers->b;
+    const char *store_id = b->node->tier_marker ? conf_str(&b->conf, CONF_MOLDAU_REMOTE_STORAGE_ID) : NULL;
     struct list *idle = list_pop_front(&line->workers->idle);
     j->tools = idle ? LIST_ENTRY(idle, struct tier_tools, link) : xcalloc(1, sizeof *j->tools);
     list_init(&j->tools->link);
     j->tools->used = true;
+    strbuf_reset(&j->tools->store_id);
+    if (store_id) strbuf_add_cstr(&j->tools->store_id, store_id);
     j->buffer = &j->tools->buffer;
     list_remove(&j->link);
     line->queued_n--;

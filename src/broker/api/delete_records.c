@@ -3,10 +3,10 @@
  * partitions are polled. On a full disk, whole segments still go, but the rest is reported as an error. */
 #include "api/handlers.h"
 #include "api/inject.h"
+#include "api/protected.h"
 #include "api/seen.h"
 #include "api/spread.h"
 #include "base/topic_name.h"
-#include "conf/protect.h"
 #include "host/checkpoint_write.h"
 #include "host/hosted.h"
 #include "kp/delete_records.h"
@@ -34,6 +34,7 @@ struct deletion {
     int32_t targets_n;
     struct timer timer;
     int64_t began_ms, waited_ms, pause_ms;
+    bool keeps_tier_events;
 };
 
 static int target_delete(struct target *t, struct part *p)
@@ -44,11 +45,6 @@ static int target_delete(struct target *t, struct part *p)
     if (rc) return rc;
     t->deleted = true;
     t->failures = p->start_failures;
-    if (t->offset > 0 && strcmp(p->topic, TIERED_TOPIC) == 0)
-        logline(LOG_WARN, log_directory(p->log),
-                "a client has deleted the events below offset %lld; a broker without a checkpoint will lose "
-                "the remote segments that they describe",
-                (long long)log_start_offset(p->log));
     return 0;
 }
 
@@ -124,8 +120,10 @@ static void round_begin(struct timer *timer, struct shard *s)
     spread_end(&d->spread);
 }
 
-static int16_t refusal(struct req *r, struct image_topic *topic, struct slice name, int32_t index, bool may)
+static int16_t refusal(const struct deletion *d, struct image_topic *topic, struct slice name, int32_t index,
+                       bool may)
 {
+    struct req *r = d->spread.r;
     struct conf_topic cfg;
     int16_t injected = inject_partition_error(r, name, index);
     if (injected) return injected;
@@ -133,8 +131,8 @@ static int16_t refusal(struct req *r, struct image_topic *topic, struct slice na
     if (!topic || index < 0 || index >= topic->parts_n) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (topic_is_internal(name)) return KERR_INVALID_TOPIC_EXCEPTION;
     broker_topic_conf(req_broker(r), topic, &cfg);
-    bool kept = cfg.importing || protect_has(&req_broker(r)->conf, name) ||
-                (!cfg.cleanup_delete && cfg.cleanup_compact);
+    bool kept = cfg.importing || (d->keeps_tier_events && slice_eq_cstr(name, TIERED_TOPIC)) ||
+                protect_has(&req_broker(r)->conf, name) || (!cfg.cleanup_delete && cfg.cleanup_compact);
     return kept ? KERR_POLICY_VIOLATION : KERR_NONE;
 }
 
@@ -146,7 +144,7 @@ static void target_add(struct deletion *d, struct kp_delete_records_response_top
     struct image_topic *topic = image_topic(&req_broker(r)->image, to->name);
     o->partition_index = q->partition_index;
     o->low_watermark = -1;
-    o->error_code = refusal(r, topic, to->name, q->partition_index, may);
+    o->error_code = refusal(d, topic, to->name, q->partition_index, may);
     if (o->error_code) return;
     o->error_code = KERR_REQUEST_TIMED_OUT;
     d->targets[d->targets_n++] =
@@ -181,6 +179,7 @@ void api_delete_records(struct req *r)
     for (int32_t i = 0; i < q.topics_n; i++)
         may[i] = api_authorize(r, ACL_DELETE, ACL_TOPIC, d->out.topics[i].name);
     d->spread.r = r;
+    d->keeps_tier_events = protected_has_tiered_topic(&req_broker(r)->image);
     d->targets = arena_zalloc(&r->arena, (size_t)q.parts_n, sizeof *d->targets);
     for (int32_t i = 0; i < q.parts_n; i++)
         target_add(d, &d->out.topics[q.parts[i].topic], q.parts[i].in, may[q.parts[i].topic]);

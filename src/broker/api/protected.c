@@ -1,4 +1,5 @@
 #include "api/protected.h"
+#include "conf/conf_tiers.h"
 
 #include <stdlib.h>
 
@@ -10,6 +11,17 @@ static int refuse(struct slice topic, struct strbuf *why)
                   "Topic %.*s is in " PROTECTED_TOPICS ", and might keep fewer records after this change.",
                   (int)topic.n, (const char *)topic.p);
     return ERR_POLICY_VIOLATION;
+}
+
+bool protected_has_tiered_topic(const struct image *im)
+{
+    MAP_FOREACH(it, struct image_configs, c, &im->configs)
+    {
+        if (c->type == RESOURCE_TOPIC &&
+            conf_text_is_true(image_config(c, slice_cstr("remote.storage.enable"))))
+            return true;
+    }
+    return false;
 }
 
 static bool has(const struct conf_override *v, size_t n, const char *name)

@@ -19,6 +19,9 @@ int protected_topic_check(const struct broker *zero, const struct settings_chang
 int protected_broker_check(const struct broker *zero, const struct settings_change *c,
                            struct strbuf *why) MUST_USE;
 
+/* While this holds, the metadata topic of tiered storage must keep its records. */
+bool protected_has_tiered_topic(const struct image *im);
+
 /* A controller does not know the list in a broker's file, so the broker calls these before it forwards a
  * request. If one entry would harm a topic of that list, they refuse all entries, respond and return true. */
 struct req;

@@ -246,18 +246,6 @@ static void refuse_both(struct delete *d, struct image_topic **found)
     d->out.responses_n = kept;
 }
 
-static bool any_topic_is_tiered(const struct image *im)
-{
-    enum { RESOURCE_TOPIC = 2 };
-    MAP_FOREACH(it, struct image_configs, c, &im->configs)
-    {
-        if (c->type == RESOURCE_TOPIC &&
-            conf_text_is_true(image_config(c, slice_cstr("remote.storage.enable"))))
-            return true;
-    }
-    return false;
-}
-
 /* Returns the rest of a sentence about the topic, or NULL if no setting keeps it from being deleted. */
 static const char *deletion_refusal(const struct conf *c, const char *topic)
 {
@@ -295,7 +283,7 @@ static void delete_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
             o->error_code = d->r->version < 3 ? KERR_INVALID_REQUEST : KERR_TOPIC_DELETION_DISABLED;
         } else if (!found[i])
             o->error_code = o->name.p ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_UNKNOWN_TOPIC_ID;
-        else if (strcmp(found[i]->name, TIERED_TOPIC) == 0 && any_topic_is_tiered(&zero->image)) {
+        else if (strcmp(found[i]->name, TIERED_TOPIC) == 0 && protected_has_tiered_topic(&zero->image)) {
             o->error_code = KERR_POLICY_VIOLATION;
             o->error_message =
                 slice_cstr(TIERED_TOPIC " cannot be deleted while a topic has remote.storage.enable=true.");

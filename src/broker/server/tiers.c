@@ -121,8 +121,11 @@ static int without_store(struct tiers_setup *t, struct os *os, const struct conf
 {
     int rc = evidence_refuse(evidence_find(os, n, &t->arena), why);
     if (rc) return rc;
-    if (conf_store_lack(c)) logline(LOG_ERROR, "config", "%s", conf_store_lack(c));
-    else if (conf_has(c, CONF_MOLDAU_REMOTE_STORAGE_URL))
+    if (conf_store_lack(c)) {
+        strbuf_add_cstr(why, conf_store_lack(c));
+        return ERR_INVALID_CONFIG;
+    }
+    if (conf_has(c, CONF_MOLDAU_REMOTE_STORAGE_URL))
         logline(LOG_WARN, "config",
                 "moldau.remote.storage.url has no effect without remote.log.storage.system.enable=true");
     return 0;

@@ -144,8 +144,8 @@ const char *conf_store_lack(const struct conf *c)
 {
     if (!c->is_broker || !conf_bool(c, CONF_REMOTE_LOG_STORAGE_SYSTEM_ENABLE) || conf_has_store(c))
         return NULL;
-    return "remote.log.storage.system.enable is true, but moldau.remote.storage.url is not set: "
-           "all records stay on the local disks, and local.retention.* is ignored";
+    return "remote.log.storage.system.enable is true, but moldau.remote.storage.url is not set; "
+           "name a store, or remove the first line";
 }
 
 void conf_store_init(struct conf_store *out, const struct conf *c, struct arena *a)

@@ -4,8 +4,7 @@
  * Invariants
  * 1. The start offset is raised before objects are deleted (KAFKA-15351).
  * 2. A local segment goes only if it is uploaded, or lies below the start offset. In the first case the files
- *    that stay say durably all that it told: its epochs, and its producers (the anchor). A full disk is
- *    relieved even if these cannot be written.
+ *    that stay say durably all that it told: its epochs, and its producers (the anchor).
  * 3. Local segments below the start offset wait until the remote ones before them are being deleted. The
  * start offset may be forgotten in a crash, and must not come back with a gap behind it. */
 #include "base/i64s.h"
@@ -151,14 +150,14 @@ static void anchor_begin(struct tier_part *tp, struct part *p)
     tier_job_submit(&tp->tiers->workers, &a->job);
 }
 
-/* Returns whether the first segment may go now. A full disk is relieved even without an anchor. */
+/* Returns whether the first segment may go now. */
 static bool is_anchored(struct tier_part *tp, struct part *p)
 {
     struct tier_anchor *a = tp->anchor;
     if (a && a->job.busy) return false;
     bool same = a && a->bases.v[1] == log_segment(p->log, 1)->base_offset &&
                 a->leader_epoch == p->leader_epoch && strcmp(a->dir, log_directory(p->log)) == 0;
-    if (same && (a->job.rc == 0 || a->job.rc == ERR_NOSPACE)) return true;
+    if (same && a->job.rc == 0) return true;
     if (same && tier_now_ns(tp->tiers) < a->retry_ns) {
         tp->local_delete = (struct tier_block){"local_error", strbuf_cstr(&a->job.why), true};
         return false;
@@ -221,15 +220,13 @@ static void drop_check(struct tier_part *tp, const struct part *p, int64_t end)
     }
     ASSERT(end <= tier_covered_to(&v, v.local_start_offset));
     ASSERT(end <= p->high_watermark);
-    ASSERT(p->full || end <= log_recovery_point(p->log));
+    ASSERT(end <= log_recovery_point(p->log));
     ASSERT(a && a->bases.v[1] == end);
-    ASSERT(a->job.rc == 0 || a->job.rc == ERR_NOSPACE);
+    ASSERT(a->job.rc == 0);
 }
 
-/* A full disk cannot wait for requests to fail. */
-static bool is_in_store(struct tier_part *tp, const struct part *p, const struct tier_view *v, int64_t end)
+static bool is_in_store(struct tier_part *tp, const struct tier_view *v, int64_t end)
 {
-    if (p->full && tp->tiers->workers.store_away) return true;
     int64_t usable;
     const struct tier_segment *s = tier_segment_at(v, end - 1, &usable);
     return !s || tier_sighting_step(tp, s);
@@ -239,7 +236,11 @@ static void drop_uploaded(struct tier_part *tp, struct part *p)
 {
     const struct tier_view v = tier_view(tp, p);
     if (!p->isr || p->isr->in_sync_n > p->isr->n) tp->await_until_ns = 0;
-    if (!is_past_local_retention(p, v.now_ms)) return;
+    if (!is_past_local_retention(p, v.now_ms)) {
+        /* No segment goes before its epochs are written, and by then the disk may be full. */
+        if (log_epochs_dirty(p->log) && !p->full) part_tick(p, v.now_ms, false);
+        return;
+    }
     if (log_segments_n(p->log) == 1) {
         roll(tp, p, v.now_ms);
         return;
@@ -260,10 +261,14 @@ static void drop_uploaded(struct tier_part *tp, struct part *p)
     else if (tier_now_ns(tp->tiers) < tp->await_until_ns && !p->full) {
         tp->local_delete = (struct tier_block){"follower_joining", "a follower is catching up", false};
         tier_poke_in(tp, 10 * SOON_MS);
-    } else if ((log_recovery_point(p->log) < end && !p->full) || !log_may_drop_below(p->log, end)) {
+    } else if (log_recovery_point(p->log) < end || !log_may_drop_below(p->log, end)) {
+        if (p->full)
+            tp->local_delete = (struct tier_block){
+                "local_error", "the oldest segment stays until there is room to write its leader epochs",
+                true};
         part_tick(p, v.now_ms, false);
-        tier_poke_in(tp, SOON_MS);
-    } else if (is_in_store(tp, p, &v, end) && is_anchored(tp, p)) {
+        tier_poke_in(tp, p->full ? 10 * SOON_MS : SOON_MS);
+    } else if (is_in_store(tp, &v, end) && is_anchored(tp, p)) {
         drop_check(tp, p, end);
         tier_anchor_free(tp->anchor);
         if (part_failed(p, log_drop_below(p->log, end), "local retention")) return;

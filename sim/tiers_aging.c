@@ -589,9 +589,12 @@ static bool sizes_kept(void)
     return true;
 }
 
+/* The last fault may still stop a leader after it has been read, and check_end needs the next one. */
 static bool all_read(void)
 {
-    return readers[1].done && readers[2].done;
+    for (int32_t i = 0; i < PARTS; i++)
+        if (!readers[i + 1].done || !tiers_leader(topic.name, i)) return false;
+    return true;
 }
 
 void aging_finish(void)

@@ -105,6 +105,18 @@ void tier_anchor_free(struct tier_anchor *a)
     free(a);
 }
 
+/* A truncation from before the log was tiered has written this file without a sync. */
+static int epochs_sync(struct os *os, const char *dir)
+{
+    char path[4200];
+    snprintf(path, sizeof path, "%s/" LOG_EPOCHS_FILE, dir);
+    int fd = os_open(os, path, OS_WRITE);
+    if (fd < 0) return fd == ERR_NOENT ? 0 : fd; /* its records have no epochs */
+    int rc = os_fdatasync(os, fd) ? ERR_IO : 0;
+    os_close(os, fd);
+    return rc;
+}
+
 static int anchor_run(struct tier_job *j)
 {
     struct tier_anchor *a = CONTAINER_OF(j, struct tier_anchor, job);
@@ -116,6 +128,7 @@ static int anchor_run(struct tier_job *j)
     if (rc == 0 && rebuilt) rc = os_write_file_over(j->os, path, producers->s, producers->n);
     if (rc == 0) {
         rc = log_sync_beside(j->os, a->dir, a->bases.v[1], "snapshot");
+        if (rc == 0) rc = epochs_sync(j->os, a->dir);
         if (rc == 0) rc = os_fsync_dir(j->os, a->dir);
         a->sync_failed = rc == ERR_IO;
     }

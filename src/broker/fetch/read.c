@@ -1,7 +1,7 @@
 /* Fetch on the shard of the partitions: reading and warming them.
  *
  *   READ -> read_on --cold index pages--> log_warm (pool) -> read_on
- *                  \--cold records--> warm_run (pool) -> home
+ *                  \--unverified records (log/verify.h)--> warm_run (pool) -> home
  *                   \-> home */
 #include "fetch/fetch.h"
 #include "replica/throttle.h"
@@ -261,6 +261,9 @@ static void copy_small_ranges(struct fetch_subset *fs, struct shard *s)
             os_pread_cached(s->os, x->range.seg->fd, to, (size_t)x->range.bytes, x->range.pos) !=
                 x->range.bytes)
             continue;
+        if (!log_is_verified(x->range.seg, x->range.pos, x->range.bytes) &&
+            log_sound_bytes(slice_of(to, (size_t)x->range.bytes), &(int64_t){0}) < x->range.bytes)
+            continue;
         log_seg_put(x->range.seg);
         x->range.seg = NULL;
         x->copy = to;
@@ -287,14 +290,11 @@ static void warm_run(struct os_job *j)
     struct fetch_subset *fs = CONTAINER_OF(j, struct fetch_subset, warm);
     for (int i = 0; i < fs->parts_n; i++) {
         struct fetch_part *x = fs->parts[i];
-        const struct log_range *r = &x->range;
-        uint8_t last;
-        if (!r->seg) continue;
-        ssize_t n = os_cache_range(fs->shard->os, r->seg->fd, r->pos, r->bytes);
-        if (n == 0) n = os_pread(fs->shard->os, r->seg->fd, &last, 1, r->pos + r->bytes - 1);
-        if (n > 0) continue;
-        x->err = ERR_KAFKA_STORAGE_ERROR; /* told in the answer instead of a broken connection */
-        snprintf(fs->why, sizeof fs->why, "%s", n ? os_why() : "the file is shorter than it was");
+        if (!x->range.seg || !x->unverified) continue;
+        x->check_rc = log_check_range(&x->range, &x->check);
+        if (x->check_rc && x->check_rc != ERR_CORRUPT_MESSAGE)
+            snprintf(fs->why, sizeof fs->why, "%s",
+                     x->check_rc == ERR_EOF ? "the file is shorter than it was" : os_why());
     }
 }
 
@@ -326,19 +326,46 @@ static struct part *part_of(const struct fetch_part *x)
     return parts_find(&x->subset->shard->broker->parts, x->want->topic->id, x->want->index);
 }
 
+/* A truncation or compaction may have replaced the segment meanwhile. */
+static void check_report(const struct fetch_part *x, const char *why)
+{
+    struct log_seg *seg = x->range.seg;
+    struct part *p = part_of(x);
+    if (x->check.sound_bytes) log_note_verified(seg, x->range.pos, x->check.sound_bytes);
+    if (!p || seg->cached || seg->doomed || seg->log != p->log) return;
+    if (x->check_rc == ERR_CORRUPT_MESSAGE)
+        part_fence(p, seg->base_offset, x->range.pos + x->check.sound_bytes,
+                   x->check.sound_bytes ? x->check.next_offset : x->want->offset, LOG_BAD_BATCH);
+    else part_note_read(p, x->check_rc ? ERR_IO : 0, why);
+}
+
 static void warm_done(struct os_job *j, void *owner)
 {
     struct fetch_subset *fs = CONTAINER_OF(j, struct fetch_subset, warm);
     for (int i = 0; i < fs->parts_n; i++) {
         struct fetch_part *x = fs->parts[i];
-        if (!x->range.seg) continue;
-        struct part *p = part_of(x);
-        if (p && !x->range.seg->cached) part_note_read(p, x->err ? ERR_IO : 0, fs->why);
-        if (!x->err) continue;
+        if (!x->range.seg || !x->unverified) continue;
+        check_report(x, fs->why);
+        if (!x->check_rc) continue;
+        x->err = ERR_KAFKA_STORAGE_ERROR; /* told in the answer instead of a broken connection */
         drop_range(x);
         fetch_part_invalidate(x);
     }
     send_home(fs, owner);
+}
+
+/* Returns true if any range has to be checked. */
+static bool ranges_classify(struct fetch_subset *fs, struct os *os)
+{
+    bool any = false;
+    for (int i = 0; i < fs->parts_n; i++) {
+        struct fetch_part *x = fs->parts[i];
+        const struct log_range *r = &x->range;
+        if (!r->seg) continue;
+        if (is_cold(os, r)) log_note_loaded(r->seg);
+        any |= x->unverified = !log_is_verified(r->seg, r->pos, r->bytes);
+    }
+    return any;
 }
 
 static void read_on(struct fetch_subset *fs, struct shard *s);
@@ -359,11 +386,9 @@ static void read_on(struct fetch_subset *fs, struct shard *s)
         log_warm(part_of(x)->log, &fs->lookup);
         return;
     }
-    bool records = !fs->first, cold = false;
+    bool records = !fs->first;
     if (records) copy_small_ranges(fs, s);
-    for (int i = 0; records && i < fs->parts_n && !cold; i++)
-        if (fs->parts[i]->range.seg) cold = is_cold(s->os, &fs->parts[i]->range);
-    if (!cold) {
+    if (!records || !ranges_classify(fs, s->os)) {
         send_home(fs, s);
         return;
     }

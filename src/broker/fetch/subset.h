@@ -12,6 +12,7 @@
 
 #include "fetch/set.h"
 #include "log/txn_index.h"
+#include "log/verify.h"
 #include "part/subscription.h"
 
 /* A partition that exists, with the results of its last read. */
@@ -41,6 +42,9 @@ struct fetch_part {
 
     /* ---- its shard's alone ---- */
     struct part_subscription subscription;
+    bool unverified; /* the pool has to check its range */
+    int check_rc;    /* and its result */
+    struct log_check check;
     struct list in_changed;
     struct log_place place; /* where the last read ended */
     int64_t gained_bytes;   /* since then */

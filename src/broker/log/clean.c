@@ -17,6 +17,7 @@
  * A crash leaves .cleaned files (dropped at the next start) or .swap files (finished at the next start): see
  * swap.c. */
 #include "log/clean.h"
+#include "log/verify.h"
 #include "base/hash.h"
 #include "log/log_int.h"
 
@@ -692,6 +693,7 @@ static int finish_swap(struct log_clean *c, struct log *l)
     }
     struct log_seg *s = log_replace(l, at, n);
     s->size = c->out_size;
+    log_note_loaded(s);
     s->max_time_ms = c->max_time_ms;
     s->max_time_offset = c->max_time_offset;
     s->first_time_ms = c->first_time_ms;

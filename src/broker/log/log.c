@@ -105,6 +105,17 @@ static void release_reserved(struct log_seg *s)
     if (s->tail->reserved_end - s->size > s->size / 64 && log_seg_open(s) == 0) os_unreserve(s->os, s->fd);
 }
 
+/* A write at the remembered position would leave a hole behind it, and give the file its expected size again.
+ */
+static int length_check(struct log *l, struct log_seg *s)
+{
+    struct os_stat st;
+    int rc = os_fstat(l->os, s->fd, &st);
+    if (rc || st.size >= s->size - l->pending_bytes) return rc;
+    l->lacks_file = l->was_shortened = true;
+    return ERR_IO;
+}
+
 int log_flush(struct log *l)
 {
     if (l->faulted) return ERR_IO;
@@ -112,6 +123,7 @@ int log_flush(struct log *l)
     struct log_seg *s = log_active(l);
     int rc = log_inventory_admit_epoch(l);
     if (rc == 0) rc = log_seg_open(s);
+    if (rc == 0) rc = length_check(l, s);
     bool open = rc == 0;
     if (open) reserve_ahead(l, s);
     if (open) rc = os_pwritev(l->os, s->fd, l->iov, l->iov_n, s->size - l->pending_bytes);

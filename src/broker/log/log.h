@@ -58,6 +58,8 @@ struct log_seg {
     int refs;                    /* readers and syncs that use fd */
     int64_t bad_pos;             /* damage: nothing from here on is read. -1: none is known */
     int64_t bad_offset;          /* the first offset behind damage that the start has found; otherwise 0 */
+    int64_t loaded_below;        /* these bytes may have come from the disk (verify.h) */
+    int64_t verified_from, verified_to; /* but these have been checked since */
     struct log_index_tail *tail; /* only the active segment has one */
     struct log *log;             /* not to be used when doomed */
     struct os *os;
@@ -222,6 +224,8 @@ void log_note_epochs_synced(struct log *l, int32_t epoch);
 bool log_faulted(const struct log *l);
 /* Returns whether the file of a segment has disappeared while the log was open. */
 bool log_lacks_file(const struct log *l);
+/* Whether that is because its active segment has been shortened. */
+bool log_was_shortened(const struct log *l);
 /* Faults the log, because its owner has seen a write or sync of its files fail. */
 void log_fault(struct log *l);
 /* Faults a log whose files were changed by an unfinished truncation, and sets the start and synced offsets
@@ -283,6 +287,7 @@ struct log_warm {
     char *path;
     struct log_seg *seg; /* instead of a path; referenced */
     int64_t pos, n;
+    bool verifies; /* it checks the batches there, and leaves the length of the sound ones in n */
     int tries;
     void (*again)(struct log_warm *w, void *owner);
 };

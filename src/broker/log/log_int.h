@@ -76,11 +76,13 @@ struct log {
     bool last_epoch_sure;  /* while it is opened: the inventory's last epoch counts */
     int64_t keeps_below;   /* while it is opened: log_open_keeps_below */
     bool txns_kept;        /* while a segment is opened: its transaction index is sound below replay_from */
-    struct {
+    bool was_shortened;    /* log_flush found the active segment's file too short */
+    struct log_cold {
         int64_t base_offset;
         const char *suffix;
-        struct log_seg *cached; /* instead of those two */
+        struct log_seg *seg; /* instead of those two */
         int64_t pos, n;
+        bool verifies;
     } cold;
 };
 

@@ -8,6 +8,7 @@
  * 3. An index is only a shorter way: where it leads astray the segment's batches decide. */
 #include "log/log_int.h"
 #include "log/old_format.h"
+#include "log/verify.h"
 #include "base/logline.h"
 
 static int seg_index(const struct log *l, const struct log_seg *s)
@@ -250,19 +251,12 @@ int log_read(struct log *l, int64_t offset, int64_t limit, int64_t max_bytes, bo
 int log_read_verified(struct log_range *r, uint8_t *out)
 {
     struct log_seg *s = r->seg;
-    struct batch_head h;
-    int64_t sound = 0;
     ssize_t n = log_pread(s, "log", s->fd, out, (size_t)r->bytes, r->pos);
     if (n < 0) return (int)n;
-    while (batch_head_parse(slice_of(out + sound, (size_t)(n - sound)), &h) == 0 &&
-           batch_crc_ok(out + sound, h.bytes)) {
-        sound += h.bytes;
-        r->next_offset = h.last_offset + 1;
-    }
-    r->bytes = sound;
-    if (sound) return 0;
+    r->bytes = log_sound_bytes(slice_of(out, (size_t)n), &r->next_offset);
+    if (r->bytes) return 0;
 
-    int rc = damaged(s->log, s, r->pos, "a batch is truncated or fails its checksum");
+    int rc = damaged(s->log, s, r->pos, LOG_BAD_BATCH);
     s->log->damage.offset = s->base_offset;
     return rc;
 }

@@ -317,7 +317,7 @@ static int load_size(struct log_seg *s, bool to_be_read)
     if (!to_be_read) log_path(s->log, s->base_offset, "log", path, sizeof path);
     int rc = to_be_read ? log_seg_open(s) : os_stat(s->os, path, &st);
     if (rc == 0 && to_be_read) rc = os_fstat(s->os, s->fd, &st);
-    if (rc == 0) s->size = st.size;
+    if (rc == 0) s->size = s->loaded_below = st.size;
     return rc;
 }
 

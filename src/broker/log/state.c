@@ -126,6 +126,10 @@ bool log_lacks_file(const struct log *l)
 {
     return l->lacks_file;
 }
+bool log_was_shortened(const struct log *l)
+{
+    return l->was_shortened;
+}
 bool log_faulted(const struct log *l)
 {
     return l->faulted;

@@ -1,5 +1,6 @@
 /* Look-ups that do not wait for a disk: what is not in the page cache is read on the pool first. */
 #include "log/log_int.h"
+#include "log/verify.h"
 
 #include <stdlib.h>
 
@@ -16,11 +17,12 @@ ssize_t log_pread(struct log_seg *s, const char *suffix, int fd, void *p, size_t
         ssize_t r = os_pread_cached(l->os, fd, (char *)p + got, n - got, pos + (int64_t)got);
         if (r == 0) break;
         if (r == ERR_BUSY) {
-            l->cold.base_offset = s->base_offset;
-            l->cold.suffix = suffix;
-            l->cold.cached = s->cached ? s : NULL;
-            l->cold.pos = pos + (int64_t)got;
-            l->cold.n = (int64_t)(n - got);
+            l->cold = (struct log_cold){.base_offset = s->base_offset,
+                                        .suffix = suffix,
+                                        .seg = s->cached ? s : NULL,
+                                        .pos = pos + (int64_t)got,
+                                        .n = (int64_t)(n - got)};
+            if (fd == s->fd) log_note_loaded(s);
         }
         if (r < 0) return r;
         got += (size_t)r;
@@ -49,11 +51,22 @@ static void warm_run(struct os_job *j)
     if (!w->seg) os_close(w->os, fd);
 }
 
+/* The look-up meets any error itself, once it has used up its tries. */
+static void verify_run(struct os_job *j)
+{
+    struct log_warm *w = CONTAINER_OF(j, struct log_warm, job);
+    struct log_check check;
+    (void)!log_check_range(&(struct log_range){.seg = w->seg, .pos = w->pos, .bytes = w->n}, &check);
+    w->n = check.sound_bytes;
+    if (!w->n) w->tries = INT16_MAX;
+}
+
 static void warm_done(struct os_job *j, void *owner)
 {
     struct log_warm *w = CONTAINER_OF(j, struct log_warm, job);
     free(w->path);
     w->path = NULL;
+    if (w->verifies && w->n) log_note_verified(w->seg, w->pos, w->n);
     if (w->seg) log_seg_put(w->seg);
     w->again(w, owner);
 }
@@ -61,15 +74,16 @@ static void warm_done(struct os_job *j, void *owner)
 void log_warm(struct log *l, struct log_warm *w)
 {
     char path[LOG_PATH_MAX];
-    log_path(l, l->cold.base_offset, l->cold.suffix, path, sizeof path);
     w->os = l->os;
-    w->path = xstrdup(path);
-    w->seg = l->cold.cached;
+    w->seg = l->cold.seg;
+    w->verifies = l->cold.verifies;
+    if (!w->seg) log_path(l, l->cold.base_offset, l->cold.suffix, path, sizeof path);
+    w->path = w->seg ? NULL : xstrdup(path);
     if (w->seg) log_seg_get(w->seg);
     w->pos = l->cold.pos;
     w->n = l->cold.n;
     w->tries++;
-    w->job.run = warm_run;
+    w->job.run = w->verifies ? verify_run : warm_run;
     w->job.done = warm_done;
     os_submit(l->os, &w->job);
 }

@@ -13,6 +13,7 @@
 
 void part_fault(struct part *p, const char *reason, const char *what, const char *why)
 {
+    if (log_was_shortened(p->log)) why = "its active segment is shorter than it was";
     bool repairable = p->replicated && log_lacks_file(p->log);
     logline(LOG_ERROR, log_directory(p->log), "%s failed (%s); the partition is offline until %s", what, why,
             repairable ? "it has been copied again" : "the broker restarts with a working disk");

@@ -1,9 +1,11 @@
 /* Finds the batches that a member acquires. Only their heads are read: the records leave by sendfile. */
 #include "coord/groups.h"
 #include "log/txn_index.h"
+#include "log/verify.h"
 #include "part/lookup.h"
 #include "queue/queue_int.h"
 
+#define VERIFY_AHEAD_BYTES ((int64_t)1 << 20)
 #define HEADS_MAX 10000      /* in one attempt */
 #define ABORTED_STRETCH 1024 /* offsets whose aborted transactions are looked up at a time */
 #define WARM_BYTES (1 << 20)
@@ -89,6 +91,7 @@ static int walk_acquire(struct queue *q, struct walk *w, int64_t next, int64_t l
         int64_t bytes = w->pos + h->bytes - out->pos, before = f->taking.records;
         if (bytes > f->bytes_max && (out->bytes || !f->first)) break;
         if (h->last_offset < next) continue;
+        if ((rc = log_verify_batch(w->seg, w->pos, h->bytes, VERIFY_AHEAD_BYTES)) != 0) return rc;
         int hollow = walk_is_hollow(w, queue_part(q), q->committed);
         if (hollow < 0) return hollow;
         int64_t last = min_i64(h->last_offset, limit - 1);

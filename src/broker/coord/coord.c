@@ -151,7 +151,7 @@ static int load_batch(struct coord *c, struct slice bytes, const struct batch_he
 static int load_note_read(struct part *p, int rc)
 {
     if (rc == ERR_CORRUPT_MESSAGE) part_note_read(p, rc, NULL);
-    else if (p->replicated && (rc == ERR_IO || rc == ERR_NOENT))
+    else if (rc == ERR_IO || rc == ERR_NOENT)
         part_note_damage(p, log_end_offset(p->log), "its coordinator cannot read it");
     return rc;
 }

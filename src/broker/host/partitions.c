@@ -223,7 +223,7 @@ static void take_duty(struct broker *b, struct part *p, const struct image_part 
     bool lacked = part_lacks_synced(p);
     part_take_duty(p, &d);
     if (p->role != PART_FOLLOWER || ip->recovering) repair_lose_source(b, p);
-    /* The checkpoint would vouch for the unsynced records that now take the lost offsets. */
+    /* The checkpoint would vouch for the unsynced batches that now take the lost offsets. */
     if (lacked && part_leads(p) && b->serving) broker_ask_checkpoints(b);
     b->hooks->role_changed(b, p, led);
 }
@@ -277,7 +277,7 @@ static int log_load(struct broker *b, const struct image_topic *t, const struct 
     *o = (struct log_open_opts){.clean = b->node->dirs[u->dir].clean,
                                 .recovery_point = u->recovery_point,
                                 .start_offset = u->start_offset,
-                                .inventory = ip->replicas_n > 1,
+                                .inventory = true,
                                 .lacks_store = lacks_store(b, cfg),
                                 .txns = &u->txns};
     judge_gaps(b, t, u->index, u, o);

@@ -201,14 +201,9 @@ void log_inventory_touch(struct log *l)
     l->touched_offset = l->flushed_offset;
 }
 
-void log_inventory_keep(struct log *l, bool keep)
+void log_inventory_begin(struct log *l)
 {
-    if (keep && l->has_inventory) return;
-    if (keep && !l->keeps_inventory)
-        l->inventory = (struct log_inventory){.adopted = log_active(l)->base_offset};
-    l->keeps_inventory = keep;
-    if (keep) log_inventory_update(l);
-    else if (!l->faulted) (void)!log_inventory_remove(l);
+    if (!l->has_inventory) log_inventory_update(l);
 }
 
 void log_inventory_accept(struct log *l)

@@ -29,8 +29,8 @@ struct log_findings {
 };
 const struct log_findings *log_findings(const struct log *l);
 
-/* Starts or stops keeping an inventory. */
-void log_inventory_keep(struct log *l, bool keep);
+/* Writes the first inventory of a log that has records, and was opened without finding one. */
+void log_inventory_begin(struct log *l);
 /* Makes the file as new as the last record, so that a deletion of old files by their age spares it. */
 void log_inventory_touch(struct log *l);
 /* Ends a dispute: the present files are what the log should have. */

@@ -217,8 +217,7 @@ static void finish(struct cleaner *c, int rc)
         p->uncleanable = true;
         logline(LOG_ERROR, log_directory(p->log),
                 "compaction stops for this partition until the next start: %s", why);
-        if (damage && p->replicated)
-            part_fence(p, damage->base_offset, damage->pos, damage->offset, damage->why);
+        if (damage) part_fence(p, damage->base_offset, damage->pos, damage->offset, damage->why);
     }
     log_clean_free(c->clean, p->doomed ? NULL : p->log);
     c->clean = NULL;

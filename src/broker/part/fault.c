@@ -203,7 +203,7 @@ static void read_failure_count(struct part *p)
     int64_t now = os_mono_ns(p->home->shard->os), limit = p->home->lag_max_ns;
     if (!p->failed_reads.last_ns || now - p->failed_reads.last_ns > limit) p->failed_reads.first_ns = now;
     p->failed_reads.last_ns = now;
-    if (p->replicated && !p->damaged_below && now - p->failed_reads.first_ns > limit)
+    if (!p->damaged_below && now - p->failed_reads.first_ns > limit)
         part_note_damage(p, log_end_offset(p->log), "reads keep failing");
 }
 

@@ -9,7 +9,6 @@
 
 /* An index stores offsets as 31 bits above its segment's base, so a longer gap is filled with empty batches.
  */
-#define GAP_MAX ((int64_t)INT32_MAX - 1)
 #define GAP_FILLERS_MAX 1024
 #define WRITE_BEHIND_BYTES (256 << 10) /* for a larger import, the disk starts at once */
 #define OFFSET_MAX (INT64_MAX / 2)
@@ -92,18 +91,16 @@ static int copy_built(struct part *p, const struct batch_builder *b)
 
 static int fill_gap(struct part *p, struct part_import *x, const struct batch_head *h)
 {
-    struct batch_builder b;
     int rc = 0;
-    if (h->base_offset - log_end_offset(p->log) > GAP_FILLERS_MAX * GAP_MAX)
+    if (h->base_offset - log_end_offset(p->log) > GAP_FILLERS_MAX * BATCH_FILLER_OFFSETS_MAX)
         return refuse_batch(x, h->base_offset, "is too far beyond the end of the log");
-    batch_builder_init(&b);
-    b.leader_epoch = h->leader_epoch;
     while (rc == 0 && log_end_offset(p->log) < h->base_offset) {
-        b.base_offset = log_end_offset(p->log);
-        b.last_delta = (int32_t)min_i64(h->base_offset - 1 - b.base_offset, GAP_MAX);
-        rc = copy_built(p, &b);
+        struct kp_writer w;
+        kp_writer_init(&w, 0);
+        batch_write_filler(&w, log_end_offset(p->log), h->base_offset, h->leader_epoch);
+        rc = part_copy(p, kp_writer_slice(&w), -1);
+        kp_writer_fini(&w);
     }
-    batch_builder_fini(&b);
     return rc;
 }
 
@@ -118,7 +115,7 @@ static int copy_batches(struct part *p, struct part_import *x)
     for (const uint8_t *at = run.p; at < end; at += h.bytes) {
         rc = batch_head_parse(slice_of(at, (size_t)(end - at)), &h);
         ASSERT(rc == 0);
-        if (h.last_offset - next > GAP_MAX) {
+        if (h.last_offset - next >= BATCH_FILLER_OFFSETS_MAX) {
             if ((rc = part_copy(p, run, -1)) != 0 || (rc = fill_gap(p, x, &h)) != 0) break;
             run = slice_of(at, 0);
         }

@@ -421,11 +421,12 @@ void part_append(struct part *p, struct part_append *a)
     a->append_time_ms = -1;
     a->producer_id = -1;
     a->log_start_offset = log_start_offset(p->log);
-    int rc = log_faulted(p->log)                               ? ERR_KAFKA_STORAGE_ERROR
-             : !part_leads(p)                                  ? ERR_NOT_LEADER_OR_FOLLOWER
-             : a->acks_all && part_under_min(p)                ? ERR_NOT_ENOUGH_REPLICAS
-             : a->acks_all && !a->internal && part_isolated(p) ? ERR_NOT_LEADER_OR_FOLLOWER
-                                                               : validate_batch(p, a, &h, now);
+    int rc = log_faulted(p->log)                ? ERR_KAFKA_STORAGE_ERROR
+             : !part_leads(p)                   ? ERR_NOT_LEADER_OR_FOLLOWER
+             : a->acks_all && part_under_min(p) ? ERR_NOT_ENOUGH_REPLICAS
+             : !a->internal && part_isolated(p) ? ERR_NOT_LEADER_OR_FOLLOWER
+                                                : validate_batch(p, a, &h, now);
+    if (rc == 0) rc = part_skip_lost(p);
     if (rc == 0 && part_own_epoch(p) && (rc = part_admit_own(p, a)) == 1) {
         append_ends(p, a, 0);
         return;

@@ -154,6 +154,7 @@ struct part {
     enum replica_health health;
     int64_t missing_from, missing_to; /* synced offsets that the log lacked when it was opened */
     bool missing_are_lost;            /* this replica became the leader without them */
+    int64_t skip_to;                  /* of such a leader: new records begin here (part_skip_lost) */
     int64_t damaged_below;     /* the end of the last range that is damaged or missing; 0: none is known */
     int64_t damaged_from;      /* while there is one, the start of the first such range */
     bool damage_unfenced;      /* some of it lies behind no fence, so a truncation does not end it */

@@ -28,6 +28,10 @@ bool part_alone(const struct part *p);
 /* An append that is as safe as this node can make it: done, or it waits for the followers. */
 void part_wait_replicas(struct part *p, struct part_append *a);
 
+/* A leader that has lost synced records fills their offsets with empty batches. A group may have committed
+ * beyond its end, and would skip new records there. Errors are part_append's. */
+int part_skip_lost(struct part *p) MUST_USE;
+
 /* ---- import.c ---- */
 /* Aborts the transactions that a finished import has left open, if p leads. Errors are part_append's. */
 int part_abort_imported(struct part *p) MUST_USE;

@@ -92,16 +92,18 @@ bool part_lacks_synced(const struct part *p)
 /* ---- who waits for replicas ---- */
 #define STALLED_NS 1000000000ll
 
-/* Its client waits until the time is up; where the leader is cut off, it does better to ask elsewhere. */
+/* Its client waits until the time is up, unless the leader is isolated. While the broker's session runs, the
+ * controller will drop a silent follower, and a retry would only queue behind later writes. */
 static void look_again(struct timer *t, struct shard *s)
 {
     struct part_append *a = CONTAINER_OF(t, struct part_append, timer);
     int64_t now = os_mono_ns(s->os);
     int64_t next_ns = now + a->part->home->silent_ns - (a->stalled ? STALLED_NS : 0);
+    if (part_cut_off(a->part)) next_ns = min_i64(next_ns, a->part->home->session_ends_ns);
     if (a->stalled) a->stalled(a, s);
     a->stalled = NULL;
     if (now >= a->until_ns) part_complete(a->part, a, ERR_REQUEST_TIMED_OUT);
-    else if (part_cut_off(a->part)) part_complete(a->part, a, ERR_NOT_LEADER_OR_FOLLOWER);
+    else if (part_isolated(a->part)) part_complete(a->part, a, ERR_NOT_LEADER_OR_FOLLOWER);
     else timer_set(s, t, min_i64(a->until_ns, next_ns));
 }
 
@@ -189,6 +191,28 @@ int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offs
     return 0;
 }
 
+int part_skip_lost(struct part *p)
+{
+    int rc = 0;
+    if (log_end_offset(p->log) >= p->skip_to || log_faulted(p->log)) return 0;
+    while (rc == 0 && log_end_offset(p->log) < p->skip_to) {
+        struct kp_writer w;
+        struct batch_head h;
+        kp_writer_init(&w, 0);
+        batch_write_filler(&w, log_end_offset(p->log), p->skip_to, p->leader_epoch);
+        rc = batch_head_parse(kp_writer_slice(&w), &h);
+        if (rc == 0) rc = part_append_to_log(p, w.p, &h, os_wall_ms(p->home->shard->os));
+        if (rc == 0) rc = log_flush(p->log);
+        kp_writer_fini(&w);
+    }
+    if (rc) return part_failed(p, rc, "skipping lost offsets");
+
+    logline(LOG_WARN, log_directory(p->log), "the missing records are lost; new ones begin at offset %lld",
+            (long long)p->skip_to);
+    part_start_sync(p);
+    return 0;
+}
+
 static void mark_blank_directory(struct part *p)
 {
     if (log_faulted(p->log)) return;
@@ -214,7 +238,11 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     }
     if (new_epoch) p->leader_start_offset = -1;
     if (new_epoch) p->admitted_ns = 0;
-    p->missing_are_lost |= leads && part_lacks_synced(p);
+    if (leads && part_lacks_synced(p)) {
+        p->missing_are_lost = true;
+        p->skip_to = p->cfg.importing ? 0 : p->missing_to; /* an import brings them again */
+    }
+    if (!leads) p->skip_to = 0;
     bool was_blank = p->health == REPLICA_BLANK;
     if (d->leader >= 0 && awaits_leader(p)) part_health_resume(p);
     bool begins = new_epoch || p->leader < 0; /* a partition is opened with its epoch */
@@ -225,7 +253,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     }
     if (leads) purge_clamp(p);
     p->replicated = d->replicas_n > 1;
-    log_inventory_keep(p->log, p->replicated);
+    log_inventory_begin(p->log);
     p->leader = d->leader;
     p->leader_epoch = d->leader_epoch;
     p->cut_offset = -1; /* another leader may want another cut, or none */
@@ -242,6 +270,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         p->isr = NULL;
     }
     if (was_blank && d->leader >= 0) mark_blank_directory(p);
+    (void)!part_skip_lost(p); /* the next append tries again */
     part_advance(p);
     if (new_epoch) part_fire_watches(p);
     else part_publish(p);
@@ -368,7 +397,7 @@ static int reopen(struct part *p, int64_t end)
     int64_t synced = min_i64(log_synced_offset(old), end), start = min_i64(log_start_offset(old), end);
     struct i64s txns = {0};
     struct log_open_opts o = {
-        .recovery_point = synced, .start_offset = start, .inventory = p->replicated, .txns = &txns};
+        .recovery_point = synced, .start_offset = start, .inventory = true, .txns = &txns};
     log_txns_list(old, &txns);
     part_leave_journal(p);
     part_pay(p, true);

@@ -176,7 +176,7 @@ static void run(struct os_job *j)
 /* ---- on the loop ---- */
 static bool is_wanted(const struct scrub *s, const struct part *p)
 {
-    return p && !log_faulted(p->log) && (s->bytes_per_s > 0 || (s->bytes_per_s && p->replicated));
+    return p && !log_faulted(p->log) && s->bytes_per_s;
 }
 
 static struct scrub_slice *slice_new(struct scrub *s, const struct part *p, struct log_seg *seg)
@@ -194,7 +194,6 @@ static struct scrub_slice *slice_new(struct scrub *s, const struct part *p, stru
                               .max_time_offset = seg->base_offset};
     log_seg_get(seg);
     const struct log_epoch *epochs = log_epochs(p->log, &x->epochs_n);
-    if (!p->replicated) x->epochs_n = 0; /* nothing could repair it */
     x->epochs = xcalloc((size_t)x->epochs_n, sizeof *epochs);
     if (x->epochs_n) memcpy(x->epochs, epochs, (size_t)x->epochs_n * sizeof *epochs);
     return x;

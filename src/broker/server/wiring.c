@@ -98,7 +98,7 @@ static void configure_background(struct broker *b)
     cleaner_configure(&b->cleaner, &cc);
     mover_configure(&b->mover, conf_i64(c, CONF_REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND));
     b->parts.producer_expire_ms = conf_i64(c, CONF_PRODUCER_ID_EXPIRATION_MS);
-    bool weekly = conf_source(c, CONF_MOLDAU_SCRUB_BYTES_PER_SECOND) == CONF_SOURCE_DEFAULT && !c->solo;
+    bool weekly = conf_source(c, CONF_MOLDAU_SCRUB_BYTES_PER_SECOND) == CONF_SOURCE_DEFAULT;
     scrub_configure(&b->scrub, weekly ? SCRUB_WEEKLY : conf_i64(c, CONF_MOLDAU_SCRUB_BYTES_PER_SECOND));
 }
 

@@ -188,7 +188,7 @@ static void job_done(struct tier_job *j)
 {
     struct tier_upload *u = CONTAINER_OF(j, struct tier_upload, job);
     struct tier_part *tp = u->tp;
-    if (u->part && j->rc == ERR_FORMAT && u->part->replicated && !u->part->doomed)
+    if (u->part && j->rc == ERR_FORMAT && !u->part->doomed)
         part_note_damage(u->part, u->event.end_offset + 1, strbuf_cstr(&j->why));
     if (u->part) part_unpin(u->part);
     u->part = NULL;

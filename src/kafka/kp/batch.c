@@ -407,6 +407,18 @@ int batch_finish(const struct batch_builder *b, struct kp_writer *out)
     return 0;
 }
 
+void batch_write_filler(struct kp_writer *out, int64_t from, int64_t to, int32_t leader_epoch)
+{
+    struct batch_builder b;
+    batch_builder_init(&b);
+    b.base_offset = from;
+    b.leader_epoch = leader_epoch;
+    b.last_delta = (int32_t)(min_i64(to - from, BATCH_FILLER_OFFSETS_MAX) - 1);
+    int rc = batch_finish(&b, out);
+    ASSERT(rc == 0); /* it is not compressed */
+    batch_builder_fini(&b);
+}
+
 bool batch_has_large_record(const struct batch_head *h, struct slice body, int64_t bytes_max)
 {
     struct kp_reader r = kp_reader_of(body);

@@ -148,5 +148,9 @@ static inline size_t batch_builder_bytes(const struct batch_builder *b)
 /* Appends the finished batch to out. Errors as kp_compress; out is then as it was. The builder
  * stays as it is. Without records (as compaction leaves a batch) last_delta must be set. */
 int batch_finish(const struct batch_builder *b, struct kp_writer *out) MUST_USE;
+/* Appends a batch without records that takes the offsets from `from` up to `to`, or the first
+ * BATCH_FILLER_OFFSETS_MAX of them. */
+#define BATCH_FILLER_OFFSETS_MAX ((int64_t)INT32_MAX)
+void batch_write_filler(struct kp_writer *out, int64_t from, int64_t to, int32_t leader_epoch);
 
 #endif

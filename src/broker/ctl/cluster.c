@@ -71,28 +71,16 @@ static int invalid(struct strbuf *why, update *u, const char *reason)
 /* A controller that replays a level beyond its range exits, and may take the quorum with it. */
 static bool controller_objects(const struct image_fact *f, update *u, char text[160])
 {
-    struct kp_reader in = kp_reader_of(image_fact_record(f));
-    struct kp_register_controller_record r;
-    struct arena a = {0};
-    int16_t min = 0, max = 0;
-    in.mem_max = 64 * f->record_n + 65536;
-    (void)kp_read_uvarint(&in), (void)kp_read_uvarint(&in); /* frame version, type */
-    int16_t version = (int16_t)kp_read_uvarint(&in);
-    if (kp_register_controller_record_read(&in, &a, version, &r) == 0)
-        for (int32_t i = 0; i < r.features_n; i++)
-            if (slice_eq(r.features[i].name, u->feature))
-                min = r.features[i].min_supported_version, max = r.features[i].max_supported_version;
-    arena_fini(&a);
-    snprintf(text, 160, "Controller %d only supports versions %d-%d", (int32_t)load_be32(f->bytes), min, max);
-    return u->max_version_level < min || u->max_version_level > max;
+    struct image_range r = image_controller_range(f, u->feature);
+    snprintf(text, 160, "Controller %d only supports versions %d-%d", (int32_t)load_be32(f->bytes), r.min,
+             r.max);
+    return u->max_version_level < r.min || u->max_version_level > r.max;
 }
 
 static bool is_unregistered(const struct image *im, int32_t voter, char text[160])
 {
-    uint8_t key[4];
-    store_be32(key, (uint32_t)voter);
     snprintf(text, 160, "controller %d has not registered, and may not support this feature", voter);
-    return !image_fact(im, IMAGE_CONTROLLER, slice_of(key, sizeof key));
+    return !image_controller(im, voter);
 }
 
 /* Returns NULL if this code, every registered node and every voter are known to support the level. */

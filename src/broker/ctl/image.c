@@ -1,6 +1,7 @@
 #include "ctl/image_int.h"
 #include "base/hash.h"
 #include "ctl/feature.h"
+#include "kp/register_controller_record.h"
 
 #include <stdlib.h>
 
@@ -183,6 +184,37 @@ const struct image_fact *image_fact(const struct image *im, enum image_kind kind
     struct fact_key k = {kind, key};
     return map_get(&im->facts, hash_fact(k), &k, eq_fact);
 }
+const struct image_fact *image_controller(const struct image *im, int32_t id)
+{
+    uint8_t key[4];
+    store_be32(key, (uint32_t)id);
+    return image_fact(im, IMAGE_CONTROLLER, slice_of(key, sizeof key));
+}
+
+struct image_range image_broker_range(const struct image_broker *b, struct slice feature)
+{
+    for (int i = 0; i < b->features_n; i++)
+        if (slice_eq(b->features[i].name, feature)) return b->features[i];
+    return (struct image_range){.name = feature};
+}
+
+struct image_range image_controller_range(const struct image_fact *f, struct slice feature)
+{
+    struct kp_reader in = kp_reader_of(image_fact_record(f));
+    struct kp_register_controller_record r;
+    struct image_range range = {.name = feature};
+    struct arena a = {0};
+    in.mem_max = 64 * f->record_n + 65536;
+    (void)kp_read_uvarint(&in), (void)kp_read_uvarint(&in); /* frame version, type */
+    int16_t version = (int16_t)kp_read_uvarint(&in);
+    int rc = kp_register_controller_record_read(&in, &a, version, &r);
+    for (int32_t i = 0; rc == 0 && i < r.features_n; i++)
+        if (slice_eq(r.features[i].name, feature))
+            range.min = r.features[i].min_supported_version, range.max = r.features[i].max_supported_version;
+    arena_fini(&a);
+    return range;
+}
+
 #define NEAR 1024
 const struct image_fact *image_fact_like(const struct image *im, enum image_kind kind, struct slice key)
 {

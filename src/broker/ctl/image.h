@@ -187,6 +187,11 @@ void image_quota_key(struct kp_client_quota_record *r, struct kp_writer *key);
 /* A quota's record; its texts are those of the fact. */
 int image_quota_read(struct arena *a, const struct image_fact *f, struct kp_client_quota_record *q) MUST_USE;
 const struct image_broker *image_broker(const struct image *im, int32_t id);
+/* The registration of a controller, or NULL. */
+const struct image_fact *image_controller(const struct image *im, int32_t id);
+/* The levels of a feature with which a node has registered; 0 to 0 if it has not named the feature. */
+struct image_range image_broker_range(const struct image_broker *b, struct slice feature);
+struct image_range image_controller_range(const struct image_fact *f, struct slice feature);
 
 /* im says what `to` says from here on, as of this offset; its listeners are told of each change
  * (image_become.c).

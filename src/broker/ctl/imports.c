@@ -14,7 +14,6 @@
 #include "ctl/mirrors.h"
 #include "kp/partition_record.h"
 #include "kp/producer_ids_record.h"
-#include "kp/register_controller_record.h"
 #include "state/state.h"
 
 #include <stdio.h>
@@ -170,17 +169,7 @@ static bool is_level(struct slice feature, int16_t max)
 
 static bool controller_offers(const struct image_fact *f, const char *feature, int16_t level)
 {
-    struct kp_reader in = kp_reader_of(image_fact_record(f));
-    struct kp_register_controller_record r;
-    struct arena a = {0};
-    bool able = false;
-    (void)kp_read_uvarint(&in); /* the frame version */
-    (void)kp_read_uvarint(&in); /* the type */
-    int rc = kp_register_controller_record_read(&in, &a, (int16_t)kp_read_uvarint(&in), &r);
-    for (int32_t k = 0; rc == 0 && k < r.features_n; k++)
-        able |= slice_eq_cstr(r.features[k].name, feature) && r.features[k].max_supported_version >= level;
-    arena_fini(&a);
-    return able;
+    return image_controller_range(f, slice_cstr(feature)).max >= level;
 }
 
 static bool controller_has_level(const struct image_fact *f)

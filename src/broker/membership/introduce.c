@@ -22,9 +22,7 @@ struct introduction {
 
 static const struct image_fact *registration_of(const struct broker *b)
 {
-    uint8_t key[4];
-    store_be32(key, (uint32_t)b->node->id);
-    return image_fact(&b->image, IMAGE_CONTROLLER, slice_of(key, sizeof key));
+    return image_controller(&b->image, b->node->id);
 }
 
 /* Whether the metadata has this start of this node. */

@@ -23,7 +23,7 @@ static void configure(struct cast *c, int id, enum acks_fault fault)
         {"broker.session.timeout.ms", "3000"}, /* as moldau up has it */
         {"broker.heartbeat.interval.ms", "500"},
     };
-    static const char *const synced[][2] = {{"moldau.ack.sync", "always"}};
+    static const char *const unsynced[][2] = {{"moldau.ack.sync", "auto"}};
     char listener[64], voters[64], number[12];
     const char *host = c->nodes[id].machine->name;
     bool controls = id == CONTROLLER;

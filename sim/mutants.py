@@ -9,7 +9,7 @@ MUTANTS = [
     ("sealed-tail-not-journaled", "src/broker/part/commit.c", "if (from == s->size) continue;", "if (from == s->size || (i + 1 < t->segs_n && log_active_segment(p->log)->size)) continue;", 80),
     ("lost-segment-not-restored", "src/broker/part/commit.c", "    if (h.base_offset < log_end_offset(l)) return 0;", "    if (h.base_offset < log_end_offset(l) || log_active_segment(l)->size + h.bytes > p->cfg.segment_bytes) return 0;", 200),
     ("journal-removed-early", "src/broker/part/commit.c", "    if (ps->owing_n || !paid) return;", "    if (!paid) return;", 500),
-    ("acknowledged-early", "src/broker/part/part.c", "p->home->sync == PART_SYNC_ACKS_ALL && part_alone(p))", "p->home->sync == PART_SYNC_ALWAYS)", 40),
+    ("acknowledged-early", "src/broker/part/part.c", "!a->unsynced && part_syncs_acks_all(p))", "p->home->sync == PART_SYNC_ALWAYS)", 40),
     ("names-not-synced", "src/broker/part/sync.c", "if (y->rc == 0 && (y->name_made || y->parent))", "if (y->rc == 0 && y->parent)", 80),
     ("index-not-synced", "src/broker/part/sync.c", "for (int i = 0; i < y->sealed_n && y->rc == 0; i++)", "for (int i = 0; i < 0 && y->rc == 0; i++)", 400),
     ("duplicates-not-seen", "src/broker/part/part.c", "(rc = check_producer(p, a, &h, &dup)) == 1) {", "(rc = check_producer(p, a, &h, &dup)) == 1 && (rc = 0) != 0) {", 40),

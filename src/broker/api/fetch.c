@@ -113,6 +113,7 @@ static void tell_part(struct fetch *f, struct fetch_want *w, int64_t bytes,
     o->last_stable_offset = x ? x->last_stable : -1;
     o->log_start_offset = x ? x->log_start : -1;
     o->purge_point = x ? x->purge_point : 0;
+    if (bytes) o->awaited_below = x->awaited_below;
     o->leader_damaged = x && x->damaged;
     o->diverging_epoch = x ? x->diverging : (struct kp_fetch_response_epoch_end_offset){-1, -1};
     o->aborted_transactions_n = !x || (f->reader.committed && x->err == 0) ? 0 : -1;

@@ -134,6 +134,7 @@ static int64_t unread_bytes(const struct fetch_subset *fs, const struct fetch_pa
 static void follower_inform(struct fetch_part *x, const struct part *p)
 {
     x->log_start = part_decided_start(p);
+    if (x->range.seg && p->awaited_below < log_end_offset(p->log)) x->awaited_below = p->awaited_below;
     if (p->purge_point > x->want->offset) x->purge_point = p->purge_point;
 }
 
@@ -152,6 +153,7 @@ static void read_part(struct broker *b, const struct fetch *f, struct fetch_part
     x->nearer = -1;
     x->remote = x->pending = x->trimmed = x->undated = x->damaged = false;
     x->purge_point = 0;
+    x->awaited_below = INT64_MAX;
     x->settled_offset = -1;
     part_unsubscribe(&x->subscription);
     x->err = hosted_part(b, x->want->topic->id, x->want->index,

@@ -32,6 +32,8 @@ struct fetch_part {
     struct fetch_subset *subset;
     struct fetch_part *next_dropped;
     int64_t purge_point; /* for a follower that is below it; otherwise 0 */
+    int64_t
+        awaited_below;   /* for a follower that gets later records: part.awaited_below; otherwise INT64_MAX */
     bool damaged;        /* for a follower: this log is */
     bool listed;
     bool express; /* its range counts against fetch.express_bytes */

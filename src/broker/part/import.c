@@ -163,7 +163,8 @@ int part_import(struct part *p, struct part_import *x)
     if (log_faulted(p->log)) return rc;
     part_advance(p);
     part_fire_watches(p);
-    (void)part_copied(p); /* starts the sync that flush.messages or moldau.ack.sync=always asks for */
+    if (!x->unsynced || p->home->sync != PART_SYNC_REPLICAS)
+        (void)part_copied(p); /* starts the sync that flush.messages or moldau.ack.sync asks for */
     if (x->unsynced && x->batches.n >= WRITE_BEHIND_BYTES) part_start_sync(p);
     return rc;
 }
@@ -171,8 +172,7 @@ int part_import(struct part *p, struct part_import *x)
 bool part_import_safe(struct part *p)
 {
     int64_t end = log_end_offset(p->log);
-    bool syncs = p->home->sync == PART_SYNC_ACKS_ALL && part_alone(p);
-    return part_copied(p) && (!syncs || part_durable_to(p, end)) && p->high_watermark >= end;
+    return part_copied(p) && (!part_syncs_acks_all(p) || part_durable_to(p, end)) && p->high_watermark >= end;
 }
 
 int part_import_truncate(struct part *p, int64_t offset)

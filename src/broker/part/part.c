@@ -124,6 +124,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     p->role = PART_LEADER;
     p->clean_offset = p->cut_offset = p->reopen_offset = p->leader_start_offset = p->lost_start = -1;
     p->claimed = p->claiming = o->recovery_point;
+    p->awaited_below = INT64_MAX;
     producers_init(&p->producers);
     list_init(&p->in_dirty);
     list_init(&p->in_syncs);
@@ -298,7 +299,12 @@ static void append_ends(struct part *p, struct part_append *a, int err)
 bool part_wants_sync(const struct part *p, const struct part_append *a)
 {
     return p->home->sync == PART_SYNC_ALWAYS || part_flush_due(p, a->last_offset + 1) ||
-           (a->acks_all && !a->unsynced && p->home->sync == PART_SYNC_ACKS_ALL && part_alone(p));
+           (a->acks_all && !a->unsynced && part_syncs_acks_all(p));
+}
+
+bool part_syncs_acks_all(const struct part *p)
+{
+    return p->home->sync == PART_SYNC_AUTO ? part_alone(p) : p->home->sync != PART_SYNC_NEVER;
 }
 
 /* Seen before: the first answer again, once that batch is as safe as asked. */
@@ -402,6 +408,7 @@ static void appended(struct part *p, struct part_append *a, const struct batch_h
     }
     a->base_offset = h->base_offset;
     a->last_offset = h->last_offset;
+    if (a->acks_all) p->awaited_below = h->last_offset + 1;
     list_push_back(&p->wait_flush, &a->link);
     if (!list_linked(&p->in_dirty)) list_push_back(&p->home->dirty, &p->in_dirty);
 }

@@ -18,7 +18,13 @@
 struct parts; /* of a shard */
 struct journal;
 
-enum part_sync { PART_SYNC_NEVER, PART_SYNC_ACKS_ALL, PART_SYNC_ALWAYS };
+/* The values of moldau.ack.sync: which acknowledgements wait for disks. */
+enum part_sync {
+    PART_SYNC_NEVER,
+    PART_SYNC_AUTO,     /* those with acks=all, if no follower is in sync */
+    PART_SYNC_REPLICAS, /* those with acks=all, on every replica */
+    PART_SYNC_ALWAYS
+};
 
 /* The purpose of a sync of a partition's files. Each lane has its own queue and limit (sync.c). */
 enum sync_lane { SYNC_FOR_ACK, SYNC_FOR_JOURNAL, SYNC_FOR_UPKEEP, SYNC_LANES_N };
@@ -81,6 +87,9 @@ struct part {
     int64_t synced_seg;         /* the segment in which the last sync ended */
     int64_t synced_pos;         /* and the position in it */
     struct part_syncer *syncer; /* NULL: no sync runs */
+    /* Writes with acks=all may wait for the records below. A leader tells its followers, which sync no
+     * others. */
+    int64_t awaited_below;
     int64_t sync_began_ns;      /* of the latest one */
     struct timer flush_timer;   /* flush.ms: armed while records wait for it */
     int64_t flush_target;       /* it has fired, and everything below this is being synced; otherwise 0 */

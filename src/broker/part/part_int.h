@@ -25,6 +25,8 @@ int part_append_to_log(struct part *p, const uint8_t *batch, const struct batch_
 /* ---- replicas.c ---- */
 /* No other replica is in sync: what is acknowledged is safe on this disk or nowhere. */
 bool part_alone(const struct part *p);
+/* The records below this offset must be on the disk before a follower reports that it has them. */
+int64_t part_copied_due(const struct part *p);
 /* An append that is as safe as this node can make it: done, or it waits for the followers. */
 void part_wait_replicas(struct part *p, struct part_append *a);
 
@@ -79,6 +81,8 @@ bool part_journal_is_full(const struct part *p);
 bool part_journal_wants_sync(const struct part *p);
 /* Whether this append may be acknowledged only from the disk. */
 bool part_wants_sync(const struct part *p, const struct part_append *a);
+/* Whether that holds for every append with acks=all. */
+bool part_syncs_acks_all(const struct part *p);
 /* What it has in the journal is not needed any more. */
 void part_leave_journal(struct part *p);
 /* What the journal has may be the only copy. */

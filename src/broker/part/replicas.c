@@ -251,6 +251,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         if (p->health == REPLICA_OUTDATED) part_health_resume(p);
         if (p->health == REPLICA_DAMAGED && p->leader == d->self) part_health_set(p, REPLICA_YIELDED);
     }
+    if (begins) p->awaited_below = leads ? log_end_offset(p->log) : INT64_MAX;
     if (leads) purge_clamp(p);
     p->replicated = d->replicas_n > 1;
     log_inventory_begin(p->log);
@@ -358,6 +359,7 @@ int part_copy(struct part *p, struct slice records, int64_t leader_high_watermar
         if (flushed) rc = flushed;
     }
     forget_unwritten(p, &copied);
+    if (part_leads(p)) p->awaited_below = log_end_offset(p->log); /* an import */
     part_flush_schedule(p);
     if (err_passes(rc)) part_no_room(p, rc, os_why());
     else if (rc == 0 && p->full && log_end_offset(p->log) > before) part_room_again(p);
@@ -380,10 +382,16 @@ bool part_durable_to(struct part *p, int64_t offset)
     return false;
 }
 
-bool part_copied(struct part *p)
+int64_t part_copied_due(const struct part *p)
 {
     int64_t end = log_flushed_offset(p->log);
-    return (p->home->sync != PART_SYNC_ALWAYS && !part_flush_due(p, end)) || part_durable_to(p, end);
+    if (p->home->sync == PART_SYNC_ALWAYS || part_flush_due(p, end)) return end;
+    return p->home->sync == PART_SYNC_REPLICAS ? min_i64(p->awaited_below, end) : 0;
+}
+
+bool part_copied(struct part *p)
+{
+    return part_durable_to(p, part_copied_due(p));
 }
 
 /* Opens the same files again, which makes producers, epochs, indexes and transactions agree with the records.

@@ -236,8 +236,7 @@ static bool sync_is_awaited(const struct part *p)
 {
     if (p->committing || list_linked(&p->in_commit)) return false;
     if (part_durable(p) >= log_flushed_offset(p->log)) return false;
-    return p->home->sync == PART_SYNC_ALWAYS || !list_empty(&p->wait_sync) ||
-           part_flush_due(p, log_flushed_offset(p->log));
+    return !list_empty(&p->wait_sync) || part_durable(p) < part_copied_due(p);
 }
 
 static enum sync_lane sync_lane_of(const struct part *p)

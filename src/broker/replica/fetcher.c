@@ -373,6 +373,9 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     throttle_count(x->fetcher->b, p, THROTTLE_FOLLOWER, (int64_t)d->records.s.n);
     if (rc) return rc;
     x->behind = d->high_watermark > log_end_offset(p->log);
+    /* No acknowledgement counts on a replica below the high watermark, so it syncs once it has caught up. */
+    if (x->behind) p->awaited_below = 0;
+    else if (d->records.s.n) p->awaited_below = d->awaited_below;
     p->leader_start_offset = d->log_start_offset;
     note_leader(x, d);
     int64_t start = min_i64(d->log_start_offset, p->high_watermark);

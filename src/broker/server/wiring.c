@@ -315,7 +315,8 @@ void broker_init(struct broker *b, struct shard *s, const struct node *node, con
     parts_init(&b->parts, s,
                strcmp(sync, "never") == 0    ? PART_SYNC_NEVER
                : strcmp(sync, "always") == 0 ? PART_SYNC_ALWAYS
-                                             : PART_SYNC_ACKS_ALL,
+               : strcmp(sync, "auto") == 0   ? PART_SYNC_AUTO
+                                             : PART_SYNC_REPLICAS,
                conf_i64(conf, CONF_PRODUCER_ID_EXPIRATION_MS), files_max);
     b->parts.lag_max_ns = conf_ms(conf, CONF_REPLICA_LAG_TIME_MAX_MS) * 1000000;
     b->parts.silent_ns = (conf_i64(conf, CONF_BROKER_SESSION_TIMEOUT_MS) + 1000) * 1000000;

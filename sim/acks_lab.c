@@ -40,7 +40,7 @@ static void configure(struct cast *c, int id, enum acks_fault fault)
     conf_init(conf);
     node_settings(conf, own, NELEMS(own));
     node_settings(conf, all, NELEMS(all));
-    if (fault == ACKS_SYNCED) node_settings(conf, synced, NELEMS(synced));
+    if (fault == ACKS_POWER) node_settings(conf, unsynced, NELEMS(unsynced));
     node_settings_end(conf);
 }
 

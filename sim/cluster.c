@@ -21,7 +21,7 @@
 #define SETTINGS_BYTES 600
 
 struct cluster cluster;
-bool cluster_healing, cluster_recovers, cluster_endures, cluster_congested, cluster_damaged;
+bool cluster_healing, cluster_recovers, cluster_endures, cluster_congested, cluster_damaged, cluster_defaults;
 
 /* ---- setting it up ---- */
 /* What one run has for all of its nodes. */
@@ -31,10 +31,10 @@ struct plan {
 };
 static void configure(struct peer *n, const struct plan *plan)
 {
+    static const char *const needed[][2] = {{"controller.listener.names", "CONTROLLER"}, {"log.dirs", "/d1"}};
     static const char *const all[][2] = {
-        {"controller.listener.names", "CONTROLLER"},
-        {"log.dirs", "/d1"},
         {"min.insync.replicas", "2"},
+        {"moldau.ack.sync", "auto"}, /* replication alone must keep what is acknowledged */
         {"log.index.size.max.bytes", "256"},
         {"log.index.interval.bytes", "512"},
         {"log.retention.ms", "-1"},
@@ -72,6 +72,11 @@ static void configure(struct peer *n, const struct plan *plan)
                                   {"controller.quorum.voters", plan->voters}};
     conf_init(&n->conf);
     node_settings(&n->conf, own, NELEMS(own));
+    node_settings(&n->conf, needed, NELEMS(needed));
+    if (cluster_defaults) {
+        node_settings_end(&n->conf);
+        return;
+    }
     node_settings(&n->conf, all, NELEMS(all));
     if (cluster_congested) congested_settings(&n->conf);
     else if (cluster_damaged) damaged_settings(&n->conf);
@@ -92,7 +97,7 @@ static void draw_shape(void)
     static const int roomy[][2] = {{4, 1}, {4, 3}, {5, 0}, {6, 3}};
     const int *shape =
         cluster_healing ? roomy[world_below(NELEMS(roomy))] : shapes[world_below(NELEMS(shapes))];
-    if (cluster_congested || cluster_damaged) shape = shapes[0];
+    if (cluster_congested || cluster_damaged || cluster_defaults) shape = shapes[0];
     cluster.brokers_n = shape[0];
     cluster.controllers_n = shape[1] ? shape[1] : shape[0];
     cluster.n = shape[0] + shape[1];
@@ -180,6 +185,18 @@ static void lose_a_broker(void)
     cluster_run_until(world.now_ns + HEAL_WITHIN, even);
     if (!world.failed && !even())
         world_fail("the replicas are not even after node %d has come back", lost->id);
+}
+
+/* The other two must have every record, and take new ones. */
+static void lose_a_node(void)
+{
+    if (world.failed) return;
+    lost = &cluster.nodes[world_below((uint64_t)cluster.n)];
+    lost->struck_until_ns = INT64_MAX;
+    machine_kill(lost->machine, true);
+    load_again();
+    settle();
+    lost->struck_until_ns = 0;
 }
 
 static void lose_the_quorum(void)
@@ -274,6 +291,7 @@ void cluster_run(int64_t seconds)
     heal();
     settle();
     if (cluster_healing) lose_a_broker();
+    if (cluster_defaults) lose_a_node();
     if (cluster_endures) endure_a_fault();
     if (cluster_recovers) lose_the_quorum();
     load_again(); /* a cluster that is whole takes new records */

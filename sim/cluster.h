@@ -16,5 +16,8 @@ void cluster_run(int64_t seconds);
 extern bool cluster_congested;
 /* Instead of faults, one of three nodes after the other loses files or stays away for long. */
 extern bool cluster_damaged;
+/* Three nodes whose files only say where they are. Any of them lose power, also all at once, and in the end
+ * one stays away. */
+extern bool cluster_defaults;
 
 #endif

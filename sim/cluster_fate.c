@@ -1,7 +1,8 @@
 /* What happens to the machines of a cluster.
  *
  * A record is acknowledged when two replicas have it, in memory at least. So any number of processes may be
- * killed, but only one machine may lose its page cache before all replicas are in sync again. */
+ * killed, but only one machine may lose its page cache before all replicas are in sync again. With default
+ * settings, the replicas have it on their disks, so all may. */
 #include "cluster_int.h"
 #include "work_share.h"
 #include "cluster.h"
@@ -98,7 +99,7 @@ static void cut_off(struct peer *n, bool both, int64_t until_ns)
 static void kill_all(void)
 {
     for (int i = 0; i < cluster.n; i++) {
-        machine_kill(cluster.nodes[i].machine, false);
+        machine_kill(cluster.nodes[i].machine, cluster_defaults);
         rise_within(&cluster.nodes[i], 10 * SIM_S);
     }
 }
@@ -122,7 +123,7 @@ static void nothing(void *arg, uint64_t tag)
 }
 static bool may_happen(const struct peer *n, enum doom what)
 {
-    if (what != POWER && what != SICK) return true;
+    if (cluster_defaults || (what != POWER && what != SICK)) return true;
     for (int i = 0; i < cluster.n; i++)
         if (cluster.nodes[i].dark && &cluster.nodes[i] != n) return false;
     return true;
@@ -213,6 +214,14 @@ static void fate(void *arg, uint64_t tag)
         (struck < (cluster.n < 5 ? 1 : 2) || world_below(20) == 0))
         strike(n, what, world.now_ns + (int64_t)world_below(world_below(3) ? 5 * SIM_S : 60 * SIM_S));
     world_at(world.now_ns + (int64_t)world_below((uint64_t)(2 * mean_ns)), fate, NULL, 0);
+}
+
+static void blackout(void *arg, uint64_t tag)
+{
+    (void)arg, (void)tag;
+    if (cluster.quiet || world.failed) return;
+    strike(cluster.nodes, ALL, world.now_ns);
+    world_at(world.now_ns + (int64_t)world_below(120 * SIM_S), blackout, NULL, 0);
 }
 
 static void extra_fault(void *arg, uint64_t tag)
@@ -401,6 +410,7 @@ void doom_start(void)
     for (int i = 0; i < STOP_ALL; i++) kinds |= (uint32_t)(world_below(2) != 0) << i;
     if (world_below(4)) kinds &= ~(1u << ALL);
     kinds |= 1u << (world_below(2) ? KILL : POWER);
+    if (cluster_defaults) world_at(world.now_ns + (int64_t)world_below(60 * SIM_S), blackout, NULL, 0);
     mean_ns = SIM_S << world_below(5);
     for (int i = 0; i < cluster.n; i++) rise_within(&cluster.nodes[i], 2 * SIM_S);
     world_at(world.now_ns + 3 * SIM_S, watch, NULL, 0);

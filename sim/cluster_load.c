@@ -8,6 +8,7 @@
  *   transactions  whole or not at all, as their producer was told (work_txn.c)
  *   founder    makes topics and removes them, so that metadata changes */
 #include "cluster_int.h"
+#include "cluster.h"
 #include "sim_int.h"
 #include "work_reader.h"
 #include "work_txn.h"
@@ -153,7 +154,8 @@ static void write_batch(struct writer *w, struct probe *leader)
         batch_add(&b, SIM_EPOCH_MS + world.now_ns / SIM_MS, (struct slice){0}, slice_of(v, make_value(v, c)),
                   NULL, 0);
     }
-    ask_produce(leader, LOAD, w->partition, w->all ? -1 : 1, &b, produced);
+    /* When all nodes lose power, a record with acks=1 can go although it has been read. */
+    ask_produce(leader, LOAD, w->partition, w->all || cluster_defaults ? -1 : 1, &b, produced);
 }
 static void writer_go(void *arg, uint64_t tag)
 {
@@ -439,7 +441,10 @@ static void founder_go(void *arg, uint64_t tag)
         probe_call(caller_any(&founder.caller), 20, 5, &q, removed);
     } else
         ask_create_topic(caller_any(&founder.caller), name, founder.at ? 1 + founder.at % 4 : LOAD_PARTS,
-                         (int16_t)(founder.at ? 1 + founder.at % REPLICAS : REPLICAS), NULL, 0, made);
+                         (int16_t)(founder.at         ? 1 + founder.at % REPLICAS
+                                   : cluster_defaults ? -1
+                                                      : REPLICAS),
+                         NULL, 0, made);
 }
 
 /* ---- their part of a run ---- */

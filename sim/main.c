@@ -36,6 +36,7 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "--lasting") == 0) several = cluster_endures = true;
         else if (strcmp(argv[i], "--congested") == 0) several = cluster_congested = true;
         else if (strcmp(argv[i], "--damaged") == 0) several = cluster_damaged = true;
+        else if (strcmp(argv[i], "--defaults") == 0) several = cluster_defaults = true;
         else if (strcmp(argv[i], "--heal") == 0) several = cluster_healing = true;
         else if (strncmp(argv[i], "--scenario=", 11) == 0) {
             several = true;

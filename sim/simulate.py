@@ -8,6 +8,7 @@
   ./simulate --mutants [NAME...]       plants each bug of sim/mutants.py and shows that it is found
   ./simulate --seconds S               broker time under faults in each run (300); two weeks are 1209600
   ./simulate --cluster ...             the same with whole clusters: several brokers and controllers
+  ./simulate --defaults ...            three nodes with default settings, which lose power together, and then one of which stays away
   ./simulate --heal ...                clusters that heal themselves, and in the end lose a broker and get it back
   ./simulate --lasting ...             clusters that must make progress while one node's fault lasts
   ./simulate --damaged ...             clusters in which one node at a time has files damaged, is away for long, or is put back from an old copy
@@ -160,7 +161,7 @@ def hunt_all(names, seconds):
 def main(args):
     seconds = 300
     more = [a for a in args if a.startswith(("--cluster", "--scenario=", "--share", "--heal", "--recover", "--lasting", "--congested",
-                                             "--damaged", "--mirror", "--backup", "--tiers", "--aging"))]
+                                             "--damaged", "--defaults", "--mirror", "--backup", "--tiers", "--aging"))]
     variant, program = ("asan", ASAN_SIM) if "--asan" in args and "--mutants" not in args else ("verify", SIM)
     twice_every = 1 if "--twice" in args else TWICE_EVERY
     args = [a for a in args if a not in (*more, "--asan", "--twice")]

@@ -33,7 +33,7 @@ class Node:
         if "controller" in self.roles:
             listeners.append("CONTROLLER://%s:%d" % (self.host, self.controller_port))
         lines = {"process.roles": self.roles, "node.id": self.id, "listeners": ",".join(listeners), "controller.listener.names": "CONTROLLER",
-                 "controller.quorum.bootstrap.servers" if quorum else "controller.quorum.voters": voters, "log.dirs": self.data, **{k.replace("_", "."): v for k, v in self.settings.items()}}
+                 "controller.quorum.bootstrap.servers" if quorum else "controller.quorum.voters": voters, "log.dirs": self.data, **{k.replace("_", "."): v for k, v in self.settings.items() if v is not None}}
         self.file = self.data + ".properties"
         with open(self.file, "w") as f:
             f.writelines("%s=%s\n" % i for i in lines.items())
@@ -78,7 +78,8 @@ class Cluster:
                  logins=False, **settings):
         self.dir, self.binary, self.logins = tempfile.mkdtemp(prefix="moldau-cluster-"), binary, logins
         replicas = min(brokers, 3)
-        settings = {"offsets_topic_replication_factor": replicas, "transaction_state_log_replication_factor": replicas,
+        settings = {"default_replication_factor": 1, "min_insync_replicas": 1,  # Apache Kafka's defaults; None leaves a setting out
+                    "offsets_topic_replication_factor": replicas, "transaction_state_log_replication_factor": replicas,
                     "transaction_state_log_min_isr": min(replicas, 2), "offsets_topic_num_partitions": 5, "transaction_state_log_num_partitions": 5,
                     "group_initial_rebalance_delay_ms": 0, "broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 500, **settings}
         both = 0 if controllers else voters or brokers

@@ -10,7 +10,7 @@ import simulate
 from broker import Suite
 
 # Each kind of run, with its seconds under faults.
-KINDS = dict.fromkeys(["", "--cluster", "--share", "--share --cluster", "--heal", "--mirror", "--backup", "--backup --cluster", "--tiers",
+KINDS = dict.fromkeys(["", "--cluster", "--defaults", "--share", "--share --cluster", "--heal", "--mirror", "--backup", "--backup --cluster", "--tiers",
                        "--tiers --heal", "--tiers --share", "--aging"], 300) | {"--recover": 40, "--lasting": 10, "--congested": 10, "--damaged": 10}
 REGRESSIONS = list(dict.fromkeys(" ".join(m[5:]) for m in mutants.REGRESSIONS))
 SCENARIOS = ["--scenario=" + name for name in ("last-standing", "two-leaders", "restless", "rolling")]  # The others have planted bugs.

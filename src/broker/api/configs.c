@@ -6,6 +6,7 @@
 #include "conf/conf_guard.h"
 #include "controller/controller.h"
 #include "membership/cordons.h"
+#include "ctl/copies.h"
 #include "ctl/elect.h"
 #include "ctl/feature.h"
 #include "ctl/imports.h"
@@ -115,6 +116,22 @@ static void describe_entry(void *ctx, const struct conf_entry *e)
             (int8_t)e->synonyms[i].source};
 }
 
+/* Clients create topics with the factor that they read here, so an unset one shows what it comes to. */
+static void describe_broker_entry(void *ctx, const struct conf_entry *e)
+{
+    const struct broker *b = req_broker(((struct describing *)ctx)->r);
+    if (!e->is_default || strcmp(e->name, "default.replication.factor") != 0) {
+        describe_entry(ctx, e);
+        return;
+    }
+
+    struct conf_entry shown = *e;
+    char factor[12];
+    snprintf(factor, sizeof factor, "%d", copies_default(&b->image, &b->conf));
+    shown.value = shown.synonyms[0].value = slice_cstr(factor);
+    describe_entry(ctx, &shown);
+}
+
 /* Stored names that are no setting have no effect, but must be visible to be deleted. They may be secrets. */
 static void describe_unknown(struct describing *x, struct slice resource)
 {
@@ -160,7 +177,7 @@ static void describe_one(struct describing *x, struct strbuf *why)
     }
     case RESOURCE_BROKER: {
         if (name.n == 0) conf_describe_cluster(&b->conf, x, describe_entry);
-        else if (slice_eq_cstr(name, self)) conf_describe_broker(&b->conf, x, describe_entry);
+        else if (slice_eq_cstr(name, self)) conf_describe_broker(&b->conf, x, describe_broker_entry);
         else {
             x->o->error_code = KERR_INVALID_REQUEST;
             strbuf_printf(why, "Unexpected broker id, expected %s or empty string, but received %.*s", self,

@@ -45,7 +45,7 @@ struct node_report {
     struct kp_describe_log_dirs_response_certificate certificates[2 * NET_LISTENERS_MAX];
     struct kp_describe_log_dirs_response_full_listener full[NET_LISTENERS_MAX];
     struct kp_describe_log_dirs_response_restart restarts[RESTARTING_MAX];
-    int32_t certificates_n, full_n, restarts_n, orphans_n, strays_n, ignored_min_isr;
+    int32_t certificates_n, full_n, restarts_n, orphans_n, strays_n;
 };
 
 static void warnings_visit(struct spread_part *part, struct broker *zero)
@@ -56,7 +56,6 @@ static void warnings_visit(struct spread_part *part, struct broker *zero)
     warnings_reload_failures(w, x->reload_failures);
     x->orphans_n = zero->orphans_n;
     x->strays_n = zero->strays_n;
-    x->ignored_min_isr = standing_ignored_min_isr(zero);
     for (int i = 0; i < zero->node->dirs_n; i++) x->full_in_ms[i] = warnings_full_in_ms(w, i);
     for (int i = 0; w && i < w->listeners_n; i++)
         for (int issuer = 0; w->listeners[i].tls && issuer < 2; issuer++) {
@@ -309,7 +308,6 @@ void node_report_end(struct node_report *x, struct req *r, struct kp_describe_lo
     if (*x->reload_failures) out->reload_failures = slice_cstr(x->reload_failures);
     out->orphans = x->orphans_n;
     out->strays = x->strays_n;
-    out->ignored_min_isr = x->ignored_min_isr;
     out->build = slice_cstr(version_text);
     out->unready = slice_cstr(x->unready);
     out->full_listeners = x->full, out->full_listeners_n = x->full_n;

@@ -127,7 +127,7 @@ static void create_build(struct ctl_op *op, struct broker *zero, struct ctl_now 
             o->configs_n = 0;
         } else {
             o->num_partitions = n;
-            o->replication_factor = (int16_t)ctl_replicas_asked(t, &zero->conf);
+            o->replication_factor = (int16_t)ctl_replicas_asked(&zero->image, t, &zero->conf);
             describe_created(c, zero, t, ov, o, &plain);
         }
         if (c->in.validate_only) ctl_records_cut(rs, before);

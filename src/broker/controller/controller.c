@@ -17,6 +17,7 @@
 #include "controller/kraft_int.h"
 #include "kp/abort_transaction_record.h"
 #include "base/text.h"
+#include "ctl/copies.h"
 #include "ctl/trail.h"
 #include "controller/reserve.h"
 
@@ -250,16 +251,24 @@ struct ctl_now controller_now(struct controller *c)
     struct broker *b = c->zero;
     for (int i = 0, k = 0; i < b->node->dirs_n && k < c->dirs_n; i++)
         if (b->node->dirs[i].online) c->dirs[k++].failing = i64s_has(&b->failing_dirs, i);
-    return (struct ctl_now){.prng = &b->prng,
-                            .conf = &b->conf,
-                            .node_id = b->node->id,
-                            .controller_only = !b->conf.is_broker,
-                            .incarnation = b->node->incarnation,
-                            .dirs = c->dirs,
-                            .dirs_n = c->dirs_n,
-                            .ms = os_mono_ns(b->shard->os) / 1000000,
-                            .offset = log_end_offset(c->log),
-                            .sessions = &c->sessions};
+    struct ctl_now now = {.prng = &b->prng,
+                          .conf = &b->conf,
+                          .node_id = b->node->id,
+                          .controller_only = !b->conf.is_broker,
+                          .incarnation = b->node->incarnation,
+                          .dirs = c->dirs,
+                          .dirs_n = c->dirs_n,
+                          .ms = os_mono_ns(b->shard->os) / 1000000,
+                          .offset = log_end_offset(c->log),
+                          .sessions = &c->sessions};
+    struct raft_status quorum = {0};
+    if (c->kraft) kraft_status(b, &quorum);
+    now.voters_n = quorum.voters.n;
+    for (int32_t i = 0; i < quorum.voters.n && !now.awaits_broker; i++) {
+        now.awaited_broker = quorum.voters.v[i].key.id;
+        now.awaits_broker = copies_await(&b->image, &b->conf, now.awaited_broker);
+    }
+    return now;
 }
 
 static void sync_batch(struct controller *c)
@@ -310,14 +319,14 @@ static void commit_batch(struct controller *c)
 
 static void first_build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
 {
-    (void)op, (void)now;
+    (void)op;
     if (zero->image.in_transaction) { /* the controller that began it ended before it did */
         struct kp_abort_transaction_record r;
         kp_abort_transaction_record_init(&r);
         r.reason = slice_cstr("a new controller began");
         ctl_put(rs, &kp_abort_transaction_record_message, 0, &r);
     }
-    if (!zero->image.features_n) ctl_bootstrap(&zero->ctl->bootstrap, &zero->conf, rs);
+    if (!zero->image.features_n) ctl_bootstrap(&zero->ctl->bootstrap, now, rs);
 }
 static void first_done(struct ctl_op *op, struct shard *s)
 {

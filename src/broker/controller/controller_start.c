@@ -22,6 +22,7 @@
 #include "controller/commit_mark.h"
 #include "controller/kraft.h"
 #include "controller/stored.h"
+#include "ctl/copies.h"
 #include "ctl/feature.h"
 #include "ctl/ids.h"
 #include "kp/abort_transaction_record.h"
@@ -586,8 +587,9 @@ static int first_records(struct controller *c, struct load *x, struct ctl_record
         int rc = put_now(c, x, rs);
         if (rc) return rc;
     }
-    if (c->zero->image.features_n) return 0;
-    ctl_bootstrap(&c->bootstrap, &c->zero->conf, rs);
+    struct ctl_now now = controller_now(c);
+    if (!c->zero->image.features_n) ctl_bootstrap(&c->bootstrap, &now, rs);
+    else copies_raise(&c->zero->image, now.node_id, copies_in_file(now.conf), rs);
     return put_now(c, x, rs);
 }
 

@@ -1,5 +1,6 @@
 #include "ctl/brokers.h"
 #include "base/grow.h"
+#include "ctl/copies.h"
 #include "ctl/elect.h"
 #include "ctl/feature.h"
 #include "ctl/mirrors.h"
@@ -374,6 +375,9 @@ int ctl_broker_registration(const struct image *im, struct ctl_now *now, registr
     arena_fini(&a);
     *epoch = now->offset + rs->n; /* so who has applied records up to its epoch knows its registration */
     put_registration(im, q, NULL, *epoch, rs);
+    for (int32_t i = 0; i < q->features_n; i++)
+        if (slice_eq_cstr(q->features[i].name, COPIES_MINIMUM_FEATURE))
+            copies_raise(im, q->broker_id, q->features[i].max_supported_version, rs);
     sessions_forget(now->sessions, q->broker_id);
     return 0;
 }
@@ -408,6 +412,9 @@ int ctl_controller_registration(const struct image *im, const struct kp_controll
         r.features[r.features_n++] = (struct kp_register_controller_record_controller_feature){
             q->features[i].name, q->features[i].min_supported_version, q->features[i].max_supported_version};
     ctl_put(rs, &kp_register_controller_record_message, 0, &r);
+    for (int32_t i = 0; i < q->features_n; i++)
+        if (slice_eq_cstr(q->features[i].name, COPIES_MINIMUM_FEATURE))
+            copies_raise(im, q->controller_id, q->features[i].max_supported_version, rs);
     free(r.end_points);
     free(r.features);
     return 0;

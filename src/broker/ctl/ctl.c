@@ -4,6 +4,7 @@
 #include "base/strbuf.h"
 #include "base/topic_name.h"
 #include "ctl/brokers.h"
+#include "ctl/copies.h"
 #include "ctl/elect.h"
 #include "ctl/imports.h"
 #include "ctl/placement.h"
@@ -244,11 +245,11 @@ static int check_new_name(const struct image *im, struct slice name, struct strb
     return ERR_INVALID_TOPIC_EXCEPTION;
 }
 
-int32_t ctl_replicas_asked(const struct kp_create_topics_request_creatable_topic *t, const struct conf *conf)
+int32_t ctl_replicas_asked(const struct image *im, const struct kp_create_topics_request_creatable_topic *t,
+                           const struct conf *conf)
 {
     if (t->assignments_n > 0) return t->assignments[0].broker_ids_n;
-    return t->replication_factor == -1 ? (int32_t)conf_i64(conf, CONF_DEFAULT_REPLICATION_FACTOR)
-                                       : t->replication_factor;
+    return t->replication_factor == -1 ? copies_default(im, conf) : t->replication_factor;
 }
 
 /* A topic that names the replicas of its partitions. */
@@ -271,7 +272,7 @@ static int check_asked(const struct image *im, struct ctl_now *now,
                        const struct kp_create_topics_request_creatable_topic *t, struct strbuf *why)
 {
     struct strbuf reason;
-    int32_t rf = ctl_replicas_asked(t, now->conf);
+    int32_t rf = ctl_replicas_asked(im, t, now->conf);
     if (t->replication_factor < -1 || t->replication_factor == 0) {
         strbuf_add_cstr(why, "Replication factor must be larger than 0, or -1 to use the default value.");
         return ERR_INVALID_REPLICATION_FACTOR;
@@ -279,6 +280,13 @@ static int check_asked(const struct image *im, struct ctl_now *now,
     if (t->num_partitions < -1 || t->num_partitions == 0) {
         strbuf_add_cstr(why, "Number of partitions was set to an invalid non-positive value.");
         return ERR_INVALID_PARTITIONS;
+    }
+    if (t->replication_factor == -1 && now->awaits_broker) {
+        strbuf_printf(why,
+                      "Node %d has not registered as a broker yet, so the topic would get too few replicas. "
+                      "Start that node, or name a replication factor.",
+                      now->awaited_broker);
+        return ERR_NOT_ENOUGH_REPLICAS;
     }
     strbuf_init(&reason);
     int rc = check_placement(im, now, rf, &reason);
@@ -332,7 +340,7 @@ static void put_topic(const struct image *im, struct ctl_now *now,
     for (int32_t i = 0; i < t->configs_n; i++)
         ctl_set_config(2, t->name, t->configs[i].name, t->configs[i].value, rs);
     if (t->assignments_n > 0) put_assigned(im, now, id, t, rs);
-    else place_partitions(im, now, id, 0, (int32_t)n, ctl_replicas_asked(t, now->conf), rs);
+    else place_partitions(im, now, id, 0, (int32_t)n, ctl_replicas_asked(im, t, now->conf), rs);
 }
 
 int ctl_create_topic(const struct image *im, struct ctl_now *now,

@@ -63,6 +63,9 @@ struct ctl_now {
     int64_t offset;            /* that the first record of this decision gets */
     struct sessions *sessions; /* of brokers (brokers.h) */
     struct i64s voters;        /* the quorum's node ids; only ctl_update_features needs them */
+    int32_t voters_n;          /* 0 on a node that is alone */
+    bool awaits_broker;        /* copies_await holds for a voter, */
+    int32_t awaited_broker;    /* namely this one */
 };
 /* The broker that runs in this process and therefore needs no session, or -1. */
 static inline int32_t ctl_own_broker(const struct ctl_now *now)
@@ -86,7 +89,8 @@ int ctl_create_topic_with_id(const struct image *im, struct ctl_now *now,
 int64_t ctl_partitions_asked(const struct kp_create_topics_request_creatable_topic *t,
                              const struct conf *conf);
 /* How many replicas each of them gets. */
-int32_t ctl_replicas_asked(const struct kp_create_topics_request_creatable_topic *t, const struct conf *conf);
+int32_t ctl_replicas_asked(const struct image *im, const struct kp_create_topics_request_creatable_topic *t,
+                           const struct conf *conf);
 int ctl_delete_topic(const struct image *im, struct uuid id, struct ctl_records *rs) MUST_USE;
 int ctl_create_partitions(const struct image *im, struct ctl_now *now,
                           const struct kp_create_partitions_request_topic *t, struct ctl_records *rs,
@@ -126,7 +130,7 @@ int ctl_unregister_controller(const struct image *im, int32_t id, struct ctl_rec
 /* ---- start ---- */
 /* The first records of a cluster, as one transaction where the metadata.version has them: `bootstrap` and
  * what Kafka's controller adds to it. */
-void ctl_bootstrap(const struct ctl_records *bootstrap, const struct conf *conf, struct ctl_records *rs);
+void ctl_bootstrap(const struct ctl_records *bootstrap, const struct ctl_now *now, struct ctl_records *rs);
 /* The features of a new cluster at a metadata.version. */
 void ctl_bootstrap_features(int16_t mv, struct ctl_records *rs);
 /* Where a partition of this node lies: the id of an online directory; zero: in none of them. */

@@ -1,4 +1,5 @@
 #include "ctl/feature.h"
+#include "ctl/copies.h"
 #include "ctl/brokers.h"
 #include "ctl/imports.h"
 
@@ -98,15 +99,18 @@ bool feature_software_is_too_old(struct slice name, struct slice version)
            (slice_eq_cstr(version, "0.1.0") || slice_eq_cstr(version, "0.5.0"));
 }
 
-int32_t features_offered(struct feature out[FEATURES_OFFERED_MAX])
+int32_t features_offered(const struct conf *conf, struct feature out[FEATURES_OFFERED_MAX])
 {
     size_t known_n;
     const struct feature *known = features_known(&known_n);
     int32_t n = 0;
-    ASSERT(known_n + 3 <= FEATURES_OFFERED_MAX);
+    ASSERT(known_n + 5 <= FEATURES_OFFERED_MAX);
     out[n++] = (struct feature){.name = "metadata.version", .min = MV_FIRST, .max = MV_LATEST};
     for (size_t i = 0; i < known_n; i++) out[n++] = known[i];
     out[n++] = (struct feature){.name = CTL_LOG_ENDS_FEATURE, .max = 1};
     out[n++] = (struct feature){.name = CTL_IMPORT_FEATURE, .max = CTL_IMPORT_LEVEL};
+    if (conf->is_broker) out[n++] = (struct feature){.name = COPIES_BROKER_FEATURE, .max = 1};
+    if (copies_in_file(conf) > 1)
+        out[n++] = (struct feature){.name = COPIES_MINIMUM_FEATURE, .max = copies_in_file(conf)};
     return n;
 }

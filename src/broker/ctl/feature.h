@@ -27,7 +27,8 @@ const struct feature *features_known(size_t *n);
 
 #define FEATURES_OFFERED_MAX 16
 /* Fills in the names and ranges with which a broker or a controller registers, and returns their number. */
-int32_t features_offered(struct feature out[FEATURES_OFFERED_MAX]);
+struct conf;
+int32_t features_offered(const struct conf *conf, struct feature out[FEATURES_OFFERED_MAX]);
 
 /* The oldest release whose nodes can be in one cluster with ours. */
 #define FEATURE_OLDEST_RELEASE "0.6.0"

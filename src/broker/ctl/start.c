@@ -1,6 +1,7 @@
 /* Records of a start: a new cluster's first ones, the registration of this node, what it takes over. */
 #include "ctl/ctl.h"
 #include "ctl/elect.h"
+#include "ctl/copies.h"
 #include "ctl/feature.h"
 #include "ctl/imports.h"
 #include "kp/metadata_records.h"
@@ -52,7 +53,7 @@ static void look(struct levels *l, struct slice record)
     arena_fini(&a);
 }
 
-void ctl_bootstrap(const struct ctl_records *bootstrap, const struct conf *conf, struct ctl_records *rs)
+void ctl_bootstrap(const struct ctl_records *bootstrap, const struct ctl_now *now, struct ctl_records *rs)
 {
     struct levels l = {0};
     for (int i = 0; i < bootstrap->n; i++) look(&l, ctl_record(bootstrap, i));
@@ -63,12 +64,7 @@ void ctl_bootstrap(const struct ctl_records *bootstrap, const struct conf *conf,
         ctl_put(rs, &kp_begin_transaction_record_message, 0, &begin);
     }
     for (int i = 0; i < bootstrap->n; i++) ctl_put_raw(rs, ctl_record(bootstrap, i));
-    if (l.elr > 0) { /* eligible replicas hang on this number, so it is the cluster's and not each broker's
-                        (KIP-966) */
-        char n[24];
-        snprintf(n, sizeof n, "%lld", (long long)conf_i64(conf, CONF_MIN_INSYNC_REPLICAS));
-        ctl_set_config(4, KP_EMPTY, slice_cstr("min.insync.replicas"), slice_cstr(n), rs);
-    }
+    copies_found(now->conf, now->voters_n, l.elr > 0, rs);
     if (l.mv >= MV_TRANSACTIONS) {
         struct kp_end_transaction_record end;
         kp_end_transaction_record_init(&end);
@@ -94,7 +90,7 @@ void ctl_register_broker(const struct image *im, const struct ctl_now *now, stru
             slice_cstr(l->name), slice_cstr(l->host), (uint16_t)l->port, (int16_t)l->security};
     }
     struct feature f[FEATURES_OFFERED_MAX];
-    r.features_n = features_offered(f);
+    r.features_n = features_offered(conf, f);
     r.features = xcalloc((size_t)r.features_n, sizeof *r.features);
     for (int32_t i = 0; i < r.features_n; i++)
         r.features[i] =
@@ -127,7 +123,7 @@ void ctl_register_controller(const struct image *im, const struct ctl_now *now, 
             slice_cstr(e.name), slice_cstr(e.host), (uint16_t)e.port, (int16_t)e.security};
     }
     struct feature f[FEATURES_OFFERED_MAX];
-    r.features_n = features_offered(f);
+    r.features_n = features_offered(conf, f);
     r.features = xcalloc((size_t)r.features_n, sizeof *r.features);
     for (int32_t i = 0; i < r.features_n; i++)
         r.features[i] = (struct kp_register_controller_record_controller_feature){slice_cstr(f[i].name),

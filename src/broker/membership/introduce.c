@@ -62,7 +62,7 @@ static void fill(struct introduction *x)
             slice_cstr(e.name), slice_cstr(e.host), (uint16_t)e.port, (int16_t)e.security};
     }
     struct feature f[FEATURES_OFFERED_MAX];
-    q->features_n = features_offered(f);
+    q->features_n = features_offered(conf, f);
     q->features = arena_zalloc(&x->arena, (size_t)q->features_n, sizeof *q->features);
     for (int32_t i = 0; i < q->features_n; i++)
         q->features[i] =

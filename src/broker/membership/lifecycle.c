@@ -159,7 +159,7 @@ static void ask_registration(struct lifecycle *l)
             slice_cstr(a->name), slice_cstr(a->host), (uint16_t)a->port, (int16_t)a->security};
     }
     struct feature f[FEATURES_OFFERED_MAX];
-    q->features_n = features_offered(f);
+    q->features_n = features_offered(conf, f);
     q->features = arena_zalloc(&l->arena, (size_t)q->features_n, sizeof *q->features);
     for (int32_t i = 0; i < q->features_n; i++)
         q->features[i] =

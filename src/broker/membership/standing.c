@@ -29,16 +29,6 @@ static int32_t topic_min_isr(const struct broker *b, const struct image_topic *t
     return (int32_t)n;
 }
 
-int32_t standing_ignored_min_isr(const struct broker *zero)
-{
-    const struct conf *c = &zero->conf;
-    struct slice text = c->settings[CONF_MIN_INSYNC_REPLICAS].text[CONF_LAYER_STATIC];
-    int64_t wanted;
-    if (conf_source(c, CONF_MIN_INSYNC_REPLICAS) != CONF_SOURCE_DYNAMIC_DEFAULT) return 0;
-    if (!text.n || conf_int_parse(text, 1, INT32_MAX, &wanted)) return 0;
-    return wanted > conf_i64(c, CONF_MIN_INSYNC_REPLICAS) ? (int32_t)wanted : 0;
-}
-
 void standing_examine(const struct broker *zero, struct health *h)
 {
     const struct image_broker *self = image_broker(&zero->image, zero->node->id);

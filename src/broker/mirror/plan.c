@@ -1,4 +1,5 @@
 #include "mirror/plan.h"
+#include "ctl/copies.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "conf/protect.h"
@@ -275,9 +276,9 @@ static bool plan_take_over(struct plan *p, const struct plan_topic *t, const str
 static int16_t replicas_for(const struct plan *p, const struct kp_metadata_response_topic *m)
 {
     if (p->mirror.replication_factor) return p->mirror.replication_factor;
-    return (int16_t)min_i64(max_i64(min_i64(m->partitions[0].replica_nodes_n, p->im->brokers_n),
-                                    conf_i64(p->conf, CONF_DEFAULT_REPLICATION_FACTOR)),
-                            INT16_MAX);
+    return (int16_t)min_i64(
+        max_i64(min_i64(m->partitions[0].replica_nodes_n, p->im->brokers_n), copies_default(p->im, p->conf)),
+        INT16_MAX);
 }
 
 static bool epochs_are_close(const struct image_topic *local, int32_t epoch)

@@ -126,7 +126,7 @@ static int security_try(struct os *os, const struct conf *c, enum peers_refusal 
     }
     struct iam *iam = NULL;
     if (rc == 0) rc = secure_iam(os, c, &iam, warnings, why);
-    if (iam && warnings) iam_warn(iam, conf_str(c, CONF_MOLDAU_IAM_CLUSTER_ARN), warnings);
+    if (iam && warnings) iam_warn(iam, access_cluster_arn(c), warnings);
     iam_put(iam);
     return rc;
 }

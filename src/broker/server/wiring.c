@@ -147,18 +147,6 @@ static void apply_prefixed(struct broker *b, const struct image_configs *c, enum
     }
 }
 
-static void minimum_check(const struct broker *zero)
-{
-    int64_t wanted = standing_ignored_min_isr(zero),
-            effective = conf_i64(&zero->conf, CONF_MIN_INSYNC_REPLICAS);
-    if (!wanted) return;
-    logline(
-        LOG_WARN, "config",
-        "min.insync.replicas=%lld has no effect, because the cluster has stored %lld; run `moldau configs "
-        "--alter --broker-defaults --add-config min.insync.replicas=%lld`",
-        (long long)wanted, (long long)effective, (long long)wanted);
-}
-
 /* Dynamic broker settings: the image's overrides become this shard's layer. */
 void broker_apply_dynamic(struct broker *b, struct slice resource)
 {
@@ -350,7 +338,6 @@ int broker_open_partitions(struct broker *b, const struct checkpoints *cp)
     tiering_open(b);
     int failed = broker_open_all(b, cp);
     b->serving = true;
-    if (b->shard->id == 0) minimum_check(b);
     timer_set_ms(b->shard, &b->tick, 1000);
     configure_background(b);
     cleaner_start(&b->cleaner);

@@ -148,7 +148,8 @@ static void ask_broker(struct admin *a, struct exam_broker *b, struct findings *
     if (findings_described(f, EXAM_DISKS, rc ? rc : err_of_kafka(dirs->error_code)) == 0) b->dirs = dirs;
     struct kp_describe_configs_request_resource self = {
         RESOURCE_BROKER, slice_cstr(arena_printf(&a->c.arena, "%d", b->id)), NULL, -1};
-    const struct kp_describe_configs_request all = {.resources = &self, .resources_n = 1};
+    const struct kp_describe_configs_request all = {
+        .resources = &self, .resources_n = 1, .include_synonyms = true};
     struct kp_describe_configs_response settings;
     rc = caller_call(&a->c, b->id, KP_API_DESCRIBE_CONFIGS, -1, &all, &settings, &a->why);
     if (rc == 0 && settings.results_n == 1) b->settings = settings.results;

@@ -135,6 +135,8 @@ void doctor_replicas(const struct exam *x, struct findings *out);
 /* Reports nodes without an authorizer beside nodes that have one. */
 void doctor_authorizers(const struct exam *x, struct findings *out);
 void doctor_settings(const struct exam *x, struct findings *out);
+/* The lowest default.replication.factor of the brokers; 0: not known. */
+int32_t doctor_default_replicas(const struct exam *x);
 /* False also if the broker's settings are not known. */
 bool doctor_is_moldau(const struct exam_broker *b);
 /* Notes it if the brokers run different builds, or another release than this program. */

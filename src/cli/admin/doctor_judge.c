@@ -137,7 +137,7 @@ static bool is_moving(const struct exam *x, const topic *t, const partition *p)
     return false;
 }
 
-enum trouble { HEALTHY, OFFLINE, TOO_FEW, CAPPED, UNDER_MIN, LAGGING, NO_SPARE, TROUBLES_N };
+enum trouble { HEALTHY, OFFLINE, TOO_FEW, CAPPED, UNDER_MIN, LAGGING, NO_SPARE, BELOW_DEFAULT, TROUBLES_N };
 
 static enum trouble trouble_of(const struct exam *x, const topic *t, const partition *p, int32_t min_isr,
                                bool capped)
@@ -259,11 +259,13 @@ static void judge_partitions(const struct exam *x, struct findings *f)
 {
     struct group g[TROUBLES_N];
     bool capped = caps_min_isr(x);
+    int32_t usual = doctor_default_replicas(x);
     for (int i = 0; i < TROUBLES_N; i++) group_init(&g[i]);
     for (int32_t t = 0; t < x->meta->topics_n; t++)
         for (int32_t i = 0; i < x->meta->topics[t].partitions_n; i++) {
             const partition *p = &x->meta->topics[t].partitions[i];
             enum trouble trouble = trouble_of(x, &x->meta->topics[t], p, x->min_isr[t], capped);
+            if (trouble == HEALTHY && p->replica_nodes_n < usual) trouble = BELOW_DEFAULT;
             if (trouble == HEALTHY) continue;
             group_add(&g[trouble], &x->meta->topics[t], p);
             note_helpers(x, &g[trouble], trouble, p);
@@ -283,6 +285,12 @@ static void judge_partitions(const struct exam *x, struct findings *f)
             "with fewer copies than that (%s): add replicas " BY_ALTERING ", or lower the setting with %s.\n",
             g[CAPPED].n, plural(g[CAPPED].n, "partition has", "partitions have"), group_names(&g[CAPPED]),
             group_remedy(&g[CAPPED]));
+    if (g[BELOW_DEFAULT].n)
+        strbuf_printf(&f->notes,
+                      "%d %s fewer replicas than the %d that a new topic gets (%s): add replicas " BY_ALTERING
+                      " %d.\n",
+                      g[BELOW_DEFAULT].n, plural(g[BELOW_DEFAULT].n, "partition has", "partitions have"),
+                      usual, group_names(&g[BELOW_DEFAULT]), usual);
     if (g[UNDER_MIN].n) tell_out_of_sync(x, UNDER_MIN, &g[UNDER_MIN], f);
     if (g[LAGGING].n) tell_out_of_sync(x, LAGGING, &g[LAGGING], f);
     if (g[NO_SPARE].n)

@@ -157,17 +157,6 @@ static void standbys_report(const struct kp_describe_quorum_response_replica_sta
                           out);
 }
 
-static void minimum_note(const struct exam *x, const struct exam_broker *b, struct findings *out)
-{
-    if (b->dirs->ignored_min_isr > 0)
-        strbuf_printf(
-            &out->notes,
-            "Broker %d has min.insync.replicas=%d in its file, but the cluster's lower value overrides "
-            "it: run `moldau configs --bootstrap-server %s --alter --broker-defaults --add-config "
-            "min.insync.replicas=%d`.\n",
-            b->id, b->dirs->ignored_min_isr, x->bootstrap, b->dirs->ignored_min_isr);
-}
-
 void doctor_replicas(const struct exam *x, struct findings *out)
 {
     if (x->quorum && x->quorum->topics_n > 0 && x->quorum->topics->partitions_n > 0) {
@@ -181,6 +170,5 @@ void doctor_replicas(const struct exam *x, struct findings *out)
         broker_faults_report(x, &x->brokers[i], out);
         broker_files_report(x, &x->brokers[i], out);
         reload_report("Broker", x->brokers[i].id, x->brokers[i].dirs->reload_failures, out);
-        minimum_note(x, &x->brokers[i], out);
     }
 }

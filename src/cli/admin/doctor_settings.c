@@ -1,5 +1,5 @@
-/* Finds stored settings that cannot be honoured, and replication throttles that outlived their reassignment.
- */
+/* Finds stored settings that cannot be honoured, replication throttles that outlived their reassignment, and
+ * settings that keep too few copies. */
 #include "admin/doctor_int.h"
 #include "cli/tools.h"
 #include "base/text.h"
@@ -124,6 +124,31 @@ static bool lacks_brokers(const struct exam *x, const char *topic, const char *s
     return true;
 }
 
+/* A cluster keeps the minimum with which it was founded. A file that names a minimum has chosen it. */
+static void note_minimum(const struct exam *x, const resource *r, struct findings *f)
+{
+    const entry *e = entry_named(r, "min.insync.replicas");
+    if (!e || !slice_eq_cstr(e->value, "1") || x->cluster->brokers_n < 3) return;
+    for (int32_t i = 0; i < e->synonyms_n; i++)
+        if (e->synonyms[i].source == CONF_SOURCE_STATIC && slice_eq_cstr(e->synonyms[i].value, "1")) return;
+    strbuf_printf(&f->notes,
+                  "The cluster has %d brokers, but min.insync.replicas=1 lets a single copy acknowledge a "
+                  "write with acks=all: run "
+                  "`moldau configs --bootstrap-server %s --alter --broker-defaults --add-config "
+                  "min.insync.replicas=2`.\n",
+                  x->cluster->brokers_n, x->bootstrap);
+}
+
+int32_t doctor_default_replicas(const struct exam *x)
+{
+    int64_t least = 0, n;
+    for (int32_t i = 0; i < x->brokers_n; i++) {
+        const entry *e = entry_named(x->brokers[i].settings, "default.replication.factor");
+        if (e && text_i64(e->value, &n) && n > 0 && n <= INT16_MAX && (!least || n < least)) least = n;
+    }
+    return (int32_t)least;
+}
+
 void doctor_settings(const struct exam *x, struct findings *out)
 {
     bool idle = x->moves && !x->moves->topics_n, moldau = false, defaults_seen = false;
@@ -134,6 +159,7 @@ void doctor_settings(const struct exam *x, struct findings *out)
     for (int32_t i = 0; i < x->brokers_n; i++) {
         const resource *r = x->brokers[i].settings;
         if (r && idle && !defaults_seen) note_throttle(x, r, CONF_SOURCE_DYNAMIC_DEFAULT, out);
+        if (r && !defaults_seen) note_minimum(x, r, out);
         defaults_seen |= r != NULL;
         if (r && idle) note_throttle(x, r, CONF_SOURCE_DYNAMIC_BROKER, out);
         if (!doctor_is_moldau(&x->brokers[i])) continue;

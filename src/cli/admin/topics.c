@@ -204,6 +204,18 @@ static int create_configs(struct topics *t, struct kp_create_topics_request_crea
     return 0;
 }
 
+/* Two replicas look as if one may fail. */
+static void note_no_spare(const char *name, const struct kp_create_topics_response_creatable_topic_result *r)
+{
+    for (int32_t i = 0; r->replication_factor == 2 && i < r->configs_n; i++)
+        if (slice_eq_cstr(r->configs[i].name, "min.insync.replicas") &&
+            slice_eq_cstr(r->configs[i].value, "2") && r->configs[i].config_source != CONF_SOURCE_TOPIC)
+            fprintf(stderr,
+                    "Note: %s has 2 replicas and the cluster has min.insync.replicas=2, so it takes no "
+                    "writes with acks=all while one of them is down.\n",
+                    name);
+}
+
 static int create(struct topics *t)
 {
     const char *name = cli_value(t->o, "topic"), *assignment = cli_value(t->o, "replica-assignment");
@@ -260,6 +272,7 @@ static int create(struct topics *t)
         return admin_fail_code(&t->a, code,
                                resp.topics_n == 1 ? resp.topics[0].error_message : (struct slice){0});
     printf("Created topic %s.\n", name);
+    note_no_spare(name, resp.topics);
     return 0;
 }
 

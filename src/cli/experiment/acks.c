@@ -9,8 +9,9 @@ static const struct {
 } faults[ACKS_FAULTS_N] = {
     {"behind", "The leader is killed while its followers are a second behind"},
     {"alone", "The leader is killed when it is the only one in sync"},
-    {"power", "All brokers lose power at once"},
-    {"synced", "All brokers lose power at once, with moldau.ack.sync=always"},
+    {"power",
+     "All brokers lose power at once, with moldau.ack.sync=auto, which syncs as little as Apache Kafka"},
+    {"synced", "All brokers lose power at once, with default settings"},
 };
 const char *acks_fault_name(enum acks_fault f)
 {
@@ -76,12 +77,9 @@ static const char *why_dark(enum acks_fault f, const struct acks_case *c, const 
 {
     if (f == ACKS_SYNCED && c->acks < 0)
         return "All replicas had the records on their disks before they were acknowledged.";
-    if (f == ACKS_SYNCED && n->lost)
-        return "The leader had the records on disk, but a replica that did not have them yet can become "
-               "leader.";
     if (!n->lost) return "Every record happened to be on disk already. This is not guaranteed.";
     return c->acks < 0 ? "All replicas had the records, but only in memory. That is all that acks=all "
-                         "guarantees, in moldau and in Apache Kafka."
+                         "guarantees in Apache Kafka, and with moldau.ack.sync=auto."
                        : "The records were in memory only.";
 }
 const char *acks_why(const struct acks_outcome *o, int i)

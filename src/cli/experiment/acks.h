@@ -26,7 +26,7 @@ enum acks_fault {
     ACKS_BEHIND, /* the leader is killed while its followers have stood still for a second */
     ACKS_ALONE,  /* the leader is killed when it is the only one in sync */
     ACKS_POWER,  /* all lose their power at once */
-    ACKS_SYNCED, /* the same with moldau.ack.sync=always */
+    ACKS_SYNCED, /* the same with the default of moldau.ack.sync */
     ACKS_FAULTS_N,
     ACKS_REAL_N = ACKS_POWER, /* those before it can be had with processes, too */
 };

@@ -54,7 +54,7 @@
     X(COMPRESSION_GZIP_LEVEL, "compression.gzip.level", INT, "-1", GZIP_LEVEL, CLUSTER, EFFECT, "Level used when the broker compresses with gzip.") \
     X(COMPRESSION_LZ4_LEVEL, "compression.lz4.level", INT, "9", RANGE(1, 17), CLUSTER, EFFECT, "Level used when the broker compresses with lz4.") \
     X(COMPRESSION_ZSTD_LEVEL, "compression.zstd.level", INT, "3", RANGE(-131072, 22), CLUSTER, EFFECT, "Level used when the broker compresses with zstd.") \
-    X(MIN_INSYNC_REPLICAS, "min.insync.replicas", INT, "1", MIN(1), CLUSTER, EFFECT, "Replicas that must be in sync for acks=all to be accepted.") \
+    X(MIN_INSYNC_REPLICAS, "min.insync.replicas", INT, "1", MIN(1), CLUSTER, EFFECT, "Replicas that must be in sync for acks=all to be accepted. If unset, a cluster that is founded with three or more voters stores 2.") \
     X(NUM_RECOVERY_THREADS_PER_DATA_DIR, "num.recovery.threads.per.data.dir", INT, "2", MIN(1), CLUSTER, NONE(THREADS), "Threads per data directory for recovery at startup and syncing at shutdown.") \
     X(PRODUCER_ID_EXPIRATION_MS, "producer.id.expiration.ms", INT, "86400000", MIN(1), CLUSTER, EFFECT, "Idle time after which a partition forgets an idempotent producer.") \
     X(PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS, "producer.id.expiration.check.interval.ms", INT, "600000", MIN(1), READ_ONLY, EFFECT | HIDDEN, "How often partitions look for producers to forget.") \

@@ -71,7 +71,7 @@
     X(AUTO_CREATE_TOPICS_ENABLE, "auto.create.topics.enable", BOOLEAN, "true", ANY, READ_ONLY, EFFECT, "Whether a request for an unknown topic creates it.") \
     X(DELETE_TOPIC_ENABLE, "delete.topic.enable", BOOLEAN, "true", ANY, READ_ONLY, EFFECT, "Whether topics may be deleted.") \
     X(NUM_PARTITIONS, "num.partitions", INT, "1", MIN(1), READ_ONLY, EFFECT, "Default number of partitions for a new topic.") \
-    X(DEFAULT_REPLICATION_FACTOR, "default.replication.factor", INT, "1", ANY, READ_ONLY, EFFECT, "Default number of replicas for a new topic.") \
+    X(DEFAULT_REPLICATION_FACTOR, "default.replication.factor", INT, "1", ANY, READ_ONLY, EFFECT, "Number of replicas for a new topic that names none. If unset: 3, or the number of registered brokers if that is less.") \
     X(CREATE_TOPIC_POLICY_CLASS_NAME, "create.topic.policy.class.name", CLASS, NULL, ANY, READ_ONLY, NONE(JAVA), "Java class that may refuse new topics.") \
     X(ALTER_CONFIG_POLICY_CLASS_NAME, "alter.config.policy.class.name", CLASS, NULL, ANY, READ_ONLY, NONE(JAVA), "Java class that may refuse changes of settings.") \
     X(AUTO_LEADER_REBALANCE_ENABLE, "auto.leader.rebalance.enable", BOOLEAN, "true", ANY, READ_ONLY, EFFECT, "Whether leadership automatically returns to the preferred replica.") \

@@ -577,7 +577,7 @@ TEST(without_a_file_the_node_is_solo)
     CHECK_STR(f.c.listeners[0].host, "localhost");
     CHECK_INT(f.c.listeners[0].port, 9092);
     CHECK_STR(f.c.inter_broker_listener, "PLAINTEXT");
-    CHECK_STR(conf_str(&f.c, CONF_MOLDAU_ACK_SYNC), "auto");
+    CHECK_STR(conf_str(&f.c, CONF_MOLDAU_ACK_SYNC), "replicas");
     /* A second time, as after a dynamic change, nothing is different. */
     CHECK_INT(finish(&f), 0);
     CHECK(f.c.solo && f.c.listeners_n == 1);

@@ -49,6 +49,7 @@ class Node {
     static void stateDefaults(Properties p) {
         String test = Main.current.folder.toString();
         p.put("moldau.delete.internal.topics.enable", "true");
+        p.putIfAbsent("default.replication.factor", "1");
         if (test.matches(".*(GroupHeartbeatRequest|ConsumerProtocolMigration)Test.*"))
             for (String kind : List.of("consumer", "share")) p.putIfAbsent("group." + kind + ".assignment.interval.ms", "1000");
         if (test.contains("SaslOAuthBearerSsl"))

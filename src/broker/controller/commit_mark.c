@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#define PATH_FORMAT "%s/" COMMIT_MARK_FILE
 #define MARK_BYTES 16
 
 /* The checksum covers the cluster's id, so a mark is void in a directory that was formatted for another. */
@@ -13,13 +12,13 @@ static void mark_encode(const struct node *node, struct raft_point mark, uint8_t
     store_be32(out + 12, crc32c(crc32c(0, node->cluster_id, strlen(node->cluster_id)), out, 12));
 }
 
-struct raft_point commit_mark_read(struct os *os, const struct node *node)
+struct raft_point commit_mark_read(struct os *os, const struct node *node, const char *name)
 {
     struct raft_point mark = {0};
     struct strbuf file = {0};
     uint8_t expected[MARK_BYTES];
     char path[4200];
-    snprintf(path, sizeof path, PATH_FORMAT, node->meta_dir);
+    snprintf(path, sizeof path, "%s/%s", node->meta_dir, name);
     if (os_read_file(os, path, 2 * MARK_BYTES, &file) == 0 && file.n == MARK_BYTES) {
         const uint8_t *bytes = strbuf_slice(&file).p;
         const struct raft_point found = {(int64_t)load_be64(bytes), (int32_t)load_be32(bytes + 8)};
@@ -30,12 +29,13 @@ struct raft_point commit_mark_read(struct os *os, const struct node *node)
     return mark;
 }
 
-int commit_mark_write(struct os *os, const struct node *node, int *fd, struct raft_point mark)
+int commit_mark_write(struct os *os, const struct node *node, const char *name, int *fd,
+                      struct raft_point mark)
 {
     uint8_t bytes[MARK_BYTES];
     if (*fd < 0) {
         char path[4200];
-        snprintf(path, sizeof path, PATH_FORMAT, node->meta_dir);
+        snprintf(path, sizeof path, "%s/%s", node->meta_dir, name);
         if ((*fd = os_open(os, path, OS_WRITE | OS_CREATE)) < 0) return *fd;
     }
     mark_encode(node, mark, bytes);
@@ -44,8 +44,9 @@ int commit_mark_write(struct os *os, const struct node *node, int *fd, struct ra
 
 int commit_mark_raise(struct os *os, const struct node *node, struct raft_point end)
 {
-    const struct raft_point mark = commit_mark_read(os, node);
-    int fd = -1, rc = commit_mark_write(os, node, &fd, raft_point_reaches(mark, end) ? mark : end);
+    const struct raft_point mark = commit_mark_read(os, node, COMMIT_MARK_FILE);
+    int fd = -1,
+        rc = commit_mark_write(os, node, COMMIT_MARK_FILE, &fd, raft_point_reaches(mark, end) ? mark : end);
     if (rc == 0) rc = os_fdatasync(os, fd);
     if (fd >= 0) os_close(os, fd);
     return rc ? rc : os_fsync_dir(os, node->meta_dir);

@@ -13,6 +13,7 @@
  * decide. A full disk leaves the log as it was, so a sole voter only refuses the change. Among other voters
  * it resigns, and cannot be elected until it can store its vote. */
 #include "controller/controller.h"
+#include "controller/commit_mark.h"
 #include "controller/controller_int.h"
 #include "controller/kraft_int.h"
 #include "kp/abort_transaction_record.h"
@@ -195,6 +196,13 @@ static void sync_again(struct timer *t, struct shard *s)
     os_submit(s->os, &CONTAINER_OF(t, struct controller, sync_again)->sync);
 }
 
+void controller_mark_sole(struct controller *c, struct raft_point mark)
+{
+    if (mark.offset > c->sole_mark && commit_mark_write(c->zero->shard->os, c->zero->node,
+                                                        COMMIT_MARK_SOLE_FILE, &c->sole_mark_fd, mark) == 0)
+        c->sole_mark = mark.offset;
+}
+
 static void sync_done(struct os_job *j, void *owner)
 {
     (void)owner;
@@ -209,6 +217,7 @@ static void sync_done(struct os_job *j, void *owner)
     c->sync_seg = NULL;
     if (c->sync_rc) controller_die("syncing the metadata log failed", c->sync_why);
     c->names_synced = c->names_syncing;
+    controller_mark_sole(c, (struct raft_point){log_end_offset(c->log), c->epoch});
     controller_apply(c, kp_writer_slice(&c->batch), -1, finish);
 }
 
@@ -543,6 +552,7 @@ int controller_close(struct controller *c)
     int rc = c->sync_rc || !c->log ? ERR_IO
                                    : reserve_close_log(c->zero->shard->os, c->log, true); /* as part_close */
     kraft_free(c->kraft);
+    if (c->sole_mark_fd >= 0) os_close(c->zero->shard->os, c->sole_mark_fd);
     timer_cancel(c->zero->shard, &c->undecided_timer);
     LIST_FOREACH(l, &c->queue) list_remove(l);
     if (c->sync_seg) log_seg_put(c->sync_seg);

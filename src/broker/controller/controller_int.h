@@ -33,6 +33,8 @@ struct controller {
     struct list queue; /* struct ctl_op; the first may be under way */
     bool busy;
     bool full; /* the last change found no room */
+    int sole_mark_fd;
+    int64_t sole_mark; /* the offset in COMMIT_MARK_SOLE_FILE */
     struct os_job sync;
     int sync_rc, sync_fd;
     bool sync_names;                     /* those in dir */
@@ -121,5 +123,7 @@ void controller_elections_watch(struct controller *c);
 void controller_elections_end(struct controller *c);
 /* Keeps space behind the end of the active segment, so that leaders can change and topics can be deleted on a
  * full disk. On the pool. */
+/* Notes how far the log of a sole voter is synced and committed. */
+void controller_mark_sole(struct controller *c, struct raft_point mark);
 
 #endif

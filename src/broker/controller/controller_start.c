@@ -298,13 +298,23 @@ static bool shares_a_partition(const struct image *im, int32_t self)
 static int log_judge(const struct load *x, int64_t start, int64_t end, const struct log_peek_bad *bad,
                      bool replaceable, struct strbuf *why)
 {
-    bool was_synced = !replaceable && max_i64(end, x->from) < x->c->zero->node->stopped_end_offset;
+    bool lacks_confirmed = !replaceable && max_i64(end, x->from) < x->c->sole_mark;
+    bool was_synced =
+        lacks_confirmed || (!replaceable && max_i64(end, x->from) < x->c->zero->node->stopped_end_offset);
     bool broken = bad->why && (was_synced || bad->sound_behind > UNSYNCED_BATCHES_MAX);
     if (replaceable) x->c->log_damaged = start > x->from || broken || x->disordered;
     if (bad->last_offset >= 0) x->c->had = (struct raft_point){bad->last_offset + 1, bad->last_epoch};
     if (replaceable) return 0;
+    if (start <= x->from && !broken && lacks_confirmed) {
+        strbuf_printf(why,
+                      "%s: the metadata ends at offset %lld, but changes up to %lld were confirmed; restore "
+                      "the newer files, or remove %s/" COMMIT_MARK_SOLE_FILE
+                      " to undo those changes, and then check your topics, ACLs and credentials",
+                      x->c->dir, (long long)max_i64(end, x->from), (long long)x->c->sole_mark,
+                      x->c->zero->node->meta_dir);
+        return ERR_FORMAT;
+    }
     if (start <= x->from && !broken) {
-        /* An older copy may have been put back on purpose. */
         if (was_synced)
             logline(
                 LOG_ERROR, x->c->dir,
@@ -323,7 +333,7 @@ static int log_judge(const struct load *x, int64_t start, int64_t end, const str
                       "%s: damage at position %lld of segment %020lld, %s: %s; truncating would "
                       "lose acknowledged changes, so restore the file, or remove it to continue without it",
                       x->c->dir, (long long)bad->pos, (long long)bad->base_offset,
-                      bad->sound_behind ? "followed by valid records" : "in records from before a clean stop",
+                      bad->sound_behind ? "followed by valid records" : "in records that were confirmed",
                       bad->why);
     return ERR_FORMAT;
 }
@@ -338,7 +348,7 @@ int controller_open(struct broker *zero, struct image **images, int n, const cha
     snprintf(path, sizeof path, "%s/__cluster_metadata-0", dir);
     c->zero = zero;
     c->dir = xstrdup(path);
-    c->last_ms = -1;
+    c->last_ms = c->sole_mark_fd = -1;
     c->election = (struct quorum_state){.leader_id = -1, .voted_id = -1};
     c->snapshot_ms = os_wall_ms(os);
     list_init(&c->queue);
@@ -348,7 +358,8 @@ int controller_open(struct broker *zero, struct image **images, int n, const cha
     c->sessions.gone_timeout_ms = conf_ms(&zero->conf, CONF_MOLDAU_BROKER_GONE_MS);
     zero->ctl = c;
     struct load x = {.c = c, .images = images, .n = n};
-    const struct raft_point mark = commit_mark_read(os, zero->node);
+    const struct raft_point mark = commit_mark_read(os, zero->node, COMMIT_MARK_FILE);
+    c->sole_mark = commit_mark_read(os, zero->node, COMMIT_MARK_SOLE_FILE).offset;
     bool others = others_vote(c, mark);
     c->joins = others || !conf_alone(&zero->conf);
     int rc = load_snapshot(c, &x, why);

@@ -72,7 +72,7 @@ void kraft_log_init(struct kraft *k, struct raft_log *out)
     strbuf_init(&k->snapshot);
     const struct broker *zero = k->c->zero;
     k->mark_fd = -1;
-    if (zero->conf.is_controller) k->mark = commit_mark_read(zero->shard->os, zero->node);
+    if (zero->conf.is_controller) k->mark = commit_mark_read(zero->shard->os, zero->node, COMMIT_MARK_FILE);
     if (!raft_point_reaches(end(k), k->mark))
         logline(LOG_ERROR, k->c->dir,
                 "the log ends at offset %lld, but by " COMMIT_MARK_FILE
@@ -81,8 +81,7 @@ void kraft_log_init(struct kraft *k, struct raft_log *out)
                 (long long)end(k).offset, (long long)k->mark.offset);
 }
 
-/* A sole voter keeps no mark, because no other could give it the records. A failed write is repeated with the
- * next commit. */
+/* A failed write is repeated with the next commit. */
 static void mark_advance(struct kraft *k)
 {
     const struct broker *zero = k->c->zero;
@@ -91,8 +90,10 @@ static void mark_advance(struct kraft *k)
     struct raft_point mark = {.offset = min_i64(k->applied, k->synced)};
     if (mark.offset > start(k)) mark.epoch = log_epoch_of(log_of(k), mark.offset - 1);
     else mark = last_snapshot(k);
+    if (st.is_voter && st.voters.n == 1) controller_mark_sole(k->c, mark);
     if (!zero->conf.is_controller || st.voters.n < 2 || mark.offset <= k->mark.offset) return;
-    if (commit_mark_write(zero->shard->os, zero->node, &k->mark_fd, mark) == 0) k->mark = mark;
+    if (commit_mark_write(zero->shard->os, zero->node, COMMIT_MARK_FILE, &k->mark_fd, mark) == 0)
+        k->mark = mark;
 }
 
 static void sync_end(struct kraft *k)

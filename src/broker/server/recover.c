@@ -73,7 +73,7 @@ int64_t recover_committed_offset(struct os *os, const char *log_dir, const char 
 {
     struct node node = {.meta_dir = (char *)(uintptr_t)log_dir};
     snprintf(node.cluster_id, sizeof node.cluster_id, "%s", cluster_id);
-    return commit_mark_read(os, &node).offset;
+    return commit_mark_read(os, &node, COMMIT_MARK_FILE).offset;
 }
 
 struct saving {
@@ -136,8 +136,9 @@ int recover_write(struct os *os, const char *dir, struct recover_copy *copy, con
         rc = os_write_file_atomic(os, snapshot_path(&a, dir, end_offset, epoch), bytes.p, bytes.n);
         if (rc == 0) rc = log_wipe(os, dir);
         if (rc == 0) rc = os_fsync_dir(os, dir);
-        if (rc == 0 && (rc = os_unlink(os, arena_printf(&a, "%s/../" COMMIT_MARK_FILE, dir))) == ERR_NOENT)
-            rc = 0;
+        static const char *const marks[] = {COMMIT_MARK_FILE, COMMIT_MARK_SOLE_FILE};
+        for (size_t i = 0; i < NELEMS(marks) && rc == 0; i++)
+            if ((rc = os_unlink(os, arena_printf(&a, "%s/../%s", dir, marks[i]))) == ERR_NOENT) rc = 0;
         if (rc) strbuf_printf(why, "cannot write to %s: %s", dir, os_why());
     }
     ctl_records_fini(&rs);

@@ -181,6 +181,7 @@ void grp_consumer_log(struct grp_ctx *c, struct grp_group *g)
     k->dirty = 0;
     k->all_dirty = k->classic_goes = false;
     if (c->op) g->members_token = c->s->token_next;
+    if (what & DIRTY_EPOCH) g->state_ms = c->now_ms; /* the last member's leaving raises the epoch */
 }
 
 /* Of a group without members. */

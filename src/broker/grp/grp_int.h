@@ -132,7 +132,8 @@ struct grp_group {
     void *of_kind;
     uint64_t members_token; /* of the last op that changed members other than classic ones */
     enum grp_state state, previous;
-    int64_t state_ms; /* since when; -1: an old record did not say */
+    int64_t
+        state_ms; /* since when, or the last change of other members than classic ones; -1: not recorded */
     bool deleted;     /* its tombstone is on the way or written: nobody sees it */
     bool recorded;    /* the log has, or is about to have, a record of it */
     int32_t generation;

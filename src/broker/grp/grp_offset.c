@@ -651,12 +651,17 @@ void grp_on_topic_deleted(struct grp_ctx *c)
 
 /* ---- expiry ---- */
 
-/* Whether the group's offsets may expire at all, and whether their time runs from the commit or from base_ms.
- */
+/* Whether the group's offsets may expire at all. Their time runs from base_ms, or with from_commit from the
+ * commit if that is later. No record says when a consumer or streams group became empty, so a loaded one
+ * counts from the load. */
 static bool may_expire(const struct grp_group *g, bool *from_commit, int64_t *base_ms)
 {
     *from_commit = true;
-    if (g->consumer || !g->protocol_type.p) return true;
+    if (g->consumer || g->kind) {
+        *base_ms = grp_is_empty(g) ? g->state_ms : 0;
+        return true;
+    }
+    if (!g->protocol_type.p) return true;
     if (g->state == GRP_EMPTY) {
         *from_commit = g->state_ms == -1;
         *base_ms = g->state_ms;
@@ -692,7 +697,8 @@ static bool expired(const struct grp_ctx *c, const struct grp_committed *t, cons
 {
     if (v->expire_ms != -1) return c->now_ms >= v->expire_ms;
     if (held_by_import(c, t, v)) return false;
-    return (from_commit ? v->commit_ms : base_ms) <= c->now_ms - c->s->config.offsets_retention_ms;
+    return (from_commit ? max_i64(v->commit_ms, base_ms) : base_ms) <=
+           c->now_ms - c->s->config.offsets_retention_ms;
 }
 
 /* Returns whether nothing is left. */

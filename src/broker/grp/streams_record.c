@@ -133,7 +133,9 @@ void streams_log_end(struct grp_ctx *c, struct grp_group *g)
     struct streams_group *k = g->of_kind;
     if (k->rewrite) log_everything(c, g);
     k->rewrite = false;
-    if (g->op_token == c->s->token_next) g->members_token = g->op_token;
+    if (g->op_token != c->s->token_next) return;
+    g->members_token = g->op_token;
+    g->state_ms = c->now_ms;
 }
 
 void streams_log_tombstones(struct grp_ctx *c, struct grp_group *g)

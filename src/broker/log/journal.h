@@ -12,6 +12,9 @@
 #include "os/os.h"
 
 #define JOURNAL_PREFIX "journal-" /* then the run in 16 hex digits; Kafka takes no notice of such files */
+/* An empty directory beside the journals. Kafka does not start with it, since it is named like no partition.
+ */
+#define JOURNAL_GUARD "moldau.must.replay.its.journal"
 #define JOURNAL_BLOCK_BYTES 4096
 
 /* ---- writing ---- */

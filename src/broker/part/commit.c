@@ -107,7 +107,11 @@ static void make_run(struct os_job *j)
     struct commit *c = CONTAINER_OF(j, struct commit, job);
     struct os *os = c->home->shard->os;
     uint8_t *zeros = xcalloc(1, FILL_BYTES);
-    c->fd = os_open(os, c->path, OS_READ | OS_WRITE | OS_CREATE | OS_EXCL);
+    char guard[4200];
+    snprintf(guard, sizeof guard, "%s/" JOURNAL_GUARD, c->root);
+    c->rc = os_mkdir(os, guard);
+    c->fd =
+        c->rc && c->rc != ERR_EXISTS ? c->rc : os_open(os, c->path, OS_READ | OS_WRITE | OS_CREATE | OS_EXCL);
     c->rc = c->fd < 0 ? c->fd : 0;
     /* Blocks that are there already: a sync then has only data to write. */
     for (int64_t at = 0; c->rc == 0 && at < 2 * c->half_bytes; at += (int64_t)FILL_BYTES)

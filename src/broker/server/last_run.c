@@ -96,15 +96,21 @@ static int remove_journals(struct server *sv, const char *dir)
 {
     struct journals x = {.dir = dir};
     int rc = os_list_dir(sv->shards[0].os, dir, note_journal, &x);
+    bool some_stay = false;
     for (int i = 0; i < x.files.n; i++) {
         bool needed = false;
         for (int k = 0; k < sv->journal_files.n && sv->failed_parts; k++)
             needed |= strcmp(x.files.v[i], sv->journal_files.v[k]) == 0;
         int r = needed ? 0 : os_unlink(sv->shards[0].os, x.files.v[i]);
         if (r != ERR_NOENT && rc == 0) rc = r;
+        some_stay |= needed;
         free(x.files.v[i]);
     }
     free(x.files.v);
+
+    char guard[4200];
+    snprintf(guard, sizeof guard, "%s/" JOURNAL_GUARD, dir);
+    if (rc == 0 && !some_stay && (rc = os_rmdir(sv->shards[0].os, guard)) == ERR_NOENT) rc = 0;
     if (rc) logline(LOG_ERROR, "storage", "cannot remove the journals in %s: %s", dir, os_why());
     return rc;
 }

@@ -143,7 +143,9 @@ int part_dir_retire(struct os *os, const char *path, const char *name, bool keep
     if (os_is_link(path)) return link_retire(os, path, keep_files);
     struct retirement x = {os, path, name};
     int rc = os_rename(os, path, name);
-    if (rc != ERR_IO || errno != EXDEV) return rc;
+    /* A longer name can need another block of the parent directory. */
+    bool in_place = (rc == ERR_IO && errno == EXDEV) || (rc == ERR_NOSPACE && !keep_files);
+    if (!in_place) return rc;
 
     if (keep_files) {
         rc = os_mkdir_p(os, name);

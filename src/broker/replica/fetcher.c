@@ -356,6 +356,20 @@ static void note_leader(struct follow *x, const struct kp_fetch_response_partiti
     if (is_news && (p->damaged_below || p->old_files)) writable_check(p);
 }
 
+static int follow_start(struct follow *x, int64_t leader_start)
+{
+    struct part *p = x->part;
+    int64_t start = min_i64(leader_start, p->high_watermark);
+    if (start <= log_start_offset(p->log)) return 0;
+    int rc = log_advance_start(p->log, start, os_wall_ms(p->home->shard->os));
+    part_publish(p);
+    if (rc == 0) part_renew_snapshot(p);
+    /* Within a segment, or among the remote ones, only the checkpoint keeps it. */
+    if (rc == 0 && (log_segment(p->log, 0)->base_offset < start || part_tiered(p)))
+        broker_ask_checkpoints(x->fetcher->b);
+    return rc;
+}
+
 static int take(struct follow *x, const struct kp_fetch_response_partition_data *d)
 {
     struct part *p = x->part;
@@ -371,6 +385,8 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     if (rc == 0 && !purge_admit(p, d->purge_point)) rc = note_outdated(x, d);
     if (rc == 0) rc = part_copy(p, d->records.s, d->high_watermark);
     throttle_count(x->fetcher->b, p, THROTTLE_FOLLOWER, (int64_t)d->records.s.n);
+    /* Deleting what the leader has deleted may make room for the next attempt. */
+    if (err_passes(rc) && !log_faulted(p->log)) (void)!follow_start(x, d->log_start_offset);
     if (rc) return rc;
     x->behind = d->high_watermark > log_end_offset(p->log);
     /* No acknowledgement counts on a replica below the high watermark, so it syncs once it has caught up. */
@@ -378,15 +394,7 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     else if (d->records.s.n) p->awaited_below = d->awaited_below;
     p->leader_start_offset = d->log_start_offset;
     note_leader(x, d);
-    int64_t start = min_i64(d->log_start_offset, p->high_watermark);
-    if (start <= log_start_offset(p->log)) return 0;
-    rc = log_advance_start(p->log, start, os_wall_ms(p->home->shard->os));
-    part_publish(p);
-    if (rc == 0) part_renew_snapshot(p);
-    /* Within a segment, or among the remote ones, only the checkpoint keeps it. */
-    if (rc == 0 && (log_segment(p->log, 0)->base_offset < start || part_tiered(p)))
-        broker_ask_checkpoints(x->fetcher->b);
-    return rc;
+    return follow_start(x, d->log_start_offset);
 }
 
 static void reroute(struct follow *x, int64_t bytes)

@@ -261,6 +261,17 @@ static int remote_check(const struct conf *c, const struct source *s, struct str
     return rc;
 }
 
+static int compaction_lag_check(const struct source *s, struct strbuf *err)
+{
+    int64_t min = get_i64(s, CONF_TOPIC_MIN_COMPACTION_LAG_MS),
+            max = get_i64(s, CONF_TOPIC_MAX_COMPACTION_LAG_MS);
+    if (min <= max) return 0;
+    strbuf_printf(err,
+                  "conflict topic config setting min.compaction.lag.ms (%lld) > max.compaction.lag.ms (%lld)",
+                  (long long)min, (long long)max);
+    return ERR_INVALID_CONFIG;
+}
+
 int conf_topic_check(const struct conf *c, const struct conf_override *overrides, size_t n,
                      struct strbuf *err)
 {
@@ -268,6 +279,7 @@ int conf_topic_check(const struct conf *c, const struct conf_override *overrides
     int rc = 0;
     for (size_t i = 0; i < n && !rc; i++)
         rc = conf_topic_validate(overrides[i].name, overrides[i].value, err);
+    if (!rc) rc = compaction_lag_check(&s, err);
     if (!rc) rc = remote_check(c, &s, err);
     return rc ? rc : conf_msk_check(c, overrides, n, err);
 }

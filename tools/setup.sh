@@ -15,6 +15,7 @@ moldau_packages() {
     kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit ;;
     containers) echo debootstrap dpkg-dev podman runc containernetworking-plugins golang-github-containernetworking-plugin-dnsname dnsmasq-base docker-compose iptables ;;
     packages) echo dpkg-dev git ;;
+    filesystems) echo e2fsprogs xfsprogs ;;
     networks) echo nftables ;;
     shells) echo zsh fish groff-base ;;
     system) echo systemd strace ;;

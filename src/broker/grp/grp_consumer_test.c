@@ -616,3 +616,26 @@ TEST(a_member_that_is_an_epoch_behind_survives_the_downgrade)
     rig_fini(&w->r);
     free(w);
 }
+
+TEST(offsets_expire_from_when_the_last_member_left)
+{
+    struct world *w = world_new(1, 0, false);
+    struct client *c = &w->c[1];
+    w->counts[0] = 1;
+    c->reads = 1;
+    for (int i = 0; i < 3; i++) beat(w, c, false);
+    const struct commit_args commit = {
+        .group = GROUP, .topic = names[0], .member = slice_cstr(c->id), .generation = c->epoch, .offset = 4, .version = 9};
+    CHECK_INT(committed_of(rig_offset_commit(&w->r, commit)), KERR_NONE);
+    for (int i = 0; i < 200; i++) {
+        rig_pass(&w->r, 9000);
+        beat(w, c, false);
+    }
+    send(w, c, -1, false);
+    rig_pass(&w->r, 990000);
+    CHECK_INT(rig_offset(&w->r, GROUP, names[0], 0, false), 4);
+    rig_pass(&w->r, 80000);
+    CHECK_INT(rig_offset(&w->r, GROUP, names[0], 0, false), -1);
+    rig_fini(&w->r);
+    free(w);
+}

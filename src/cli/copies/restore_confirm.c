@@ -94,6 +94,33 @@ static int ends_check(struct restore *r, struct pull *pull)
     return rc;
 }
 
+/* A broker that loses the only replica skips the lost offsets, so the end alone does not show it. `listed` is
+ * the log's start. */
+static int losses_check(struct restore *r, struct pull *pull)
+{
+    bool some_finished = false;
+    for (int32_t i = 0; i < r->topics_n; i++) some_finished |= r->topics[i].finished;
+    if (!some_finished) return 0;
+
+    int64_t *starts = arena_zalloc(&r->arena, pull->parts_n, sizeof *starts);
+    for (size_t i = 0; i < pull->parts_n; i++) starts[i] = pull->parts[i].listed;
+    int rc = 0;
+    pull_list_since(pull, 0);
+    for (size_t i = 0; i < pull->parts_n; i++) {
+        struct pull_part *part = &pull->parts[i];
+        const struct restore_topic *t = part->arg;
+        const struct backup_part *from = &t->from->parts[part->index];
+        bool retained = starts[i] < t->ranges[part->index].end;
+        if (rc == 0 && t->finished && from->bytes && from->newest_ms >= 0 && retained &&
+            part->listed == INT64_MAX)
+            rc = cluster_refused(
+                r->admin, KERR_TOPIC_ALREADY_EXISTS, slice_cstr("to get the missing records, use --rename"),
+                "%.*s-%d was restored already, but now has no records", SLICE_ARGS(t->name), part->index);
+        part->listed = starts[i];
+    }
+    return rc;
+}
+
 static int records_attempt(struct restore *r, struct pull *pull)
 {
     struct kp_metadata_response m;
@@ -109,7 +136,8 @@ static int records_attempt(struct restore *r, struct pull *pull)
                 (struct pull_part){.topic = t->name, .topic_id = t->id, .index = i, .arg = t};
     if (rc == 0) rc = pull_open(pull);
     if (rc == 0) rc = ends_check(r, pull);
-    return rc ? rc : pull_list(pull, pull->parts, pull->parts_n, READER_EARLIEST);
+    if (rc == 0) rc = pull_list(pull, pull->parts, pull->parts_n, READER_EARLIEST);
+    return rc ? rc : losses_check(r, pull);
 }
 
 int restore_confirm(struct restore *r)

@@ -142,8 +142,8 @@ static void job_run(void *arg, uint64_t tag)
     struct os_job *j = arg;
     struct machine *m = machine_of_life(tag);
     if (!m) return; /* the process died with its job */
-    if (m->paused_until_ns > world.now_ns) {
-        world_at(m->paused_until_ns, job_run, arg, tag);
+    if (m->paused_until_ns > world.now_ns) { /* a pause may be ended early */
+        world_at(min_i64(m->paused_until_ns, world.now_ns + SIM_S), job_run, arg, tag);
         return;
     }
     world.machine = m;

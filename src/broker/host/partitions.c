@@ -278,6 +278,7 @@ static int log_load(struct broker *b, const struct image_topic *t, const struct 
                                 .recovery_point = u->recovery_point,
                                 .start_offset = u->start_offset,
                                 .inventory = true,
+                                .is_sole = ip->replicas_n == 1,
                                 .lacks_store = lacks_store(b, cfg),
                                 .txns = &u->txns};
     judge_gaps(b, t, u->index, u, o);

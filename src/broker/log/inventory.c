@@ -160,10 +160,15 @@ static void inventory_store(struct log *l, const struct log_inventory *x)
     l->inventory = *x;
 }
 
+static bool is_deferred(const struct log *l)
+{
+    return !l->has_inventory && l->is_sole && l->segs_n == 1 && l->start_offset == 0;
+}
+
 void log_inventory_narrow(struct log *l, int64_t from, int64_t to)
 {
     struct log_inventory x = l->inventory;
-    if (!l->keeps_inventory || l->faulted || (!l->has_inventory && !l->end_offset)) return;
+    if (!l->keeps_inventory || l->faulted || (!l->has_inventory && !l->end_offset) || is_deferred(l)) return;
     if (l->findings.lost_start < 0) x.start = l->start_offset;
     x.clean = min_i64(l->clean_offset, to);
     x.purged = l->purge_point;
@@ -185,7 +190,7 @@ void log_inventory_update(struct log *l)
 int log_inventory_admit_epoch(struct log *l)
 {
     if (!l->keeps_inventory) return log_inventory_remove(l);
-    if (l->inventory.next_epoch == epoch_after_last(l)) return 0;
+    if (is_deferred(l) || l->inventory.next_epoch == epoch_after_last(l)) return 0;
     log_inventory_update(l);
     return l->inventory.next_epoch == epoch_after_last(l) ? 0 : ERR_IO;
 }
@@ -201,8 +206,9 @@ void log_inventory_touch(struct log *l)
     l->touched_offset = l->flushed_offset;
 }
 
-void log_inventory_begin(struct log *l)
+void log_inventory_begin(struct log *l, bool is_sole)
 {
+    l->is_sole = is_sole;
     if (!l->has_inventory) log_inventory_update(l);
 }
 

@@ -29,8 +29,9 @@ struct log_findings {
 };
 const struct log_findings *log_findings(const struct log *l);
 
-/* Writes the first inventory of a log that has records, and was opened without finding one. */
-void log_inventory_begin(struct log *l);
+/* Writes the first inventory of a log that has records, and was opened without finding one. A sole replica
+ * gets none while it has just its first segment, since no election and no loss of a segment depend on it. */
+void log_inventory_begin(struct log *l, bool is_sole);
 /* Makes the file as new as the last record, so that a deletion of old files by their age spares it. */
 void log_inventory_touch(struct log *l);
 /* Ends a dispute: the present files are what the log should have. */

@@ -85,6 +85,7 @@ struct log_open_opts {
     int64_t keep_below;     /* if above the recovery point: synced up to here, although it is read again */
     int64_t start_offset;   /* from log-start-offset-checkpoint, or -1; the inventory corrects it */
     bool inventory;         /* compare the files with their inventory, and keep one (inventory.h) */
+    bool is_sole;           /* see log_inventory_begin */
     /* The topic is tiered, but there is no store. If records may precede the first segment, log_open gives
      * ERR_INVALID_CONFIG: with a raised start, the next leader would delete them from the store. */
     bool lacks_store;

@@ -562,6 +562,7 @@ int log_open(struct os *os, struct log_files *files, const char *dir, const stru
     if (!o->clean && log_active(l)->txn_n) l->aborts_made++; /* and before that of aborted transactions */
     l->clean_offset = min_i64(l->clean_offset, l->end_offset);
     l->keeps_inventory = o->inventory;
+    l->is_sole = o->is_sole;
     l->touched_offset = l->synced_offset;
     if (!l->has_inventory) l->inventory.adopted = log_active(l)->base_offset;
     else if (l->txns_missed < 0) log_inventory_update(l);

@@ -74,6 +74,7 @@ void log_continue(struct log *copy, const struct log *original)
     copy->findings = original->findings;
     copy->inventory = original->inventory;
     copy->keeps_inventory = original->keeps_inventory;
+    copy->is_sole = original->is_sole;
     log_inventory_update(copy);
 }
 bool log_may_lack(const struct log *l, int64_t offset)

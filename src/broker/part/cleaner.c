@@ -215,7 +215,7 @@ static void finish(struct cleaner *c, int rc)
         p->no_room_to_clean = true;
     } else {
         p->uncleanable = true;
-        logline(LOG_ERROR, log_directory(p->log),
+        logline(damage ? LOG_WARN : LOG_ERROR, log_directory(p->log), /* part_fence logs the error */
                 "compaction stops for this partition until the next start: %s", why);
         if (damage) part_fence(p, damage->base_offset, damage->pos, damage->offset, damage->why);
     }

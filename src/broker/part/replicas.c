@@ -254,7 +254,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     if (begins) p->awaited_below = leads ? log_end_offset(p->log) : INT64_MAX;
     if (leads) purge_clamp(p);
     p->replicated = d->replicas_n > 1;
-    log_inventory_begin(p->log);
+    log_inventory_begin(p->log, !p->replicated);
     p->leader = d->leader;
     p->leader_epoch = d->leader_epoch;
     p->cut_offset = -1; /* another leader may want another cut, or none */
@@ -404,8 +404,11 @@ static int reopen(struct part *p, int64_t end)
     struct log_cfg cfg = *log_config(old);
     int64_t synced = min_i64(log_synced_offset(old), end), start = min_i64(log_start_offset(old), end);
     struct i64s txns = {0};
-    struct log_open_opts o = {
-        .recovery_point = synced, .start_offset = start, .inventory = true, .txns = &txns};
+    struct log_open_opts o = {.recovery_point = synced,
+                              .start_offset = start,
+                              .inventory = true,
+                              .is_sole = !p->replicated,
+                              .txns = &txns};
     log_txns_list(old, &txns);
     part_leave_journal(p);
     part_pay(p, true);

@@ -504,6 +504,29 @@ static int network_check(const struct broker *zero, const struct conf_override *
     return why->n > at ? ERR_INVALID_REQUEST : 0;
 }
 
+/* A contradiction that exists already does not keep other settings from changing. */
+static int topic_defaults_check(const struct broker *zero, const struct settings_change *c,
+                                struct strbuf *why)
+{
+    struct conf *conf = xmalloc(sizeof *conf);
+    struct strbuf before = {0}, after = {0};
+    settings_with(zero, c->resource, c->after, c->after_n, conf);
+    int rc = conf_topic_defaults_check(conf, &after);
+    conf_fini(conf);
+
+    if (rc) {
+        settings_with(zero, c->resource, c->before, c->before_n, conf);
+        if (conf_topic_defaults_check(conf, &before) && slice_eq(strbuf_slice(&before), strbuf_slice(&after)))
+            rc = 0;
+        conf_fini(conf);
+    }
+    if (rc) strbuf_add_slice(why, strbuf_slice(&after));
+    strbuf_fini(&before);
+    strbuf_fini(&after);
+    free(conf);
+    return rc ? ERR_INVALID_REQUEST : 0;
+}
+
 /* A running node would keep its users, but the next start would have none. */
 static int login_check(const struct conf_override *set, struct strbuf *why)
 {
@@ -615,6 +638,7 @@ static int alter_one(struct broker *zero, struct altering *al, struct alter_reso
     if (rc == 0 && x->type == RESOURCE_BROKER) rc = protected_broker_check(zero, &change, why);
     for (int32_t i = 0; rc == 0 && x->type == RESOURCE_BROKER && i < x->n; i++)
         if ((rc = network_check(zero, &set[i], &change, why)) == 0) rc = login_check(&set[i], why);
+    if (rc == 0 && x->type == RESOURCE_BROKER) rc = topic_defaults_check(zero, &change, why);
     if (rc || al->validate_only) return rc;
     for (int32_t i = 0; i < x->n; i++) {
         struct slice had = image_config(now, set[i].name);

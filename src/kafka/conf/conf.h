@@ -279,6 +279,8 @@ const struct slice *conf_list(const struct conf *c, enum conf_id id, size_t *n);
 enum conf_source conf_source(const struct conf *c, enum conf_id id);
 /* Appends a line for each problem of max.connections.per.ip and its overrides. */
 void conf_check_per_ip(const struct conf *c, struct strbuf *errors);
+/* Returns ERR_INVALID_CONFIG with the reason if two of the defaults for topics contradict each other. */
+int conf_topic_defaults_check(const struct conf *c, struct strbuf *err) MUST_USE;
 /* A key that is not in the table, NULL if absent; the highest layer wins. */
 const char *conf_extra(const struct conf *c, const char *name);
 /* Settings of Kafka's authorizer, which its broker does not define: no secrets. */

@@ -485,6 +485,8 @@ void conf_check_cross(const struct conf *c, struct strbuf *errors)
     conf_check_per_ip(c, errors);
     cordoned_check(c, errors);
     conf_tiers_check(c, errors);
+    if (conf_bool(c, CONF_REMOTE_LOG_STORAGE_SYSTEM_ENABLE) && conf_local_retention_check(c, errors))
+        strbuf_add_char(errors, '\n');
     if (conf_has(c, CONF_NODE_ID) && conf_i64(c, CONF_BROKER_ID) >= 0 &&
         conf_i64(c, CONF_BROKER_ID) != conf_i64(c, CONF_NODE_ID))
         strbuf_printf(errors, "broker.id %s and node.id %s must be the same; node.id alone is enough\n",

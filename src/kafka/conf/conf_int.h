@@ -32,6 +32,7 @@ bool conf_name_is_known(struct slice name);
 /* Levenshtein's distance, or limit if it is not below. */
 size_t conf_name_distance(struct slice a, struct slice b, size_t limit);
 /* Checks that concern several settings. */
+int conf_local_retention_check(const struct conf *c, struct strbuf *err) MUST_USE;
 void conf_check_cross(const struct conf *c, struct strbuf *errors);
 /* Those of them that concern the store of tiered storage. */
 void conf_tiers_check(const struct conf *c, struct strbuf *errors);

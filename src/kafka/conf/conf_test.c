@@ -651,6 +651,11 @@ TEST(contradictions_are_found_at_the_start)
          "group.consumer.min.session.timeout.ms"},
         {"group.coordinator.rebalance.protocols=consumer\n", "must include classic"},
         {"replica.fetch.wait.max.ms=40000\n", "replica.fetch.wait.max.ms must be less than or equal to"},
+        {"log.cleaner.min.compaction.lag.ms=2\nlog.cleaner.max.compaction.lag.ms=1\n",
+         "log.cleaner.min.compaction.lag.ms must be less than or equal to"},
+        {"remote.log.storage.system.enable=true\nlog.retention.hours=1\nlog.local.retention.ms=3600001\n",
+         "log.local.retention.ms: Value must not be more than log.retention.ms"},
+        {"log.retention.hours=1\nlog.local.retention.ms=3600001\n", ""},
         {"cordoned.log.dirs=/zzz\n", "/zzz is not in log.dirs"},
         {"controller.quorum.voters=\n", ""}, /* solo */
     };

@@ -198,26 +198,47 @@ int conf_topic_validate(struct slice name, struct slice value, struct strbuf *er
     return one_validate(conf_def_topic(name), "topic", name, value, err);
 }
 
-static int local_retention_check(int64_t local, int64_t total, const char *name, const char *total_name,
-                                 struct strbuf *err)
+/* The messages put `prefix` before the names of a topic's settings. */
+static int local_retention_check(const struct source *s, enum conf_id id, enum conf_id total_id,
+                                 const char *prefix, struct strbuf *err)
 {
-    if (local == -2 || total == -1) return 0;
+    int64_t local = get_i64(s, id), total = get_i64(s, total_id);
+    if (local == -2 || total < 0) return 0;
     if (local != -1 && local <= total) return 0;
     strbuf_printf(
-        err, "Invalid value %lld for configuration %s: Value must not be more than %s property value: %lld",
-        (long long)local, name, total_name, (long long)total);
+        err,
+        "Invalid value %lld for configuration %s%s: Value must not be more than %s%s property value: %lld",
+        (long long)local, prefix, conf_def(id)->name, prefix, conf_def(total_id)->name, (long long)total);
     return ERR_INVALID_CONFIG;
 }
 
-static int copy_lag_check(const struct source *s, enum conf_id id, int64_t local, const char *local_name,
-                          struct strbuf *err)
+static int copy_lag_check(const struct source *s, enum conf_id id, enum conf_id local_id,
+                          enum conf_id total_id, const char *prefix, struct strbuf *err)
 {
-    int64_t lag = get_i64(s, id);
+    int64_t lag = get_i64(s, id), local = get_i64(s, local_id);
+    if (local == -2) local = get_i64(s, total_id);
     if (local < 0 || lag <= local) return 0;
-    strbuf_printf(err,
-                  "Invalid value %lld for configuration %s: Value must not exceed %s (effective value: %lld)",
-                  (long long)lag, conf_def(id)->name, local_name, (long long)local);
+    strbuf_printf(
+        err, "Invalid value %lld for configuration %s%s: Value must not exceed %s%s (effective value: %lld)",
+        (long long)lag, prefix, conf_def(id)->name, prefix, conf_def(local_id)->name, (long long)local);
     return ERR_INVALID_CONFIG;
+}
+
+static int local_retentions_check(const struct source *s, const char *prefix, struct strbuf *err)
+{
+    int rc =
+        local_retention_check(s, CONF_TOPIC_LOCAL_RETENTION_BYTES, CONF_TOPIC_RETENTION_BYTES, prefix, err);
+    return rc ? rc
+              : local_retention_check(s, CONF_TOPIC_LOCAL_RETENTION_MS, CONF_TOPIC_RETENTION_MS, prefix, err);
+}
+
+static int copy_lags_check(const struct source *s, const char *prefix, struct strbuf *err)
+{
+    int rc = copy_lag_check(s, CONF_TOPIC_REMOTE_COPY_LAG_MS, CONF_TOPIC_LOCAL_RETENTION_MS,
+                            CONF_TOPIC_RETENTION_MS, prefix, err);
+    return rc ? rc
+              : copy_lag_check(s, CONF_TOPIC_REMOTE_COPY_LAG_BYTES, CONF_TOPIC_LOCAL_RETENTION_BYTES,
+                               CONF_TOPIC_RETENTION_BYTES, prefix, err);
 }
 
 static int remote_check(const struct conf *c, const struct source *s, struct strbuf *err)
@@ -238,15 +259,8 @@ static int remote_check(const struct conf *c, const struct source *s, struct str
             local_ms = get_i64(s, CONF_TOPIC_LOCAL_RETENTION_MS);
     int64_t retention_bytes = get_i64(s, CONF_TOPIC_RETENTION_BYTES);
     int64_t local_bytes = get_i64(s, CONF_TOPIC_LOCAL_RETENTION_BYTES);
-    int rc =
-        local_retention_check(local_bytes, retention_bytes, "local.retention.bytes", "retention.bytes", err);
-    if (!rc) rc = local_retention_check(local_ms, retention_ms, "local.retention.ms", "retention.ms", err);
-    if (!rc)
-        rc = copy_lag_check(s, CONF_TOPIC_REMOTE_COPY_LAG_MS, local_ms == -2 ? retention_ms : local_ms,
-                            "local.retention.ms", err);
-    if (!rc)
-        rc = copy_lag_check(s, CONF_TOPIC_REMOTE_COPY_LAG_BYTES,
-                            local_bytes == -2 ? retention_bytes : local_bytes, "local.retention.bytes", err);
+    int rc = local_retentions_check(s, "", err);
+    if (!rc) rc = copy_lags_check(s, "", err);
     const char *unequal = local_bytes != -2 && local_bytes != retention_bytes ? "bytes"
                           : local_ms != -2 && local_ms != retention_ms        ? "ms"
                                                                               : NULL;
@@ -282,6 +296,19 @@ int conf_topic_check(const struct conf *c, const struct conf_override *overrides
     if (!rc) rc = compaction_lag_check(&s, err);
     if (!rc) rc = remote_check(c, &s, err);
     return rc ? rc : conf_msk_check(c, overrides, n, err);
+}
+
+int conf_local_retention_check(const struct conf *c, struct strbuf *err)
+{
+    return local_retentions_check(&(struct source){.c = c}, "log.", err);
+}
+
+int conf_topic_defaults_check(const struct conf *c, struct strbuf *err)
+{
+    const struct source s = {.c = c};
+    int rc = compaction_lag_check(&s, err);
+    if (!rc) rc = local_retentions_check(&s, "log.", err);
+    return rc ? rc : copy_lags_check(&s, "log.", err);
 }
 
 /* ---- groups ---- */

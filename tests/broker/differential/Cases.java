@@ -375,6 +375,20 @@ class Cases extends Differential {
             all(api, "validate " + c, "{validateOnly:true," + r);
             all(api, "do " + c, "{" + r);
         }
+        for (String c : List.of("2,'alt','min.compaction.lag.ms','2','max.compaction.lag.ms','1'",
+                                "2,'alt','min.compaction.lag.ms','1','max.compaction.lag.ms','1'",
+                                "4,'1','log.local.retention.ms','2','log.retention.ms','1'",
+                                "4,'','log.local.retention.ms','-1','log.retention.ms','1'",
+                                "4,'','log.local.retention.ms','1','log.retention.ms','1'",
+                                "4,'','log.local.retention.bytes','2','log.retention.bytes','1'",
+                                "4,'','log.remote.copy.lag.ms','2','log.local.retention.ms','1'",
+                                "4,'','log.remote.copy.lag.bytes','2','log.retention.bytes','1'")) {
+            String[] f = c.split(",");
+            top(api, "two settings " + c,
+                "{validateOnly:true,resources:[{resourceType:" + f[0] + ",resourceName:" + f[1] +
+                    ",configs:[{name:" + f[2] + ",value:" + f[3] + "},{name:" + f[4] + ",value:" + f[5] +
+                    "}]}]}");
+        }
         // Kafka's controller falls over this one and is back a second later.
         top(api, "an unknown operation", "{validateOnly:true,resources:[{resourceType:2,resourceName:'alt',configs:[{name:'retention.ms',configOperation:4,value:'5'}]}]}");
         all(api, "one name twice", "{resources:[{resourceType:2,resourceName:'alt',configs:[{name:'retention.ms',configOperation:0,value:'5'},{name:'retention.ms',configOperation:1,value:null}]}]}");

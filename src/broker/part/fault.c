@@ -11,6 +11,8 @@
 #include "base/logline.h"
 #include "log/inventory.h"
 
+#include <errno.h>
+
 void part_fault(struct part *p, const char *reason, const char *what, const char *why)
 {
     if (log_was_shortened(p->log)) why = "its active segment is shorter than it was";
@@ -26,6 +28,14 @@ void part_fault(struct part *p, const char *reason, const char *what, const char
     part_fail_all(p, ERR_KAFKA_STORAGE_ERROR);
     part_fire_watches(p);
     if (p->home->writable_changed) p->home->writable_changed(p);
+}
+
+int part_mark_unsettled(const struct part *p, int rc)
+{
+    int saved = errno; /* for os_why */
+    if (rc == ERR_IO) os_mark_unsettled(p->home->shard->os, p->root);
+    errno = saved;
+    return rc;
 }
 
 /* Moves those at or beyond the end of what is written. */

@@ -1,11 +1,14 @@
 /* What comes and goes, in any order: a full disk, failed reads; and what stays. */
 #include "base/test.h"
 #include "os/os.h"
+#include "part/import.h"
 #include "part/part_int.h"
 #include "part/part_test_rig.h"
 #include "part/snapshot.h"
 
+#include <errno.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 TEST_MAIN
@@ -266,6 +269,74 @@ TEST(only_the_first_snapshot_of_a_tiered_log_is_synced_when_it_is_written)
         CHECK_INT(symlink("/dev/null", temporary), 0); /* it can be written, but not synced */
         CHECK_INT(part_close(t.p), tiered && first ? ERR_IO : 0);
         CHECK_INT(access(temporary, F_OK), tiered && first ? 0 : -1);
+        stage_fini(&t);
+    }
+}
+
+static bool directory_syncs_fail;
+
+/* Replaces that of the C library, which only the sync of a directory uses. */
+int fsync(int fd)
+{
+    if (!directory_syncs_fail) return (int)syscall(SYS_fsync, fd);
+    errno = EIO;
+    return -1;
+}
+
+static bool stage_is_marked(const struct stage *t)
+{
+    char path[4200];
+    snprintf(path, sizeof path, "%s/.moldau-sync-failed", t->root);
+    return access(path, F_OK) == 0;
+}
+
+static void stage_tier(struct stage *t)
+{
+    struct log_cfg cfg = *log_config(t->p->log);
+    cfg.tiered = true;
+    log_configure(t->p->log, &cfg);
+}
+
+TEST(a_failed_sync_of_the_first_snapshot_faults_a_tiered_log)
+{
+    static struct stage t;
+    enum { ROLL, DELETION, IMPORT, WAYS_N };
+    for (int way = 0; way < WAYS_N; way++) {
+        stage_init(&t, 100);
+        CHECK_INT(stage_append(&t), 0);
+        CHECK_INT(log_advance_start(t.p->log, 1, 0), 0);
+        stage_tier(&t);
+        t.p->snapshot_offset = way == DELETION ? -1 : 0; /* any that is void */
+        t.p->cfg.importing = way == IMPORT;
+
+        directory_syncs_fail = true;
+        int rc = way == ROLL       ? part_roll(t.p, 0)
+                 : way == DELETION ? part_delete_records(t.p, 1)
+                                   : part_import(t.p, &(struct part_import){.start_offset = 10});
+        directory_syncs_fail = false;
+        CHECK_INT(rc, ERR_KAFKA_STORAGE_ERROR);
+        CHECK(log_faulted(t.p->log) && stage_is_marked(&t));
+        CHECK_INT(part_close(t.p), ERR_IO); /* it does not try again */
+        stage_fini(&t);
+    }
+}
+
+TEST(a_failed_sync_of_the_directory_in_a_truncation_marks_it_for_the_next_start)
+{
+    static struct stage t;
+    for (int i = 0; i < 4; i++) {
+        bool tiered = i & 1, wipes = i & 2;
+        stage_init(&t, 100);
+        for (int k = 0; k < 3; k++) CHECK_INT(stage_append(&t), 0);
+        t.p->role = PART_FOLLOWER;
+        if (tiered) stage_tier(&t);
+
+        directory_syncs_fail = true;
+        int rc = wipes ? part_restart_at(t.p, 10) : part_truncate(t.p, 1);
+        directory_syncs_fail = false;
+        CHECK_INT(rc, ERR_IO);
+        CHECK(log_faulted(t.p->log) && stage_is_marked(&t));
+        CHECK(!part_reopen(t.p));
         stage_fini(&t);
     }
 }

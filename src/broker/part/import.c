@@ -72,10 +72,8 @@ static int restart_log(struct part *p, int64_t offset)
     producers_fini(&p->producers);
     producers_init(&p->producers);
     producers_set_own_epoch(&p->producers, part_own_epoch(p));
-    p->snapshot_pos = 0;
-    if (part_snapshot(p, offset))
-        logline(LOG_WARN, log_directory(p->log), "cannot write a producer snapshot: %s", os_why());
-    return rc;
+    int snapshot_rc = part_snapshot_new_segment(p);
+    return snapshot_rc ? snapshot_rc : rc;
 }
 
 static int copy_built(struct part *p, const struct batch_builder *b)

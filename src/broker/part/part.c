@@ -611,7 +611,7 @@ int part_delete_records(struct part *p, int64_t before_offset)
     if (rc) return rc;
     rc = part_failed(p, log_advance_start(p->log, before_offset, os_wall_ms(p->home->shard->os)),
                      "deleting records");
-    if (rc == 0) part_renew_snapshot(p);
+    if (rc == 0) rc = part_failed(p, part_renew_snapshot(p), "deleting records");
     if (rc == 0) part_note_deleted(p, before_offset);
     part_publish(p);
     return rc;

@@ -387,6 +387,9 @@ int part_delete_records(struct part *p, int64_t before_offset) MUST_USE;
 int part_close(struct part *p) MUST_USE;
 /* Takes it offline: what failed and why goes to the log; waiters get a storage error. */
 void part_fault(struct part *p, const char *reason, const char *what, const char *why);
+/* rc is the result of work that includes a sync. If that may have failed, the page cache passes for written,
+ * so this leaves the mark that makes the next start distrust it. Returns rc. */
+int part_mark_unsettled(const struct part *p, int rc);
 /* To be told of what a call on p->log returned: 0 stays 0; ERR_NOSPACE refuses the appends that were taken
  * back, others take the partition offline. Gives ERR_KAFKA_STORAGE_ERROR. */
 int part_failed(struct part *p, int rc, const char *what);

@@ -426,7 +426,7 @@ static int reopen(struct part *p, int64_t end)
     p->reopen_wipes = false;
     if (rc) {
         log_abandon(p->log, start, synced);
-        return rc;
+        return part_mark_unsettled(p, rc);
     }
     part_note_findings(p);
     part_note_compacted(p, p->clean_offset);
@@ -456,7 +456,7 @@ static int interrupted(struct part *p, int64_t offset, bool wipes, int rc)
     log_abandon(p->log, log_start_offset(p->log), min_i64(log_synced_offset(p->log), offset));
     p->reopen_offset = err_passes(rc) ? offset : -1;
     p->reopen_wipes = wipes;
-    return rc;
+    return part_mark_unsettled(p, rc);
 }
 
 bool part_reopen(struct part *p)
@@ -464,7 +464,7 @@ bool part_reopen(struct part *p)
     if (p->reopen_offset < 0 || part_leads(p) || !part_claim_files(p)) return false;
     struct os *os = p->home->shard->os;
     int rc = p->reopen_wipes ? log_wipe(os, log_directory(p->log)) : os_fsync_dir(os, log_directory(p->log));
-    if (rc == 0) rc = reopen(p, p->reopen_offset);
+    if (part_mark_unsettled(p, rc) == 0) rc = reopen(p, p->reopen_offset);
     if (rc) (void)part_failed(p, rc, "reopening the log");
     else part_room_again(p);
     return rc == 0;
@@ -513,7 +513,7 @@ int part_truncate(struct part *p, int64_t offset)
     }
 
     part_reset_subscriptions(p);
-    rc = log_close(l, false);
+    rc = part_mark_unsettled(p, log_close(l, false));
     if (rc == 0 && (rc = log_cut(l, offset)) != 0) return interrupted(p, offset, false, rc);
     if (rc == 0) rc = reopen(p, offset);
     if (rc == 0)
@@ -528,7 +528,7 @@ static int wipe(struct part *p, int64_t offset)
     ASSERT(!part_leads(p) || part_own_epoch(p));
     if (is_claimed(p, offset) || !part_claim_files(p)) return ERR_BUSY;
     part_reset_subscriptions(p);
-    int rc = log_close(p->log, false);
+    int rc = part_mark_unsettled(p, log_close(p->log, false));
     if (rc) return rc;
     log_reset_offsets(p->log, offset);
     if (part_own_epoch(p)) p->clean_offset = -1;

@@ -17,6 +17,12 @@ static bool begins_segment(const struct log *l, int64_t offset)
     return log_seg_of(l, offset)->base_offset == offset;
 }
 
+/* Returns whether the snapshot at this offset alone knows the producers of remote records. */
+static bool is_anchor(const struct part *p, int64_t at)
+{
+    return log_config(p->log)->tiered && at == log_segment(p->log, 0)->base_offset;
+}
+
 /* ---- writing ---- */
 int64_t part_obsolete_snapshot(const struct part *p)
 {
@@ -51,8 +57,7 @@ int part_snapshot(struct part *p, int64_t at)
     strbuf_init(&b);
     (begins_segment(p->log, at) ? producers_save : producers_save_batches)(&p->producers, &b);
     part_snapshot_path(log_directory(p->log), at, path, sizeof path);
-    bool is_anchor = log_config(p->log)->tiered && at == log_segment(p->log, 0)->base_offset;
-    int rc = (is_anchor ? os_write_file_atomic : os_write_file_over)(os, path, b.s, b.n);
+    int rc = (is_anchor(p, at) ? os_write_file_atomic : os_write_file_over)(os, path, b.s, b.n);
     strbuf_fini(&b);
     if (rc) return rc;
     part_note_snapshot(p, at, 0);
@@ -62,24 +67,27 @@ int part_snapshot(struct part *p, int64_t at)
     return rc == ERR_NOENT ? 0 : rc;
 }
 
-static void snapshot_new_segment(struct part *p)
+int part_snapshot_new_segment(struct part *p)
 {
+    int64_t at = log_end_offset(p->log);
     p->snapshot_pos = 0;
-    if (part_snapshot(p, log_end_offset(p->log)))
-        logline(LOG_WARN, log_directory(p->log), "cannot write a producer snapshot: %s", os_why());
+    int rc = part_snapshot(p, at);
+    if (rc && !err_passes(rc) && is_anchor(p, at)) return part_mark_unsettled(p, ERR_IO);
+    if (rc) logline(LOG_WARN, log_directory(p->log), "cannot write a producer snapshot: %s", os_why());
+    return 0;
 }
 
 int part_roll(struct part *p, int64_t now_ms)
 {
-    int rc = part_failed(p, log_roll(p->log, now_ms), "rolling a segment");
-    if (rc == 0) snapshot_new_segment(p);
-    return rc;
+    int rc = log_roll(p->log, now_ms);
+    if (rc == 0) rc = part_snapshot_new_segment(p);
+    return part_failed(p, rc, "rolling a segment");
 }
 
-void part_renew_snapshot(struct part *p)
+int part_renew_snapshot(struct part *p)
 {
-    if (p->snapshot_offset && log_segment(p->log, 0)->base_offset == log_end_offset(p->log))
-        snapshot_new_segment(p);
+    bool is_void = p->snapshot_offset && log_segment(p->log, 0)->base_offset == log_end_offset(p->log);
+    return is_void ? part_snapshot_new_segment(p) : 0;
 }
 
 /* ---- for tiered storage ---- */

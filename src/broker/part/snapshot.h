@@ -18,10 +18,14 @@ void part_end_compacted_txns(struct part *p);
  * a crash spoiled it, and the one before will do then. The exception is the snapshot at the start of a tiered
  * log's first segment, which alone knows the producers of the remote records. */
 int part_snapshot(struct part *p, int64_t at) MUST_USE;
+/* Writes the snapshot for an empty active segment. A failure is only logged, unless the snapshot had to be
+ * synced: then this returns ERR_IO, and the caller must fault the partition. */
+int part_snapshot_new_segment(struct part *p) MUST_USE;
 /* Starts a new segment without an append, and writes the snapshot for it. */
 int part_roll(struct part *p, int64_t now_ms) MUST_USE;
-/* If a deletion has emptied the log, replaces the snapshot that this made void. */
-void part_renew_snapshot(struct part *p);
+/* If a deletion has emptied the log, replaces the snapshot that this made void. Fails as
+ * part_snapshot_new_segment does, and so only for a tiered log. */
+int part_renew_snapshot(struct part *p);
 /* Replaces out with the snapshot at the last of these base offsets, which are those of a log's first
  * segments. If its file is missing or damaged, it is rebuilt from the records, and *rebuilt is set. Any
  * thread. */

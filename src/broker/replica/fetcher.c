@@ -363,7 +363,7 @@ static int follow_start(struct follow *x, int64_t leader_start)
     if (start <= log_start_offset(p->log)) return 0;
     int rc = log_advance_start(p->log, start, os_wall_ms(p->home->shard->os));
     part_publish(p);
-    if (rc == 0) part_renew_snapshot(p);
+    if (rc == 0) rc = part_renew_snapshot(p);
     /* Within a segment, or among the remote ones, only the checkpoint keeps it. */
     if (rc == 0 && (log_segment(p->log, 0)->base_offset < start || part_tiered(p)))
         broker_ask_checkpoints(x->fetcher->b);
@@ -386,7 +386,7 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     if (rc == 0) rc = part_copy(p, d->records.s, d->high_watermark);
     throttle_count(x->fetcher->b, p, THROTTLE_FOLLOWER, (int64_t)d->records.s.n);
     /* Deleting what the leader has deleted may make room for the next attempt. */
-    if (err_passes(rc) && !log_faulted(p->log)) (void)!follow_start(x, d->log_start_offset);
+    if (err_passes(rc) && !log_faulted(p->log) && follow_start(x, d->log_start_offset) == ERR_IO) rc = ERR_IO;
     if (rc) return rc;
     x->behind = d->high_watermark > log_end_offset(p->log);
     /* No acknowledgement counts on a replica below the high watermark, so it syncs once it has caught up. */

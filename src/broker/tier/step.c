@@ -142,6 +142,7 @@ static void anchor_done(struct tier_job *j)
 {
     struct tier_anchor *a = CONTAINER_OF(j, struct tier_anchor, job);
     struct part *p = a->part;
+    if (a->sync_failed) part_mark_unsettled(p, ERR_IO);
     if (a->sync_failed && !p->doomed && !log_faulted(p->log))
         part_fault(p, "sync_error", "a sync", strbuf_cstr(&j->why));
     a->leader_epoch = p->leader_epoch;

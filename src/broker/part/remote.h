@@ -39,6 +39,9 @@ static inline bool part_is_remote(const struct part *p, int64_t offset)
 {
     return part_tiered(p) && offset >= log_start_offset(p->log) && offset < log_local_start_offset(p->log);
 }
+/* The log has been compared with the remote segments. Only now does a sole replica skip the offsets that it
+ * has lost, since a filler would hide the remote records at those offsets. */
+void part_remote_compared(struct part *p);
 /* A download for p has ended. */
 void part_remote_arrived(struct part *p);
 /* As part_restart_at, but the log keeps a lower start offset, and gets the state that the files of epochs and

@@ -213,6 +213,12 @@ int part_skip_lost(struct part *p)
     return 0;
 }
 
+void part_remote_compared(struct part *p)
+{
+    if (log_end_offset(p->log) >= p->skip_to || p->holding) return;
+    if (part_skip_lost(p) == 0) part_advance(p);
+}
+
 static void mark_blank_directory(struct part *p)
 {
     if (log_faulted(p->log)) return;
@@ -271,7 +277,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
         p->isr = NULL;
     }
     if (was_blank && d->leader >= 0) mark_blank_directory(p);
-    (void)!part_skip_lost(p); /* the next append tries again */
+    if (p->replicated || !part_tiered(p)) (void)!part_skip_lost(p); /* the next append tries again */
     part_advance(p);
     if (new_epoch) part_fire_watches(p);
     else part_publish(p);

@@ -345,6 +345,7 @@ static void step_hosted(struct tier_part *tp, struct part *p, bool current)
     (void)!part_settle(p);
     if (!log_faulted(p->log)) tier_check_end(tp, p);
     if (current) tp->opened_end = -1;
+    if (current && !log_faulted(p->log)) part_remote_compared(p);
     if (log_faulted(p->log)) return;
     if (current && tp->events_lost) lost_events_check(tp, p);
     if (still && part_leads(p)) lead_start(tp, p, current && !tp->events_lost);

@@ -162,7 +162,8 @@ static void inventory_store(struct log *l, const struct log_inventory *x)
 
 static bool is_deferred(const struct log *l)
 {
-    return !l->has_inventory && l->is_sole && l->segs_n == 1 && l->start_offset == 0;
+    return !l->has_inventory && l->is_sole && l->segs_n == 1 && l->segs[0]->base_offset == 0 &&
+           l->start_offset == 0;
 }
 
 void log_inventory_narrow(struct log *l, int64_t from, int64_t to)

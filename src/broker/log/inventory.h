@@ -25,6 +25,7 @@
 struct log_findings {
     int64_t lost_start;   /* the start offset, if the first segments are missing; otherwise -1 */
     bool disputed;        /* the files are not those of the inventory */
+    bool lacks_epochs;    /* that includes the leader epochs of remote records */
     int64_t misfit_below; /* a batch below this offset has the wrong leader epoch; 0: none has */
 };
 const struct log_findings *log_findings(const struct log *l);

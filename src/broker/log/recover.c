@@ -492,7 +492,8 @@ static int open_listed(struct log *l, struct listing *x, struct log_open_opts *o
         (rc = rebuild_epochs(l)) != 0)
         return rc;
     /* The epochs of remote records cannot be rebuilt. */
-    l->findings.disputed = doubted && l->cfg.tiered && !log_inventory_has_epochs(l);
+    l->findings.disputed = l->findings.lacks_epochs =
+        doubted && l->cfg.tiered && !log_inventory_has_epochs(l);
     settle_tails(l);
     l->end_offset = next;
     /* Where a tiered log starts is for its leader to find out, if no checkpoint says it. */

@@ -192,6 +192,8 @@ void part_note_deleted(struct part *p, int64_t offset)
         p->lost_start = offset < log_start_offset(p->log) ? offset : -1;
         part_reset_subscriptions(p);
     }
+    /* Remote records need their epochs, although they have left the disk. */
+    if (log_findings(p->log)->lacks_epochs) offset = min_i64(offset, log_start_offset(p->log));
     if (!p->damaged_below || offset < p->damaged_below) return;
     /* The marker of a transaction that seems to be open may have been among the missing records. */
     if (log_findings(p->log)->disputed && producers_first_unstable(&p->producers) < p->damaged_below) return;

@@ -51,6 +51,12 @@ def until_remote(cluster, topic, partition=0):
     until(topic + " to be remote", lambda: offset(cluster, topic, "earliest-local", partition) == offset(cluster, topic, "latest", partition))
 
 
+def is_held(cluster, partition: str, by: str) -> bool:
+    """Whether doctor says that a partition keeps its local segments, because the events of another one are lost."""
+    said = " ".join(sh(MOLDAU, "doctor", "--bootstrap-server", cluster.bootstrap, check=False).stdout.split())
+    return bool(re.search("cannot delete local segments of [^:]*%s[^:]*: local segments stay until the events of %s " % (partition, by), said))
+
+
 def store_id(store: str) -> str:
     with open(store + "/.moldau-tiers") as f:
         return f.read().strip()

@@ -170,7 +170,7 @@ void log_inventory_narrow(struct log *l, int64_t from, int64_t to)
 {
     struct log_inventory x = l->inventory;
     if (!l->keeps_inventory || l->faulted || (!l->has_inventory && !l->end_offset) || is_deferred(l)) return;
-    if (l->findings.lost_start < 0) x.start = l->start_offset;
+    if (l->findings.lost_start < 0) x.start = max_i64(l->start_offset, log_inventory_former_start(l));
     x.clean = min_i64(l->clean_offset, to);
     x.purged = l->purge_point;
     x.next_epoch = epoch_after_last(l);
@@ -227,6 +227,18 @@ const struct log_findings *log_findings(const struct log *l)
 bool log_has_inventory(const struct log *l)
 {
     return l->has_inventory;
+}
+
+int64_t log_inventory_former_start(const struct log *l)
+{
+    return min_i64(l->former_start, l->segs[0]->base_offset);
+}
+
+void log_inventory_drop_former_start(struct log *l)
+{
+    if (!l->former_start) return;
+    l->former_start = 0;
+    log_inventory_update(l);
 }
 
 int64_t log_inventory_limit_clean(const struct log *l, int64_t offset)

@@ -39,6 +39,11 @@ void log_inventory_touch(struct log *l);
 void log_inventory_accept(struct log *l);
 /* Returns whether the log has an inventory, whose start offset then overrides the checkpoint's. */
 bool log_has_inventory(const struct log *l);
+/* A tiered log can open below the start offset of its inventory, since a broker that took it for not tiered
+ * has raised that offset without deleting anything. This returns it, up to the first segment, or else 0. The
+ * inventory keeps it until it is dropped. */
+int64_t log_inventory_former_start(const struct log *l);
+void log_inventory_drop_former_start(struct log *l);
 /* Returns a checkpoint's cleaner offset, lowered to that of the inventory. */
 int64_t log_inventory_limit_clean(const struct log *l, int64_t offset);
 /* The inventory has a second copy of the purge point (part/purge.h), which is 0 until one is noted. */

@@ -303,6 +303,7 @@ void log_lower_start(struct log *l, int64_t offset)
 {
     ASSERT(l->cfg.tiered && offset >= 0);
     l->start_offset = min_i64(l->start_offset, offset);
+    l->former_start = 0;
     log_inventory_update(l);
 }
 

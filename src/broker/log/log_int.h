@@ -62,6 +62,7 @@ struct log {
     int64_t purge_point;     /* for the inventory */
     struct log_inventory inventory;
     bool keeps_inventory, has_inventory;
+    int64_t former_start;   /* see log_inventory_former_start */
     bool is_sole;           /* see log_inventory_begin */
     int64_t touched_offset; /* the log's end at the last log_inventory_touch */
     struct log_findings findings;

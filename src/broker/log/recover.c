@@ -520,6 +520,7 @@ static int inventory_load(struct log *l, const struct log_listing *listing, stru
                 (long long)l->inventory.start, (long long)o->start_offset);
     if (o->start_offset > l->inventory.start || !l->cfg.tiered) o->start_offset = l->inventory.start;
     if (l->inventory.end > l->inventory.first) o->keep_below = max_i64(o->keep_below, l->inventory.end);
+    if (l->cfg.tiered) l->former_start = l->inventory.start;
     l->clean_offset = l->inventory.clean;
     l->purge_point = l->inventory.purged;
     return 0;

@@ -20,6 +20,7 @@
 #include "part/purge.h"
 #include "part/remote.h"
 #include "part/snapshot.h"
+#include "tiered/event.h"
 
 #include <stdlib.h>
 
@@ -191,6 +192,16 @@ int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offs
     return 0;
 }
 
+#define TIER_EVENTS_SKIPPED ((int64_t)1 << 24)
+
+/* Returns where new records begin after lost ones, or 0. A broker that has read lost events of tiered storage
+ * notices that only if its position lies within a filler, and it may be beyond the recovery point. */
+static int64_t skip_target(const struct part *p)
+{
+    if (p->cfg.importing) return 0; /* an import brings them again */
+    return p->missing_to + (strcmp(p->topic, TIERED_TOPIC) == 0 ? TIER_EVENTS_SKIPPED : 0);
+}
+
 int part_skip_lost(struct part *p)
 {
     int rc = 0;
@@ -246,7 +257,7 @@ void part_take_duty(struct part *p, const struct part_duty *d)
     if (new_epoch) p->admitted_ns = 0;
     if (leads && part_lacks_synced(p)) {
         p->missing_are_lost = true;
-        p->skip_to = p->cfg.importing ? 0 : p->missing_to; /* an import brings them again */
+        p->skip_to = skip_target(p);
     }
     if (!leads) p->skip_to = 0;
     bool was_blank = p->health == REPLICA_BLANK;

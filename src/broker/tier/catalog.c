@@ -4,6 +4,7 @@
 
 #define SEGMENT_BYTES_MIN 66 /* in a checkpoint */
 #define EPOCH_BYTES 12
+#define NOTICE_PREFIX "LostEvts"
 
 struct tier_extra {
     struct slice custom; /* slice_own */
@@ -12,6 +13,17 @@ struct tier_extra {
 };
 
 /* ---- a segment ---- */
+struct uuid tier_notice_id(struct uuid random)
+{
+    memcpy(random.b, NOTICE_PREFIX, sizeof NOTICE_PREFIX - 1);
+    return random;
+}
+
+bool tier_is_notice(struct uuid segment)
+{
+    return memcmp(segment.b, NOTICE_PREFIX, sizeof NOTICE_PREFIX - 1) == 0;
+}
+
 int32_t tier_segment_epochs_n(const struct tier_segment *s)
 {
     return s->extra ? s->extra->epochs_n : 1;
@@ -182,6 +194,7 @@ void tier_catalog_apply(struct tier_catalog *c, const struct tiered_event *e)
         return;
     }
     if (s->state == TIERED_COPY_STARTED) s->copied_ms = e->time_ms;
+    if (s->state == TIERED_COPY_FINISHED) c->deleted_below = max_i64(c->deleted_below, s->end_offset + 1);
     s->state = (uint8_t)e->state;
     custom_set(s, e->custom);
     count(c, s, 1);
@@ -195,6 +208,7 @@ static void head_write(const struct tier_catalog *c, struct kp_writer *w)
     kp_write_i16(w, (int16_t)strlen(c->topic));
     kp_write_raw(w, slice_cstr(c->topic));
     kp_write_i32(w, c->epoch_max);
+    kp_write_i64(w, c->deleted_below);
     kp_write_i32(w, (int32_t)c->n);
 }
 
@@ -250,18 +264,34 @@ static int segment_read(struct tier_catalog *c, struct kp_reader *r)
     return r->err ? ERR_FORMAT : 0;
 }
 
-int tier_catalog_read(struct tier_catalog *c, struct kp_reader *r)
+/* Version 0 lacks the field. Its writers took all that precedes the first finished segment for deleted. */
+static void deleted_below_infer(struct tier_catalog *c)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        const struct tier_segment *s = &c->v[i];
+        if (s->state == TIERED_DELETE_STARTED)
+            c->deleted_below = max_i64(c->deleted_below, s->end_offset + 1);
+        if (s->state != TIERED_COPY_FINISHED) continue;
+        c->deleted_below = s->start_offset;
+        return;
+    }
+}
+
+int tier_catalog_read(struct tier_catalog *c, struct kp_reader *r, int version)
 {
     struct uuid topic_id = kp_read_uuid(r);
     tier_catalog_init(c, topic_id, kp_read_i32(r));
     struct slice topic = kp_read_raw(r, (uint16_t)kp_read_i16(r));
     c->epoch_max = kp_read_i32(r);
+    if (version >= 1) c->deleted_below = kp_read_i64(r);
     int32_t n = kp_read_i32(r);
-    if (r->err || c->partition < 0 || !topic.n || n < 1 || (size_t)n > kp_left(r) / SEGMENT_BYTES_MIN)
+    if (r->err || c->partition < 0 || !topic.n || c->deleted_below < 0 || n < 0 ||
+        (size_t)n > kp_left(r) / SEGMENT_BYTES_MIN)
         return ERR_FORMAT;
     c->topic = xstrndup(topic.p, topic.n);
     resize(c, (size_t)n + 1);
     int rc = 0;
     while (rc == 0 && n-- > 0) rc = segment_read(c, r);
+    if (version == 0) deleted_below_infer(c);
     return rc;
 }

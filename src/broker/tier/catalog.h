@@ -11,6 +11,8 @@
 #include "kp/kp.h"
 #include "tiered/event.h"
 
+#define TIER_CATALOG_VERSION 1 /* of a checkpoint */
+
 struct tier_segment {
     struct uuid id;
     int64_t start_offset, end_offset; /* the end is inclusive */
@@ -37,6 +39,7 @@ struct tier_catalog {
     uint64_t version;  /* grows with every change */
     int64_t span_max;  /* no segment has more offsets */
     int32_t epoch_max; /* no segment has a higher one */
+    int64_t deleted_below; /* the offset after the highest finished segment whose deletion has started */
     struct tier_total {
         int64_t segments, bytes;
     } totals[TIERED_DELETE_FINISHED]; /* of each state */
@@ -55,15 +58,19 @@ struct tier_segment *tier_catalog_find(const struct tier_catalog *c, struct uuid
 size_t tier_catalog_rank(const struct tier_catalog *c, int64_t offset);
 struct tiered_id tier_catalog_id(const struct tier_catalog *c, struct uuid segment);
 
+/* A notice (loss.c) looks like an unfinished copy, and differs from one by its id. */
+struct uuid tier_notice_id(struct uuid random);
+bool tier_is_notice(struct uuid segment);
+
 int32_t tier_segment_epochs_n(const struct tier_segment *s);
 /* The first one begins at the segment's start offset. */
 struct tiered_epoch tier_segment_epoch(const struct tier_segment *s, int32_t i);
 int32_t tier_segment_epoch_at(const struct tier_segment *s, int64_t offset);
 struct slice tier_segment_custom(const struct tier_segment *s);
 
-/* Writes the segments from..to - 1 of a catalog that has some, for a checkpoint (docs/FORMATS.md). */
+/* Writes the segments from..to - 1 of a catalog that has had some, for a checkpoint (docs/FORMATS.md). */
 void tier_catalog_write(const struct tier_catalog *c, size_t from, size_t to, struct kp_writer *w);
 /* Initializes c, which must be cleared after an error, too. */
-int tier_catalog_read(struct tier_catalog *c, struct kp_reader *r) MUST_USE;
+int tier_catalog_read(struct tier_catalog *c, struct kp_reader *r, int version) MUST_USE;
 
 #endif

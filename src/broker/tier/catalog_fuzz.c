@@ -10,12 +10,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 static void decide(void *arg, struct tier_catalog *c)
 {
     static const struct tiered_epoch epochs[] = {{1, 5}, {3, 50}};
-    const struct tier_view v = {c, epochs, NELEMS(epochs), 2, 100, 200, 1000, 500, 2000, 1000};
+    const struct tier_view v = {c, epochs, NELEMS(epochs), 2, 100, 200, 1000, 500, 2000, 1000, 20};
     (void)arg;
     int64_t recovered = tier_recovered_start(&v), retained = tier_retained_start(&v);
     ASSERT(recovered >= v.start_offset && recovered <= v.local_start_offset);
     ASSERT(retained >= v.start_offset && retained <= v.local_start_offset);
     ASSERT(tier_covered_to(&v, 0) <= v.end_offset);
+    ASSERT(tier_accounted_to(c, v.start_offset) >= v.start_offset);
     for (size_t i = 0; i < c->n; i++) {
         const struct tier_segment *s = &c->v[i];
         ASSERT(!tier_is_due(&v, s, NULL) ||

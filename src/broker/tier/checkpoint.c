@@ -4,13 +4,12 @@
 
 #include <stdlib.h>
 
-#define FORMAT_VERSION 0
 #define POSITION_BYTES 12
 
 void tier_checkpoint_begin(struct kp_writer *w, int shards_n, const struct tier_positions *at)
 {
     kp_write_u32(w, 0);
-    kp_write_i16(w, FORMAT_VERSION);
+    kp_write_i16(w, TIER_CATALOG_VERSION);
     kp_write_i32(w, shards_n);
     kp_write_uuid(w, at->topic_id);
     kp_write_i32(w, at->n);
@@ -27,7 +26,8 @@ int tier_checkpoint_parse(struct slice file, int shards_n, struct tier_positions
     *at = (struct tier_positions){0};
     uint32_t crc = kp_read_u32(&r);
     if (r.err || crc != crc32c(0, r.p, kp_left(&r))) return ERR_FORMAT;
-    if (kp_read_i16(&r) != FORMAT_VERSION || kp_read_i32(&r) != shards_n) return ERR_UNSUPPORTED_VERSION;
+    int version = (uint16_t)kp_read_i16(&r);
+    if (version > TIER_CATALOG_VERSION || kp_read_i32(&r) != shards_n) return ERR_UNSUPPORTED_VERSION;
     at->topic_id = kp_read_uuid(&r);
     int32_t n = kp_read_i32(&r);
     if (r.err || n < 1 || (size_t)n > kp_left(&r) / POSITION_BYTES) return ERR_FORMAT;
@@ -40,7 +40,7 @@ int tier_checkpoint_parse(struct slice file, int shards_n, struct tier_positions
     }
     while (rc == 0 && kp_left(&r)) {
         struct tier_catalog c;
-        if ((rc = tier_catalog_read(&c, &r)) == 0) take(arg, &c);
+        if ((rc = tier_catalog_read(&c, &r, version)) == 0) take(arg, &c);
         else tier_catalog_clear(&c);
     }
     if (rc == 0) return 0;

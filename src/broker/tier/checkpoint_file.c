@@ -1,5 +1,5 @@
 /* A shard's catalogs in a file, with the positions in __remote_log_metadata that they stand for
- * (docs/FORMATS.md). Losing the file costs only time, unless that topic has lost events too.
+ * (docs/FORMATS.md). Losing the file costs only time.
  *
  *   tier_checkpoint_consider -> the feed pauses -> some segments in each turn -> it resumes -> pool: write */
 #include "tier/tier_int.h"
@@ -17,7 +17,7 @@ static const char *const names[] = {"remote-segments-", "remote-offsets-"};
 
 struct tier_checkpoint {
     struct tiers *tiers;
-    struct tier_part **parts; /* that have segments */
+    struct tier_part **parts; /* that have or had segments */
     size_t parts_n, part, segment;
     struct kp_writer bytes;
     struct os_msg more;
@@ -146,14 +146,14 @@ void tier_checkpoint_consider(struct tiers *t)
 {
     struct shard *s = t->b->shard;
     size_t segments = 0;
-    if (t->checkpoint || t->lost_n) return; /* only the old file tells the next start of a loss */
+    if (t->checkpoint || tier_loss_is_open(t)) return;
     MAP_FOREACH(it, struct tier_part, tp, &t->parts) segments += tp->catalog.n;
     if (!tier_feed_has_news(t->feed, segments / REPLAY_SHARE)) return;
     struct tier_checkpoint *c = t->checkpoint = xcalloc(1, sizeof *c);
     c->tiers = t;
     c->parts = xcalloc(t->parts.n, sizeof(struct tier_part *));
     MAP_FOREACH(it, struct tier_part, tp, &t->parts)
-    if (tp->catalog.n) c->parts[c->parts_n++] = tp;
+    if (tp->catalog.n || tp->catalog.deleted_below) c->parts[c->parts_n++] = tp;
     for (size_t i = 0; i < NELEMS(names); i++)
         snprintf(c->path[i], sizeof c->path[i], "%s/%s%d", directory(t->b->node), names[segments ? i : !i],
                  s->id);

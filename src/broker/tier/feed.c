@@ -32,6 +32,7 @@ struct lane {
     uint64_t syncs;  /* that have begun */
     bool wanted;     /* another one is */
     bool syncing;
+    bool was_read;       /* to its end */
     int64_t target;      /* of the sync under way; -1 until its first answer */
     int64_t progress_ns; /* when it began, or last read something */
     int64_t failing_ns;  /* since when syncs fail; 0: the last one did not */
@@ -84,9 +85,9 @@ static int apply_record(struct lane *lane, const struct record *r, struct arena 
     struct tiered_event e;
     arena_reset(a);
     if (tiered_event_read(r->value, a, &e)) return ERR_FORMAT;
-    if (e.kind == TIERED_EVENT_OTHER ||
-        broker_part_shard(t->b, e.id.topic_id, e.id.partition) != t->b->shard->id)
-        return 0;
+    if (e.kind == TIERED_EVENT_OTHER) return 0;
+    tier_loss_apply(t, &e);
+    if (broker_part_shard(t->b, e.id.topic_id, e.id.partition) != t->b->shard->id) return 0;
     tier_catalog_apply(&tier_part_of(t, e.id.topic_id, e.id.partition)->catalog, &e);
     return 0;
 }
@@ -122,6 +123,9 @@ static int apply_batches(struct lane *lane, struct slice in)
     for (struct batch_head h; in.n; in = slice_of(in.p + h.bytes, in.n - (size_t)h.bytes)) {
         if (batch_head_parse(in, &h) || !batch_crc_ok(in.p, h.bytes) || h.last_offset < lane->at.offset)
             return ERR_CORRUPT_MESSAGE;
+        /* A filler stands for lost events (part_skip_lost). */
+        if (h.base_offset < lane->at.offset) return ERR_OFFSET_OUT_OF_RANGE;
+        if (!h.count && h.producer_id < 0) tier_loss_suspect(lane->feed->tiers);
         if (!(h.attributes & BATCH_CONTROL)) apply_batch(lane, in.p, &h);
         lane->feed->lane_began |= lane->at.offset == 0;
         lane->at = (struct tier_position){h.last_offset + 1, h.leader_epoch};
@@ -229,7 +233,7 @@ static int64_t lane_take_answer(struct lane *lane)
     int rc = c->rc ? c->rc : apply_batches(lane, c->response.records.s);
     int64_t idle_ms = (tier_now_ns(lane->feed->tiers) - lane->progress_ns) / 1000000;
     bool progressed = c->response.records.s.n > 0;
-    if (rc == ERR_OFFSET_OUT_OF_RANGE && !c->fetched)
+    if (rc == ERR_OFFSET_OUT_OF_RANGE && (!c->fetched || !c->rc))
         feed_reset(lane->feed, "it no longer has what this broker has read");
     if (rc == 0 && lane->target < 0) lane->target = c->response.end_offset;
     if (rc == 0) lane->target = min_i64(lane->target, c->response.end_offset);
@@ -237,6 +241,8 @@ static int64_t lane_take_answer(struct lane *lane)
     if (rc == 0 && lane->at.offset < lane->target)
         return progressed ? 0 : max_i64(UNCOMMITTED_MS, idle_ms / 4);
     lane->syncing = false;
+    lane->was_read |= rc == 0;
+    lane->wanted |= !lane->was_read; /* local retention waits for it */
     if (rc == 0 && c->fetched) step_stale(&lane->due);
     if (rc || c->fetched) return lane_failed(lane, rc);
     lane_synced(lane);
@@ -290,6 +296,7 @@ static void lanes_make(struct tier_feed *f, struct tier_positions from)
         kp_writer_init(&lane->batch, 0);
     }
     free(from.v);
+    f->all_wanted = true;
 }
 
 static void lanes_free(struct tier_feed *f)
@@ -311,17 +318,15 @@ static bool reset_finish(struct tier_feed *f)
     for (int32_t i = 0; i < f->lanes_n; i++)
         if (f->lanes[i].state == LANE_ASKING) return false;
     lanes_free(f);
+    tier_loss_reset(f->tiers);
     MAP_FOREACH(it, struct tier_part, tp, &f->tiers->parts)
     {
         f->news += (int64_t)tp->catalog.n;
-        tp->events_lost = true; /* even without segments: the checkpoint may predate its uploads */
         tier_catalog_clear(&tp->catalog);
         tp->known = false;
         tier_poke(tp);
     }
-    f->tiers->lost_n = f->tiers->parts.n;
     f->resetting = false;
-    f->all_wanted = true;
     return true;
 }
 
@@ -462,6 +467,18 @@ const char *tier_feed_why(const struct tier_part *tp)
     const char *why = why_since(tp->tiers, tp->tiers->feed->absent_ns,
                                 TIERED_TOPIC " does not exist, and cannot be created");
     return why || !lane ? why : why_since(tp->tiers, lane->failing_ns, lane->why);
+}
+
+bool tier_feed_has_read_all(const struct tier_feed *f, bool *failing)
+{
+    bool all = f->lanes_n && !f->resetting;
+    if (failing) *failing = false;
+    for (int32_t i = 0; i < f->lanes_n; i++) {
+        if (f->lanes[i].was_read) continue;
+        all = false;
+        if (failing) *failing |= why_since(f->tiers, f->lanes[i].failing_ns, "") != NULL;
+    }
+    return all;
 }
 
 bool tier_feed_has_news(const struct tier_feed *f, size_t events_max)

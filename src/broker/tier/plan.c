@@ -46,14 +46,23 @@ int64_t tier_covered_to(const struct tier_view *v, int64_t from)
 }
 
 /* ---- the start offset ---- */
+int64_t tier_accounted_to(const struct tier_catalog *c, int64_t from)
+{
+    from = max_i64(from, c->deleted_below);
+    for (size_t i = 0; i < c->n && c->v[i].start_offset <= from; i++)
+        if (c->v[i].state == TIERED_COPY_FINISHED) from = max_i64(from, c->v[i].end_offset + 1);
+    return from;
+}
+
 /* A foreign segment counts here: if the log's epochs were wrong, a raised start would destroy it. */
 int64_t tier_recovered_start(const struct tier_view *v)
 {
     const struct tier_catalog *c = v->catalog;
-    for (size_t i = 0; i < c->n && c->v[i].start_offset < v->local_start_offset; i++)
+    int64_t start = min_i64(max_i64(c->deleted_below, v->former_start_offset), v->local_start_offset);
+    for (size_t i = 0; i < c->n && c->v[i].start_offset < start; i++)
         if (c->v[i].state == TIERED_COPY_FINISHED && c->v[i].end_offset >= v->start_offset)
-            return max_i64(c->v[i].start_offset, v->start_offset);
-    return v->local_start_offset;
+            start = c->v[i].start_offset;
+    return max_i64(start, v->start_offset);
 }
 
 static bool is_expired(const struct tier_view *v, const struct tier_segment *s)

@@ -21,6 +21,7 @@ struct tier_view {
     int64_t local_bytes;
     int64_t retention_ms, retention_bytes; /* negative: no limit */
     int64_t now_ms;
+    int64_t former_start_offset; /* the log's before a crash, as far as that is known */
 };
 
 /* Returns the offset after the last usable record of s, which is its start offset if it has none. */
@@ -36,8 +37,11 @@ int64_t tier_time_floor(const struct tier_view *v, int64_t time_ms);
 /* Returns the largest timestamp of the usable segments that begin below the local start offset, or -1. */
 int64_t tier_max_time(const struct tier_view *v);
 
-/* Returns where the log starts if the records at its start offset are neither local nor remote any more: an
- * earlier leader has deleted them. The catalog must be current. */
+/* Returns the first offset from `from` on that is neither in a finished segment, usable or not, nor below one
+ * that was deleted. */
+int64_t tier_accounted_to(const struct tier_catalog *c, int64_t from);
+/* Returns where the log starts if the records at its start offset are neither local nor remote any more, and
+ * the catalog or the former start offset shows that they were deleted. The catalog must be current. */
 int64_t tier_recovered_start(const struct tier_view *v);
 /* Returns the start offset that retention asks for, up to the local start offset. An outdated catalog can
  * only make it lower. */

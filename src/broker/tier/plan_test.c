@@ -43,8 +43,8 @@ static void copy(int n, int64_t end, const struct tiered_epoch *epochs, int32_t 
 static struct tier_view view(int64_t local_start, int64_t end, const struct tiered_epoch *epochs, int32_t n)
 {
     tier_catalog_clear(&catalog);
-    return (struct tier_view){&catalog, epochs, n,   0, local_start, end, 10 * (end - local_start),
-                              -1,       -1,     1000};
+    return (struct tier_view){&catalog, epochs, n,    0, local_start, end, 10 * (end - local_start),
+                              -1,       -1,     1000, 0};
 }
 
 static bool is_due(const struct tier_view *v, int n)
@@ -140,6 +140,43 @@ TEST(compaction_may_move_the_start_of_an_epoch)
     CHECK_INT(tier_max_time(&v), 29);
 }
 
+TEST(a_forgotten_start_comes_back_only_as_far_as_deletions_are_known)
+{
+    struct tier_view v = view(40, 50, EPOCHS({0, 0}));
+    copy(1, 39, EPOCHS({0, 30}));
+    start(2, 29, EPOCHS({0, 0}));
+    become(2, TIERED_DELETE_STARTED); /* an abandoned copy */
+    CHECK_INT(tier_recovered_start(&v), 0);
+    CHECK_INT(tier_accounted_to(&catalog, 0), 0);
+
+    copy(3, 9, EPOCHS({0, 0}));
+    become(3, TIERED_DELETE_STARTED);
+    become(3, TIERED_DELETE_FINISHED);
+    CHECK_INT(tier_recovered_start(&v), 10);
+    CHECK_INT(tier_accounted_to(&catalog, 0), 10);
+
+    v.former_start_offset = 35;
+    CHECK_INT(tier_recovered_start(&v), 30);
+    CHECK_INT(tier_accounted_to(&catalog, 30), 40);
+}
+
+TEST(a_checkpoint_remembers_deletions_that_left_no_segment)
+{
+    struct tier_catalog read;
+    struct kp_writer w;
+    tier_catalog_clear(&catalog);
+    copy(1, 9, EPOCHS({0, 0}));
+    become(1, TIERED_DELETE_STARTED);
+    become(1, TIERED_DELETE_FINISHED);
+    kp_writer_init(&w, 0);
+    tier_catalog_write(&catalog, 0, 0, &w);
+    struct kp_reader in = kp_reader_of(kp_writer_slice(&w));
+    CHECK_INT(tier_catalog_read(&read, &in, TIER_CATALOG_VERSION), 0);
+    CHECK_INT(tier_accounted_to(&read, 0), 10);
+    tier_catalog_clear(&read);
+    kp_writer_fini(&w);
+}
+
 TEST(lost_epochs_make_nothing_foreign)
 {
     struct tier_view v = view(20, 30, EPOCHS({3, 20}));
@@ -194,7 +231,7 @@ TEST(lookups_and_checkpoints_agree_with_a_plain_list)
     tier_catalog_write(&catalog, 0, 7, &w);
     tier_catalog_write(&catalog, 7, catalog.n, &w);
     struct kp_reader in = kp_reader_of(kp_writer_slice(&w));
-    CHECK_INT(tier_catalog_read(&read, &in), 0);
+    CHECK_INT(tier_catalog_read(&read, &in, TIER_CATALOG_VERSION), 0);
     check_same(&catalog, &read);
     tier_catalog_clear(&read);
     tier_catalog_clear(&catalog);

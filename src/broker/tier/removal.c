@@ -141,6 +141,8 @@ void tier_removal_step(struct tier_part *tp, const struct tier_view *v)
     int room = remove_started(tp);
     for (size_t i = 0; i < c->n && room > 0; i++) {
         if (!tier_is_due(v, &c->v[i], tier_upload_id(tp))) continue;
+        /* The event that finished a copy may be among the lost ones. Notices stay for the same time. */
+        if (tp->has_gap && c->v[i].state == TIERED_COPY_STARTED) continue;
         tier_check_unneeded(v, &c->v[i]); /* invariant 1 of step.c */
         tier_emit_state(tp, c->v[i].id, TIERED_DELETE_STARTED);
         room--;

@@ -6,7 +6,9 @@
  * 2. A local segment goes only if it is uploaded, or lies below the start offset. In the first case the files
  *    that stay say durably all that it told: its epochs, and its producers (the anchor).
  * 3. Local segments below the start offset wait until the remote ones before them are being deleted. The
- * start offset may be forgotten in a crash, and must not come back with a gap behind it. */
+ *    start offset may be forgotten in a crash, and must not come back with a gap behind it.
+ * 4. Only retention or a request raises the start offset. A forgotten one is restored as far as their
+ *    deletions are on record, and never because segments are unknown (loss.c). */
 #include "base/i64s.h"
 #include "part/snapshot.h"
 #include "part/subscription.h"
@@ -31,30 +33,10 @@ static void raise_start(struct part *p, int64_t offset, const char *why)
     logline(LOG_INFO, log_directory(p->log), "%s, the log starts at offset %lld", why, (long long)offset);
 }
 
-static void lost_events_clear(struct tier_part *tp)
-{
-    tp->tiers->lost_n -= tp->events_lost;
-    tp->events_lost = false;
-}
-
-/* Segments whose events were lost have not been deleted. If the start offset passed them, they would be, once
- * the events are put back. */
-static void lost_events_check(struct tier_part *tp, const struct part *p)
-{
-    const struct tier_view v = tier_view(tp, p);
-    if (tier_recovered_start(&v) <= v.start_offset) lost_events_clear(tp);
-    else
-        tp->remote_delete =
-            (struct tier_block){"metadata_unavailable",
-                                TIERED_TOPIC " has lost the events of its oldest segments; put that topic "
-                                             "back, or give them up with delete-records",
-                                true};
-}
-
 static void lead_start(struct tier_part *tp, struct part *p, bool current)
 {
     struct tier_view v = tier_view(tp, p);
-    if (current) raise_start(p, tier_recovered_start(&v), "the remote store has no earlier records");
+    if (current) raise_start(p, tier_recovered_start(&v), "earlier records were deleted");
     v = tier_view(tp, p);
     raise_start(p, tier_retained_start(&v), "retention passed remote segments");
     int64_t start = log_start_offset(p->log);
@@ -264,11 +246,7 @@ static void drop_uploaded(struct tier_part *tp, struct part *p)
     if (tier_covered_to(&v, v.local_start_offset) < end || end > p->high_watermark)
         tp->local_delete =
             (struct tier_block){"not_uploaded", "the oldest local segment is not uploaded yet", false};
-    else if (tp->tiers->lost_n) /* putting the old topic back would discard the event of this upload */
-        tp->local_delete = (struct tier_block){"metadata_unavailable",
-                                               "local segments stay until the events that " TIERED_TOPIC
-                                               " has lost are put back or given up",
-                                               true};
+    else if (tier_loss_holds(tp)) return;
     else if (tier_now_ns(tp->tiers) < tp->hold_until_ns)
         tp->local_delete =
             (struct tier_block){"reenabled", "tiering was switched on again a moment ago", false};
@@ -347,11 +325,11 @@ static void step_hosted(struct tier_part *tp, struct part *p, bool current)
     if (current) tp->opened_end = -1;
     if (current && !log_faulted(p->log)) part_remote_compared(p);
     if (log_faulted(p->log)) return;
-    if (current && tp->events_lost) lost_events_check(tp, p);
-    if (still && part_leads(p)) lead_start(tp, p, current && !tp->events_lost);
+    if (still && part_leads(p)) lead_start(tp, p, current);
     if (still && current && !part_leads(p)) follow_start(tp, p);
     if (still && !log_faulted(p->log)) drop_below_start(tp, p, current);
     if (!current) return;
+    if (!log_faulted(p->log)) tier_loss_step(tp, p);
     if (!still)
         tp->local_delete =
             (struct tier_block){"moving", "the partition is moving to another directory", false};
@@ -376,7 +354,7 @@ void tier_step(struct tier_part *tp, bool current)
     if (p && tp->missing) part_remote_arrived(p);
     tp->missing = false;
     if (p || !current) return;
-    lost_events_clear(tp);
+    tier_loss_step(tp, NULL);
     if (tp->anchor && !tp->anchor->job.busy) tier_anchor_free(tp->anchor);
     tier_sighting_rest(tp);
     tier_upload_step(tp, NULL);

@@ -6,6 +6,7 @@
  *   catalog.h, plan.h   the pure core
  *   feed.c              reads and appends to __remote_log_metadata, through channel.h
  *   checkpoint_file.c   saves the catalogs, so that a start reads only the end of that topic
+ *   loss.c              notices that the topic has lost events, and pauses local retention
  *   step.c              what a partition does next: retention, upload.c, removal.c
  *   reader.c, cache.c   remote reads; seed.c begins a new replica
  *   worker.c, scan.c    calls to the store, on threads

@@ -27,7 +27,6 @@ struct tier_part {
     struct tier_block copy, local_delete, remote_delete;
     int64_t opened_end;     /* of a lone broker's log, until it has been compared with the catalog; then -1 */
     int32_t opened_epoch;   /* earlier segments may be foreign */
-    bool events_lost;       /* the metadata topic may have lost the events of its oldest segments */
     bool was_off;           /* its topic was seen with remote segments but without tiering */
     int64_t rolled_ns;      /* when local retention last rolled the log, or 0 */
     int64_t hold_until_ns;  /* local segments stay until then */
@@ -49,6 +48,10 @@ struct tier_part {
         int32_t epoch, leader_epoch;
     } seed_wish;
 
+    /* ---- loss.c ---- */
+    bool has_gap;
+    int64_t missed_below; /* a catalog that was forgotten began just below this offset; 0: that is settled */
+
     /* ---- reader.c ---- */
     struct tier_trail {
         int64_t next_offset; /* where a read has ended */
@@ -62,7 +65,17 @@ struct tier_part {
 struct tiers {
     struct broker *b;
     struct map parts;
-    size_t lost_n; /* parts with events_lost */
+    struct tier_loss {
+        size_t gaps_n; /* parts with has_gap */
+        struct tier_notice {
+            struct uuid id, topic_id;
+            int32_t partition;
+        } *notices; /* of the partitions of all shards */
+        size_t notices_n, notices_cap;
+        bool in_doubt;          /* events may be lost, and the topic has not been read since */
+        int64_t doubt_until_ns; /* by then, the others have written their notices */
+        char why[400];
+    } loss;
     struct tier_counts counts;
     struct timer round;
     struct tier_workers workers;
@@ -79,7 +92,7 @@ struct tiers {
 struct tier_part *tier_part_find(const struct tiers *t, struct uuid topic_id, int32_t index);
 /* The same, but it is made if it is missing. */
 struct tier_part *tier_part_of(struct tiers *t, struct uuid topic_id, int32_t index);
-/* Frees it if it has no segments and no work. */
+/* Frees it if it has no segments, no work, and nothing to remember. */
 void tier_part_release(struct tier_part *tp);
 /* Returns its partition if that is open, tiered and not faulted. */
 struct part *tier_hosted(const struct tier_part *tp);
@@ -112,11 +125,28 @@ void tier_emit_state(struct tier_part *tp, struct uuid segment, enum tiered_stat
 bool tier_feed_leads(const struct tier_part *tp);
 /* Returns why the events of tp cannot be read or written, if that has been so for a while; otherwise NULL. */
 const char *tier_feed_why(const struct tier_part *tp);
+/* Returns whether every partition of the metadata topic has been read to its end at some time. If not,
+ * *failing says whether one of the others has been failing for a while; it may be NULL. */
+bool tier_feed_has_read_all(const struct tier_feed *f, bool *failing);
 /* Returns whether more than events_max events were applied since the last pause, or the first of a lane. */
 bool tier_feed_has_news(const struct tier_feed *f, size_t events_max);
 /* Keeps all catalogs as they are until tier_feed_resume, and returns a copy of the positions. */
 struct tier_positions tier_feed_pause(struct tier_feed *f);
 void tier_feed_resume(struct tier_feed *f);
+
+/* ---- loss.c ---- */
+/* Called with every event that is read, whichever shard it belongs to. */
+void tier_loss_apply(struct tiers *t, const struct tiered_event *e);
+/* The metadata topic may have lost events. */
+void tier_loss_suspect(struct tiers *t);
+/* The same, and the catalogs are about to be cleared and read again. */
+void tier_loss_reset(struct tiers *t);
+/* Part of each current step. p is NULL unless the partition is hosted. */
+void tier_loss_step(struct tier_part *tp, struct part *p);
+/* Returns whether events of any partition may be lost, and not given up. */
+bool tier_loss_is_open(struct tiers *t);
+/* Returns whether uploaded local segments must stay, and if so sets tp->local_delete. */
+bool tier_loss_holds(struct tier_part *tp);
 
 /* ---- checkpoint_file.c ---- */
 /* Fills the catalogs, and returns the positions that they stand for; none if there is no usable file. */

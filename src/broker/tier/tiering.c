@@ -2,6 +2,7 @@
 #include "tier/cache.h"
 #include "base/backoff.h"
 #include "base/grow.h"
+#include "log/inventory.h"
 #include "tier/tier_int.h"
 
 #include <stdlib.h>
@@ -73,6 +74,8 @@ void tier_part_release(struct tier_part *tp)
     const struct part_id id = {tp->catalog.topic_id, tp->catalog.partition};
     if (tp->catalog.n || tp->anchor || tp->sighting || tp->upload || tp->removal || tp->purge || tp->seeding)
         return;
+    if (tp->missed_below) return;
+    if (tp->catalog.deleted_below && image_topic_by_id(&tp->tiers->b->image, id.topic_id)) return;
     map_del(&tp->tiers->parts, hash_of(id), &id, has_id);
     part_free(tp);
 }
@@ -100,7 +103,8 @@ struct tier_view tier_view(struct tier_part *tp, const struct part *p)
                               .local_bytes = log_bytes(p->log),
                               .retention_ms = p->cfg.cleanup_delete ? p->cfg.retention_ms : -1,
                               .retention_bytes = p->cfg.cleanup_delete ? p->cfg.retention_bytes : -1,
-                              .now_ms = os_wall_ms(t->b->shard->os)};
+                              .now_ms = os_wall_ms(t->b->shard->os),
+                              .former_start_offset = log_inventory_former_start(p->log)};
 }
 
 char *tier_key(const struct tier_part *tp, const struct tier_segment *s)
@@ -172,7 +176,9 @@ void tiering_open(struct broker *b)
     list_init(&t->uploaders);
     tier_workers_init(&t->workers, b);
     t->cache = tier_cache_new(t);
-    t->feed = tier_feed_new(t, tier_checkpoint_load(t));
+    struct tier_positions at = tier_checkpoint_load(t);
+    if (!at.n && b->tiered_before_n) tier_loss_suspect(t); /* only a checkpoint would tell */
+    t->feed = tier_feed_new(t, at);
     tiered_before_take(t);
     t->round.fire = round_begin;
     timer_set_ms(b->shard, &t->round, FIRST_ROUND_MS);
@@ -232,6 +238,7 @@ void tiering_free(struct broker *b)
     tier_cache_free(t->cache);
     tier_feed_free(t->feed);
     tier_workers_fini(&t->workers);
+    free(t->loss.notices);
     free(t->epochs);
     free(t);
     b->tiers = NULL;

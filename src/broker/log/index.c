@@ -243,14 +243,20 @@ static int count_entries(struct os *os, int fd, int entry, int64_t *n, uint8_t *
     return 0;
 }
 
-/* A segment this small normally has empty index files, and one call shows that in place of three. */
-static bool index_is_empty(struct log_seg *s, const char *suffix)
+/* Returns the size of an index file, or -1. */
+static int64_t index_bytes(struct log_seg *s, const char *suffix)
 {
     char path[LOG_PATH_MAX];
     struct os_stat st;
-    if (s->size > s->log->cfg.index_interval_bytes) return false;
     log_path(s->log, s->base_offset, suffix, path, sizeof path);
-    return os_stat(s->log->os, path, &st) == 0 && !st.is_dir && st.size == 0;
+    return os_stat(s->log->os, path, &st) == 0 && !st.is_dir ? st.size : -1;
+}
+
+/* A segment this small normally has an empty index file, and one call shows that in place of three. */
+static bool index_is_empty(struct log_seg *s, const char *suffix)
+{
+    int64_t small_bytes = strcmp(suffix, "index") == 0 ? s->log->cfg.index_interval_bytes : 0;
+    return s->size <= small_bytes && index_bytes(s, suffix) == 0;
 }
 
 /* Counts the entries of an index file and reads the last one. Sets *damaged if records lack the file. */
@@ -314,6 +320,43 @@ static int cut_entries(struct log_seg *s, const char *suffix, int64_t bytes)
     return rc;
 }
 
+static int clear_entries(struct log_seg *s, const char *suffix)
+{
+    int fd = open_index(s, suffix, OS_WRITE | OS_CREATE | OS_TRUNCATE);
+    if (fd >= 0) os_close(s->os, fd);
+    return fd < 0 ? fd : 0;
+}
+
+int log_index_clear(struct log_seg *s)
+{
+    int rc = index_bytes(s, "index") ? clear_entries(s, "index") : 0;
+    int64_t time_bytes = index_bytes(s, "timeindex");
+    s->tail->time_leftover = time_bytes == 12;
+    return rc == 0 && time_bytes && !s->tail->time_leftover ? clear_entries(s, "timeindex") : rc;
+}
+
+int log_index_replace_leftover(struct log_seg *s)
+{
+    struct log_index_tail *t = s->tail;
+    uint8_t found[12], wanted[LOG_PENDING_BYTES];
+    if (!t->time_leftover || s->time_n) return 0;
+    t->time_leftover = false;
+    int rc = t->time_n ? 0 : note_time(s);
+    int fd = rc ? rc : open_index(s, "timeindex", OS_READ);
+    if (fd < 0) return fd;
+    ssize_t got = os_pread(s->os, fd, found, sizeof found, 0);
+    os_close(s->os, fd);
+
+    /* An entry for records that were cut off must not come back if a power loss undoes the write over it. */
+    if (got != sizeof found || !t->time_n || s->base_offset + load_be32(found + 8) > s->max_time_offset)
+        return clear_entries(s, "timeindex");
+    if (log_index_pending(s, true, wanted) == sizeof found && memcmp(found, wanted, sizeof found) == 0) {
+        s->time_n = 1;
+        t->time_n = 0;
+    }
+    return 0;
+}
+
 /* Entries were not synced: what a loss of power left of them does not grow, or does not fit the batch. */
 int log_index_resume(struct log_seg *s, int64_t from, int64_t *pos)
 {
@@ -321,15 +364,15 @@ int log_index_resume(struct log_seg *s, int64_t from, int64_t *pos)
     int64_t n, times, k = 0, t = 0;
     struct batch_head h = {0};
     *pos = 0;
+    if (index_is_empty(s, "index")) return 0;
     int rc = read_entries(s, "index", 8, &index, &n);
-    if (rc == 0) rc = read_entries(s, "timeindex", 12, &time, &times);
     if (rc) goto out;
     for (; k < n; k++) {
         uint32_t rel = load_be32(index + k * 8), at = load_be32(index + k * 8 + 4);
         if (at == 0 || at >= s->size || s->base_offset + rel >= from) break;
         if (k && (rel <= load_be32(index + k * 8 - 8) || at <= load_be32(index + k * 8 - 4))) break;
     }
-    if (k == 0) goto out;
+    if (k == 0 || (rc = read_entries(s, "timeindex", 12, &time, &times)) != 0) goto out;
     uint32_t last = load_be32(index + k * 8 - 8);
     for (; t < times && load_be32(time + t * 12 + 8) <= last; t++)
         if ((int64_t)load_be64(time + t * 12) <= (t ? (int64_t)load_be64(time + t * 12 - 12) : -1) ||

@@ -106,6 +106,7 @@ struct log_index_tail {
     int64_t bytes_since_entry;
     int64_t last_time_ms; /* of the newest time entry */
     int64_t step_end, step_ms, reserved_end; /* see reserve_ahead */
+    bool time_leftover;                      /* see log_index_clear */
     bool aborts_missed;   /* while its segment is read anew: transactions in it were not told */
     /* How things stood before the first batch that is not yet in the file, to go back to if the disk is full.
      */
@@ -191,6 +192,12 @@ int log_index_floor(struct log_seg *s, int64_t want, int64_t *pos) MUST_USE;
  * index files say behind it cut off. *pos: where its batch begins; 0: there is none, begin at the segment's
  * start. The scan that follows notes its batches as an append would. */
 int log_index_resume(struct log_seg *s, int64_t from, int64_t *pos) MUST_USE;
+/* Empties the index files before a rebuild. A time index with a single entry, which a clean stop gives every
+ * quiet partition, is left over: freeing its block would cost more than the rest of the partition's start. */
+int log_index_clear(struct log_seg *s) MUST_USE;
+/* After the rebuild's scan: confirms that entry, removes it, or notes one that the next flush writes over it.
+ */
+int log_index_replace_leftover(struct log_seg *s) MUST_USE;
 /* Checks sizes of the index files and reads the last time entry. */
 int log_index_load(struct log_seg *s, bool *damaged) MUST_USE;
 /* Reads batches from pos; stops at the first that is not sound. *end gets the position after the last good

@@ -160,20 +160,14 @@ static int read_epochs(struct log *l)
     return rc == ERR_NOENT || rc == ERR_FORMAT ? 0 : rc;
 }
 
-/* Empties the index files and prepares the segment for a rebuild from its first byte. */
+/* Prepares the segment for a rebuild from its first byte, which write_index ends. */
 static int reset_index(struct log_seg *s, const struct log_open_opts *o)
 {
-    static const char *const suffixes[] = {"index", "timeindex"};
-    for (size_t i = 0; i < NELEMS(suffixes); i++) {
-        char path[LOG_PATH_MAX];
-        log_path(s->log, s->base_offset, suffixes[i], path, sizeof path);
-        int fd = os_open(s->log->os, path, OS_WRITE | OS_CREATE | OS_TRUNCATE);
-        if (fd < 0) return fd;
-        os_close(s->log->os, fd);
-    }
-    if (o->scan_cb && !s->log->txns_kept) s->txn_n = 0, s->txn_crc = 0;
     log_tail_free(s->tail);
     s->tail = log_tail_new(-1);
+    int rc = log_index_clear(s);
+    if (rc) return rc;
+    if (o->scan_cb && !s->log->txns_kept) s->txn_n = 0, s->txn_crc = 0;
     s->index_n = s->time_n = 0;
     s->max_time_ms = s->first_time_ms = -1;
     s->max_time_offset = s->base_offset;
@@ -324,7 +318,8 @@ static int load_size(struct log_seg *s, bool to_be_read)
 /* On a full disk, the active segment keeps its newest entries in memory, as it does while it grows. */
 static int write_index(struct log_seg *s, bool active)
 {
-    int rc = active ? log_index_flush(s) : log_index_seal(s);
+    int rc = log_index_replace_leftover(s);
+    if (rc == 0) rc = active ? log_index_flush(s) : log_index_seal(s);
     return active && rc == ERR_NOSPACE ? 0 : rc;
 }
 

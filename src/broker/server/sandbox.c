@@ -219,9 +219,9 @@ static void add_system(struct reach *r)
     add_variable(r, "LD_LIBRARY_PATH", "", add_readable);
 }
 /* The sandbox lets nobody make a link, so this one is the operator's. */
-static void add_linked_partition(struct reach *r, const char *path)
+static void add_linked_partition(void *r, const char *path)
 {
-    if (fnmatch("*-*[0-9]", strrchr(path, '/'), 0) == 0 && os_is_link(path)) add(r, slice_cstr(path), true);
+    if (fnmatch("*-*[0-9]", strrchr(path, '/'), 0) == 0) add(r, slice_cstr(path), true);
 }
 static void add_directories(struct reach *r, const struct conf *c)
 {
@@ -232,7 +232,7 @@ static void add_directories(struct reach *r, const struct conf *c)
     for (size_t i = 0; i < n; i++) add(r, dirs[i], true);
     if (meta) add(r, slice_cstr(meta), true);
     for (int i = first; i < r->n; i++) (void)!os_mkdir_p(NULL, r->v[i].path); /* who opens it tells why not */
-    for (int i = first, end = r->n; i < end; i++) add_each(r, r->v[i].path, add_linked_partition);
+    for (int i = first, end = r->n; i < end; i++) os_each_link(r->v[i].path, add_linked_partition, r);
     if (audit && *audit && strncmp(audit, "/dev/std", 8) != 0) add_folder_of(r, audit, true);
     if (audit && os_is_link(audit)) add(r, slice_cstr(audit), true);
 }

@@ -3,6 +3,7 @@
 #include "os/confine.h"
 #include "os/mounts.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -50,6 +51,19 @@ bool os_is_link(const char *path)
 {
     struct stat st;
     return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
+}
+
+void os_each_link(const char *dir, void (*cb)(void *arg, const char *path), void *arg)
+{
+    char path[4400];
+    DIR *d = opendir(dir);
+    if (!d) return;
+    for (const struct dirent *e; (e = readdir(d)) != NULL;) {
+        if (e->d_type != DT_LNK && e->d_type != DT_UNKNOWN) continue;
+        snprintf(path, sizeof path, "%s/%s", dir, e->d_name);
+        if (os_is_link(path)) cb(arg, path);
+    }
+    closedir(d);
 }
 
 /* Everything that a version has rights for: what is not named here is refused, too. */

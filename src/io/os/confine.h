@@ -19,5 +19,8 @@ const char *os_confine_try(const struct os_reach *v, int n);
 bool os_confined(void);
 /* Returns true for a symbolic link, which the rule for its folder does not cover. */
 bool os_is_link(const char *path);
+/* Calls cb with the path of each symbolic link in a directory. Where the file system lists the types of its
+ * entries, the others cost no system call. */
+void os_each_link(const char *dir, void (*cb)(void *arg, const char *path), void *arg);
 
 #endif

@@ -54,6 +54,8 @@ struct log_seg {
     int64_t first_time_ms;                /* of the first batch, -1 if empty or not known */
     int32_t index_n, time_n, txn_n;       /* entries in the files */
     uint32_t txn_crc;                     /* of those in the transaction index */
+    int32_t txn_blocks_n;
+    struct txn_block *txn_blocks; /* what reads have learned of that index (txn_index.c) */
     int fd;
     int refs;                    /* readers and syncs that use fd */
     int64_t bad_pos;             /* damage: nothing from here on is read. -1: none is known */

@@ -4,6 +4,7 @@
 #include "base/strbuf.h"
 #include "kp/batch.h"
 #include "log/log_int.h"
+#include "log/txn_index.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -699,4 +700,96 @@ TEST(closing_a_tiered_log_syncs_its_epochs_before_it_replaces_them)
         log_free(l);
         CHECK(os_remove_tree(NULL, dir) == 0);
     }
+}
+
+#define ABORTS_N 1000
+
+/* Every tenth offset is a marker. Most transactions are short, and a few span several blocks of the index. */
+static struct aborted_txn abort_of(int64_t i)
+{
+    int64_t last = 10 * i + 9, long_first = i / 300 * 3000;
+    if (i % 300 == 200) return (struct aborted_txn){1, long_first, last, last + 1};
+    return (struct aborted_txn){2, last - 5, last, i % 300 < 200 ? long_first : last + 1};
+}
+
+static bool aborts_agree(struct log *l, int64_t n, int64_t from, int64_t to)
+{
+    struct aborted_txns got = {0};
+    size_t at = 0;
+    bool ok = log_aborted(l, from, to, &got) == 0;
+    for (int64_t i = 0; ok && i < n; i++) {
+        struct aborted_txn t = abort_of(i);
+        if (t.last_offset >= from && t.first_offset < to)
+            ok = at < got.n && memcmp(&got.v[at++], &t, sizeof t) == 0;
+    }
+    ok &= at == got.n;
+    aborted_txns_fini(&got);
+    return ok;
+}
+
+static bool producer_id_flip(const struct log *l, int64_t entry)
+{
+    char path[LOG_PATH_MAX];
+    uint8_t byte = 0;
+    int64_t pos = entry * TXN_INDEX_ENTRY_BYTES + 9;
+    log_path(l, 0, "txnindex", path, sizeof path);
+    int fd = os_open(NULL, path, OS_READ | OS_WRITE);
+    bool ok =
+        os_pread(NULL, fd, &byte, 1, pos) == 1 && os_pwrite(NULL, fd, &(uint8_t){byte ^ 4}, 1, pos) == 0;
+    os_close(NULL, fd);
+    return ok;
+}
+
+static int aborts_error(struct log *l, int64_t entry)
+{
+    struct aborted_txns got = {0};
+    int rc = log_aborted(l, 10 * entry, 10 * entry + 10, &got);
+    aborted_txns_fini(&got);
+    return rc;
+}
+
+TEST(a_growing_transaction_index_yields_the_aborts_of_any_range)
+{
+    struct prng r;
+    struct log_open_opts o;
+    prng_init(&r, test_seed(1));
+    fresh_dir("aborts");
+    struct log *l = reopen(NULL, true, 0, &o);
+    CHECK(l);
+    for (int64_t n = 1; n <= ABORTS_N; n++) {
+        struct aborted_txn t = abort_of(n - 1);
+        CHECK_INT(txn_index_put(log_active(l), &t), 0);
+        for (int k = 0; k < 5 && n % 500 < 300; k++) {
+            int64_t from = (int64_t)prng_below(&r, (uint64_t)(10 * n + 20));
+            CHECK(aborts_agree(l, n, from, from + 1 + (int64_t)prng_below(&r, k ? 30 : 3000)));
+        }
+    }
+    log_free(l);
+    CHECK(os_remove_tree(NULL, dir) == 0);
+}
+
+TEST(a_read_checks_the_part_of_a_transaction_index_that_it_uses_and_reads_no_other)
+{
+    struct log_open_opts o;
+    fresh_dir("damaged-aborts");
+    struct log *l = reopen(NULL, true, 0, &o);
+    CHECK(l);
+    for (int64_t i = 0; i < ABORTS_N; i++) {
+        struct aborted_txn t = abort_of(i);
+        CHECK_INT(txn_index_put(log_active(l), &t), 0);
+    }
+
+    CHECK(producer_id_flip(l, 0));
+    CHECK_INT(aborts_error(l, ABORTS_N - 1), ERR_CORRUPT_MESSAGE); /* the first read checks everything */
+    CHECK(producer_id_flip(l, 0));
+    CHECK_INT(aborts_error(l, ABORTS_N - 1), 0);
+
+    for (int64_t i = 0; i < ABORTS_N; i++) {
+        CHECK(producer_id_flip(l, i));
+        CHECK_INT(aborts_error(l, i), ERR_CORRUPT_MESSAGE);
+        CHECK_INT(aborts_error(l, i < ABORTS_N / 2 ? ABORTS_N - 1 : 0), 0);
+        CHECK(producer_id_flip(l, i));
+    }
+    log_free(l);
+    CHECK(os_remove_tree(NULL, dir) == 0);
 }

@@ -81,6 +81,7 @@ void log_seg_free(struct log_seg *s)
     ASSERT(s->refs == 0);
     seg_close_fd(s);
     log_tail_free(s->tail);
+    free(s->txn_blocks);
     free(s);
 }
 

@@ -130,23 +130,25 @@ int txn_index_rewrite(struct log_seg *s)
     return 0;
 }
 
-/* Calls cb for every entry, in order, until it gives other than 0. crc covers that entry and those before. */
+#define BLOCK_ENTRIES 64
+
+/* Calls cb for the entries from..n - 1, in order, until it gives other than 0. *crc covers the entries before
+ * them, and is extended by each before its call. */
 typedef int each_cb(void *arg, const struct aborted_txn *t, uint32_t crc);
-static int each(struct log_seg *s, int fd, int64_t n, each_cb *cb, void *arg)
+static int each(struct log_seg *s, int fd, int64_t from, int64_t n, uint32_t *crc, each_cb *cb, void *arg)
 {
-    uint8_t block[64 * TXN_INDEX_ENTRY_BYTES];
+    uint8_t block[BLOCK_ENTRIES * TXN_INDEX_ENTRY_BYTES];
     struct aborted_txn t;
-    uint32_t crc = 0;
     int rc = 0;
-    for (int64_t i = 0; rc == 0 && i < n;) {
-        size_t want = (size_t)min_i64(n - i, 64) * TXN_INDEX_ENTRY_BYTES;
+    for (int64_t i = from; rc == 0 && i < n;) {
+        size_t want = (size_t)min_i64(n - i, BLOCK_ENTRIES) * TXN_INDEX_ENTRY_BYTES;
         ssize_t got = log_pread(s, "txnindex", fd, block, want, i * TXN_INDEX_ENTRY_BYTES);
         if (got < 0) return (int)got;
         if ((size_t)got < want) return ERR_FORMAT;
         for (size_t at = 0; rc == 0 && at < want; at += TXN_INDEX_ENTRY_BYTES, i++) {
             rc = aborted_txn_read(block + at, &t);
-            crc = crc32c(crc, block + at, TXN_INDEX_ENTRY_BYTES);
-            if (rc == 0) rc = cb(arg, &t, crc);
+            *crc = crc32c(*crc, block + at, TXN_INDEX_ENTRY_BYTES);
+            if (rc == 0) rc = cb(arg, &t, *crc);
         }
     }
     return rc;
@@ -187,7 +189,7 @@ int txn_index_load(struct log_seg *s, bool exists, const struct i64s *list, int6
     int rc = os_fstat(s->os, fd, &st);
     int64_t n = rc ? 0 : st.size / TXN_INDEX_ENTRY_BYTES;
     if (rc == 0 && (st.size % TXN_INDEX_ENTRY_BYTES || n > INT32_MAX || n < x.known_n)) rc = ERR_FORMAT;
-    if (rc == 0) rc = each(s, fd, n, check_entry, &x);
+    if (rc == 0) rc = each(s, fd, 0, n, &(uint32_t){0}, check_entry, &x);
     os_close(s->os, fd);
     if (rc == 0) s->txn_n = x.n;
     if (rc == 0) s->txn_crc = x.crc;
@@ -233,29 +235,96 @@ void log_txns_list(const struct log *l, struct i64s *out)
     }
 }
 
+/* ---- reading ----
+ * One wrong entry would pass aborted records off as committed, so every entry is checked whenever it is used.
+ * The segment's checksum covers the whole file. The first read therefore checks it all, and keeps a summary
+ * and a checksum of each full block. Later ones read only the blocks that concern them. */
+struct txn_block {
+    int64_t first_offset_min, last_offset, stable_offset_max;
+    uint32_t crc; /* of its entries and all before them */
+};
+
+/* Calls cb for the entries from a block's first up to n - 1. Returns ERR_FORMAT unless they end in `crc`. */
+static int each_checked(struct log_seg *s, int fd, int32_t block, int32_t n, uint32_t crc, each_cb *cb,
+                        void *arg)
+{
+    uint32_t found = block ? s->txn_blocks[block - 1].crc : 0;
+    int rc = each(s, fd, (int64_t)block * BLOCK_ENTRIES, n, &found, cb, arg);
+    return rc == 0 && found != crc ? ERR_FORMAT : rc;
+}
+
+struct summary {
+    struct txn_block *blocks;
+    int32_t entries_n;
+};
+static int summary_add(void *arg, const struct aborted_txn *t, uint32_t crc)
+{
+    struct summary *x = arg;
+    struct txn_block *b = &x->blocks[x->entries_n / BLOCK_ENTRIES];
+    if (x->entries_n++ % BLOCK_ENTRIES == 0) *b = (struct txn_block){.first_offset_min = INT64_MAX};
+    *b = (struct txn_block){min_i64(b->first_offset_min, t->first_offset), t->last_offset,
+                            max_i64(b->stable_offset_max, t->stable_offset), crc};
+    return 0;
+}
+
+/* Adds the blocks that have become full. */
+static int blocks_update(struct log_seg *s, int fd)
+{
+    int32_t n = s->txn_n / BLOCK_ENTRIES;
+    ASSERT(s->txn_blocks_n <= n);
+    if (s->txn_blocks_n == n) return 0;
+    s->txn_blocks = xrealloc(s->txn_blocks, (size_t)(n + 1) * sizeof *s->txn_blocks);
+    struct summary x = {s->txn_blocks, s->txn_blocks_n * BLOCK_ENTRIES};
+    int rc = each_checked(s, fd, s->txn_blocks_n, s->txn_n, s->txn_crc, summary_add, &x);
+    if (rc == 0) s->txn_blocks_n = n;
+    return rc;
+}
+
+/* Returns the first block with a marker at or above the offset, or the number of blocks. */
+static int32_t block_find(const struct log_seg *s, int64_t offset)
+{
+    int32_t lo = 0, hi = s->txn_blocks_n;
+    while (lo < hi) {
+        int32_t mid = lo + (hi - lo) / 2;
+        if (s->txn_blocks[mid].last_offset < offset) lo = mid + 1;
+        else hi = mid;
+    }
+    return lo;
+}
+
 struct collect {
     int64_t from, to;
     struct aborted_txns *out;
     bool complete;
-    uint32_t crc;
 };
 static int collect_entry(void *arg, const struct aborted_txn *t, uint32_t crc)
 {
     struct collect *x = arg;
+    (void)crc;
     if (!x->complete && t->last_offset >= x->from && t->first_offset < x->to) aborted_txns_push(x->out, t);
     /* Every transaction that began below this was over by then. */
     x->complete |= t->stable_offset >= x->to;
-    x->crc = crc;
     return 0;
 }
 
-/* It reads the whole file, because one wrong entry would pass aborted records off as committed. */
+static int collect_blocks(struct log_seg *s, int fd, struct collect *x)
+{
+    int rc = blocks_update(s, fd);
+    for (int32_t i = block_find(s, x->from); rc == 0 && !x->complete && i < s->txn_blocks_n; i++) {
+        const struct txn_block *b = &s->txn_blocks[i];
+        if (b->first_offset_min >= x->to) x->complete = b->stable_offset_max >= x->to;
+        else rc = each_checked(s, fd, i, (i + 1) * BLOCK_ENTRIES, b->crc, collect_entry, x);
+    }
+    if (rc || x->complete) return rc;
+    return each_checked(s, fd, s->txn_blocks_n, s->txn_n, s->txn_crc, collect_entry, x);
+}
+
 static int collect_file(struct log_seg *s, struct collect *x)
 {
     int fd = open_file(s, OS_READ);
-    int rc = fd < 0 ? fd : each(s, fd, s->txn_n, collect_entry, x);
+    int rc = fd < 0 ? fd : collect_blocks(s, fd, x);
     if (fd >= 0) os_close(s->os, fd);
-    if (rc == 0 ? x->crc == s->txn_crc : rc != ERR_FORMAT && rc != ERR_NOENT) return rc;
+    if (rc != ERR_FORMAT && rc != ERR_NOENT) return rc;
     s->log->damage = (struct log_damage){s->base_offset, 0, s->base_offset, TXN_INDEX_DAMAGE};
     return ERR_CORRUPT_MESSAGE;
 }

@@ -186,6 +186,14 @@ static void text_of(struct uuid topic_id, char out[64])
     snprintf(out, 64, "version: 0\ntopic_id: %s", id);
 }
 
+/* The file is first synced with the log's records. Until then, a power loss can leave it short or zeroed. */
+static bool is_unwritten(struct slice file, const char *want)
+{
+    size_t n = file.n;
+    while (n && !file.p[n - 1]) n--;
+    return file.n <= strlen(want) && (!n || memcmp(file.p, want, n) == 0);
+}
+
 int part_dir_claim(struct os *os, const char *path, struct uuid topic_id, bool *marked)
 {
     char file[4200], want[64];
@@ -204,13 +212,14 @@ int part_dir_claim(struct os *os, const char *path, struct uuid topic_id, bool *
     size_t n = strlen(want), id_at = n - (UUID_TEXT_BYTES - 1), other = 0;
     for (size_t i = id_at; rc == 0 && i < n && b.n == n; i++) other += b.s[i] != want[i];
     bool whole = rc == 0 && b.n == n && memcmp(b.s, want, id_at) == 0;
+    bool unwritten = rc == 0 && is_unwritten(strbuf_slice(&b), want);
     strbuf_fini(&b);
     *marked = whole && other == 0;
     if (*marked) return 0;
     if (whole && other > DAMAGED_LETTERS) return part_dir_set_aside(os, path, PART_DIR_IN_THE_WAY);
     if (rc && rc != ERR_FORMAT) return rc;
     if ((rc = part_dir_check_case(os, path)) != 0) return rc;
-    logline(LOG_WARN, path, "partition.metadata is damaged; rewriting it");
+    if (!unwritten) logline(LOG_WARN, path, "partition.metadata is damaged; rewriting it");
     return os_unlink(os, file);
 }
 

@@ -573,7 +573,8 @@ void part_tick(struct part *p, int64_t now_ms, bool retain)
     }
     log_inventory_touch(p->log);
     if (log_synced_offset(p->log) >= log_flushed_offset(p->log) && !part_upkeep_due(p)) return;
-    if (log_note_progress(p->log))
+    int rc = log_note_progress(p->log);
+    if (rc && rc != ERR_NOSPACE) /* the checkpoints report a full disk, once */
         logline(LOG_WARN, log_directory(p->log),
                 "cannot write its index: %s; a restart after a crash will read more", os_why());
     p->upkeep = true;

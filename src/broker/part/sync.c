@@ -148,7 +148,8 @@ static void keep_state(struct part_syncer *y)
         part_snapshot_path(y->dir, y->obsolete, path, sizeof path);
         rc = os_unlink(y->os, path);
     }
-    if (rc && rc != ERR_NOENT) /* its directory may be on its way out */
+    /* Its directory may be on its way out. The checkpoints report a full disk, once. */
+    if (rc && rc != ERR_NOENT && rc != ERR_NOSPACE)
         logline(LOG_WARN, path, "%s; a restart after a crash will read more", os_why());
 }
 

@@ -95,6 +95,8 @@ static void faults_visit(struct spread_part *part, struct broker *there)
     MAP_FOREACH(it, const struct part, p, &there->parts.map)
     {
         struct kp_describe_log_dirs_response_replica_fault x = {.partition_index = p->index};
+        if (p->obstacle.reason && (p->damaged_below || p->health == REPLICA_OUTDATED))
+            fault_add(to, p->topic, p->obstacle.reason, x);
         if (p->damaged_below && !p->fenced) {
             x.missing_from = max_i64(p->damaged_from, part_decided_start(p));
             x.missing_to = p->damaged_below;
@@ -112,8 +114,9 @@ static void faults_visit(struct spread_part *part, struct broker *there)
     LIST_FOREACH(l, &there->unopened)
     {
         const struct unopened *u = LIST_ENTRY(l, struct unopened, link);
-        fault_add(to, u->topic, u->reason,
-                  (struct kp_describe_log_dirs_response_replica_fault){.partition_index = u->index});
+        struct kp_describe_log_dirs_response_replica_fault x = {.partition_index = u->index};
+        if (u->obstacle.reason) fault_add(to, u->topic, u->obstacle.reason, x);
+        fault_add(to, u->topic, u->reason, x);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "host/repair.h"
 #include "ctl/ids.h"
 #include "host/partitions.h"
+#include "host/strays.h"
 #include "host/unopened.h"
 #include "os/confine.h"
 #include "part/dir.h"
@@ -17,7 +18,8 @@ struct candidate {
     struct image_topic *topic;
     int32_t index;
     int dir;
-    int64_t *hindered_ns;
+    struct repair_obstacle *obstacle;
+    bool outdated;
     bool unfinished; /* its log is a copy that never caught up, and is not worth keeping */
 };
 
@@ -73,7 +75,7 @@ static void repair_finish(struct broker *b, struct part *p)
 
 /* ---- setting the old files aside ---- */
 struct weighing {
-    struct os *os;
+    const struct broker *b;
     const char *dir;
     int64_t bytes;
 };
@@ -84,7 +86,7 @@ static int file_weigh_cb(void *arg, const char *name, bool is_dir)
     char path[4500];
     struct os_stat st;
     snprintf(path, sizeof path, "%s/%s", w->dir, name);
-    if (!is_dir && os_stat(w->os, path, &st) == 0) w->bytes += st.size;
+    if (!is_dir && os_stat(w->b->shard->os, path, &st) == 0) w->bytes += st.size;
     return 0;
 }
 
@@ -94,43 +96,54 @@ static int stray_weigh_cb(void *arg, const char *name, bool is_dir)
     struct weighing *all = arg;
     char path[4400];
     const char *ending = strrchr(name, '-');
-    if (!is_dir || !ending || strcmp(ending, "-stray") != 0) return 0;
+    if (!is_dir || !ending || strcmp(ending, "-stray") != 0 || !stray_is_of_repair(all->b, name)) return 0;
     snprintf(path, sizeof path, "%s/%s", all->dir, name);
-    struct weighing one = {all->os, path, 0};
-    if (os_list_dir(all->os, path, file_weigh_cb, &one) == 0) all->bytes += one.bytes;
+    struct weighing one = {all->b, path, 0};
+    if (os_list_dir(all->b->shard->os, path, file_weigh_cb, &one) == 0) all->bytes += one.bytes;
     return 0;
 }
 
-/* Returns why the log cannot be copied here, or NULL. */
-static const char *obstacle_of(struct os *os, const char *root, const char *path)
+/* Sets *fits if the disk has room for a new copy beside the old files. */
+static int copy_weigh(const struct broker *b, const char *root, const char *path, bool *fits)
 {
-    struct weighing w = {os, path, 0}, others = {os, root, 0};
+    struct os *os = b->shard->os;
+    struct weighing w = {b, path, 0}, others = {b, root, 0};
     int64_t total, left;
-    if (os_is_link(path)) return "its directory is a link; stop the node and empty that directory";
-    if (os_list_dir(os, path, file_weigh_cb, &w) || os_list_dir(os, root, stray_weigh_cb, &others) ||
-        os_disk_usage(os, root, &total, &left))
-        return os_why();
-    return left / 2 < w.bytes + others.bytes
-               ? "with the -stray directories, it exceeds half of the free space"
-               : NULL;
+    int rc = os_list_dir(os, path, file_weigh_cb, &w);
+    if (rc == 0) rc = os_list_dir(os, root, stray_weigh_cb, &others);
+    if (rc == 0) rc = os_disk_usage(os, root, &total, &left);
+    if (rc == 0) *fits = left / 2 >= w.bytes + others.bytes;
+    return rc;
 }
 
 /* If a repair has to start over, the first set of old files is the one to keep. */
-static int files_set_aside(struct broker *b, const struct candidate *x, const char *path)
+static int files_set_aside(struct broker *b, const struct candidate *x, const char *path, bool fits)
 {
     struct os *os = b->shard->os;
     char *name = old_files_path(path, x->topic->id);
     bool again = x->unfinished || os_stat(os, name, &(struct os_stat){0}) == 0;
-    if (again) {
+    bool keeps = fits && !again;
+    if (!keeps) {
         free(name);
         name = part_dir_other_name(os, path, strlen(path), "delete");
     }
-    int rc = os_rename(os, path, name);
-    if (rc == 0 && !again)
+    int rc = keeps ? os_rename(os, path, name) : part_dir_retire(os, path, name, false);
+    if (rc == 0 && keeps)
         logline(LOG_WARN, path, "copying this replica again; its old files stay in %s until then", name);
-    if (rc == 0 && again) trash_add(&b->parts.trash, name, true, 0);
+    else if (rc == 0 && !again)
+        logline(LOG_WARN, path, "copying this replica again; the disk has no room to keep its old files");
+    if (rc == 0 && !keeps) trash_add(&b->parts.trash, name, true, 0);
     else free(name);
     return rc;
+}
+
+/* Returns true, like an attempt that has done something. */
+static bool obstacle_note(struct broker *b, const struct candidate *x, const char *path, const char *reason,
+                          const char *why)
+{
+    if (!x->obstacle->reason) logline(LOG_ERROR, path, "cannot copy this replica again yet: %s", why);
+    *x->obstacle = (struct repair_obstacle){reason, os_mono_ns(b->shard->os)};
+    return true;
 }
 
 /* Looks for obstacles, and begins if the replica is ready. Returns false if there was nothing to do. */
@@ -139,15 +152,24 @@ static bool repair_attempt(struct broker *b, const struct candidate *x, bool rea
     struct os *os = b->shard->os;
     const char *root = b->node->dirs[x->dir].path;
     char path[4200];
-    if (*x->hindered_ns ? os_mono_ns(os) - *x->hindered_ns < RETRY_NS : !ready) return false;
+    if (x->obstacle->reason ? os_mono_ns(os) - x->obstacle->seen_ns < RETRY_NS : !ready) return false;
 
     snprintf(path, sizeof path, "%s/%s-%d", root, x->topic->name, x->index);
-    const char *obstacle = x->unfinished && !os_is_link(path) ? NULL : obstacle_of(os, root, path);
-    if (!obstacle && ready && files_set_aside(b, x, path)) obstacle = os_why();
-    if (obstacle && !*x->hindered_ns)
-        logline(LOG_ERROR, path, "cannot copy this replica again yet: %s", obstacle);
-    *x->hindered_ns = obstacle ? os_mono_ns(os) : 0;
-    if (!obstacle && ready) broker_renew_part(b, x->topic, x->index, x->dir);
+    bool fits = true;
+    if (os_is_link(path))
+        return obstacle_note(b, x, path, "repair_link",
+                             "its directory is a link; stop the node and empty that directory");
+    if (!x->unfinished && copy_weigh(b, root, path, &fits))
+        return obstacle_note(b, x, path, "repair_error", os_why());
+    /* An outdated log cannot catch up, and its leader was whole just now, so it gives up its files. */
+    if (!fits && !x->outdated)
+        return obstacle_note(b, x, path, "repair_no_room",
+                             "with the other repairs, it exceeds half of the free space");
+    if (ready && files_set_aside(b, x, path, fits))
+        return obstacle_note(b, x, path, "repair_error", os_why());
+
+    x->obstacle->reason = NULL;
+    if (ready) broker_renew_part(b, x->topic, x->index, x->dir);
     return true;
 }
 
@@ -189,9 +211,13 @@ static int64_t repair_next(struct broker *b)
     MAP_FOREACH(it, struct part, p, &b->parts.map)
     {
         if (!p->replicated || p->health == REPLICA_WHOLE) continue;
-        const struct candidate x = {
-            image_topic_by_id(&b->image, p->topic_id), p->index, p->dir, &p->hindered_ns,
-            p->health == REPLICA_OUTDATED && !p->missing_to && p->purge_point > log_end_offset(p->log)};
+        const struct candidate x = {image_topic_by_id(&b->image, p->topic_id),
+                                    p->index,
+                                    p->dir,
+                                    &p->obstacle,
+                                    p->health == REPLICA_OUTDATED,
+                                    p->health == REPLICA_OUTDATED && !p->missing_to &&
+                                        p->purge_point > log_end_offset(p->log)};
         const struct image_part *ip = assignment_of(b, &x);
         again_ms = AGAIN_MS;
         if (ip && p->health == REPLICA_REPAIRING && p->caught_up && is_in_sync(b, ip)) repair_finish(b, p);
@@ -200,8 +226,8 @@ static int64_t repair_next(struct broker *b)
     LIST_FOREACH(l, &b->unopened)
     {
         struct unopened *u = LIST_ENTRY(l, struct unopened, link);
-        const struct candidate x = {image_topic_by_id(&b->image, u->topic_id), u->index, u->dir,
-                                    &u->hindered_ns, false};
+        const struct candidate x = {
+            image_topic_by_id(&b->image, u->topic_id), u->index, u->dir, &u->obstacle, false, false};
         const struct image_part *ip = assignment_of(b, &x);
         if (!ip || ip->replicas_n < 2 || !unopened_is_damaged(u)) continue;
         again_ms = AGAIN_MS;

@@ -5,7 +5,9 @@
  *                                                                                               |
  *   old files removed <--in sync-- an empty log follows the leader <--old files set aside <-----+
  *
- * The old files wait under a name that the topic's ID determines, so a repair continues after a restart. */
+ * The old files wait under a name that the topic's ID determines, so a repair continues after a restart.
+ * If the disk has no room for both, a damaged replica waits, and an outdated one removes its old files first.
+ */
 #ifndef MOLDAU_REPAIR_H
 #define MOLDAU_REPAIR_H
 

@@ -25,8 +25,7 @@ static bool is_partition(const char *name, size_t *topic_n, int32_t *index)
     return true;
 }
 
-/* Returns whether these are the old files of a repair that goes on, and removes them itself. */
-static bool is_of_repair(const struct broker *b, const char *name)
+bool stray_is_of_repair(const struct broker *b, const char *name)
 {
     const char *dot = strrchr(name, '.');
     size_t topic_n;
@@ -53,7 +52,7 @@ static int look(void *arg, const char *name, bool is_dir)
     size_t topic_n;
     int32_t index;
     const char *ending = strrchr(name, '-');
-    x->b->strays_n += is_dir && ending && strcmp(ending, "-stray") == 0 && !is_of_repair(b, name);
+    x->b->strays_n += is_dir && ending && strcmp(ending, "-stray") == 0 && !stray_is_of_repair(b, name);
     if (!is_dir || !is_partition(name, &topic_n, &index) || strcmp(name, "__cluster_metadata-0") == 0)
         return 0;
     const struct image_topic *t = image_topic(&b->image, slice_of(name, topic_n));

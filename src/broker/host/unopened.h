@@ -7,6 +7,7 @@
 #include "base/base.h"
 #include "base/i64s.h"
 #include "base/list.h"
+#include "part/health.h"
 
 struct unopened {
     struct list link;
@@ -16,7 +17,7 @@ struct unopened {
     int dir;
     const char *reason; /* static, in snake_case */
     bool no_room;
-    int64_t hindered_ns;                                                /* as in struct part */
+    struct repair_obstacle obstacle;
     int64_t recovery_point, start_offset, clean_offset, high_watermark; /* -1: not known */
     struct i64s txns;                                                   /* see log_open_opts */
 };

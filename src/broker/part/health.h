@@ -40,6 +40,12 @@ enum replica_health {
     REPLICA_HEALTHS_N
 };
 
+/* What keeps a damaged or outdated replica from being copied again. */
+struct repair_obstacle {
+    const char *reason; /* static, in snake_case; NULL: there is none */
+    int64_t seen_ns;
+};
+
 /* Asserts that the step is allowed. */
 void part_health_set(struct part *p, enum replica_health to);
 /* The cause of the present state has ended: goes to DAMAGED, REPAIRING or WHOLE, whichever applies. */

@@ -178,7 +178,7 @@ struct part {
     bool caught_up;        /* this log has reached a leader's high watermark since it was opened */
     int64_t found_told_ns; /* when the controller was last told that it is usable again; 0: never */
     int64_t blocking_ns;   /* since then, its damage may have kept an eligible replica out; 0: it has not */
-    int64_t hindered_ns;   /* when an obstacle to the repair was last seen; 0: there is none */
+    struct repair_obstacle obstacle;
 };
 
 struct parts {

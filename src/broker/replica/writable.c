@@ -40,7 +40,7 @@ static bool is_dispensable(const struct part *p, const struct image_part *ip, in
 {
     int32_t others = ip->isr_n - ids_have(ids_of(ip->isr, ip->isr_n), self);
     bool repairable =
-        p->damaged_below && ip->leader != self && p->leader_health != LEADER_DAMAGED && !p->hindered_ns;
+        p->damaged_below && ip->leader != self && p->leader_health != LEADER_DAMAGED && !p->obstacle.reason;
     return (p->fenced || p->damaged_below) && ip->leader >= 0 &&
            others >= max_i64(p->cfg.min_insync_replicas, repairable ? 1 : 2);
 }

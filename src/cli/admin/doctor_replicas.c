@@ -21,10 +21,13 @@ enum fault_kind {
     FAULT_DISCARDED,
     FAULT_SET_ASIDE,
     FAULT_SHORT,
-    FAULT_REFUSED
+    FAULT_REFUSED,
+    FAULT_REPAIR_NO_ROOM,
+    FAULT_REPAIR_LINK,
+    FAULT_REPAIR_ERROR
 };
 static const struct {
-    enum problem problem; /* PROBLEMS_N: it gets a note, because it may be over */
+    enum problem problem; /* PROBLEMS_N: it gets a note, because it may be over, or explains a problem */
     const char *before, *after;
 } kinds[] = {
     [FAULT_FAILED] = {PROBLEM_REPLICA_FAILED, "cannot open, write or sync the files of",
@@ -52,6 +55,13 @@ static const struct {
          "it copies those that the leader has, and any others are lost; check what removed its files"},
     [FAULT_REFUSED] = {PROBLEMS_N, "lacked disk space or file descriptors for its last write to",
                        "writes resume by themselves once there is enough"},
+    [FAULT_REPAIR_NO_ROOM] = {PROBLEMS_N, "lacks the disk space to repair",
+                              "the repair starts by itself once twice the replica's size is free, and more "
+                              "if other repairs are under way"},
+    [FAULT_REPAIR_LINK] = {PROBLEMS_N, "cannot replace the linked directory of",
+                           "stop it, empty the directory that the link leads to, and start it"},
+    [FAULT_REPAIR_ERROR] = {PROBLEMS_N, "cannot set aside the old files of",
+                            "the repair starts by itself once you remove the cause that its log names"},
 };
 
 /* Returns true also if the partition is not known. */
@@ -76,6 +86,9 @@ static enum fault_kind fault_kind_of(const struct exam *x, const replica_fault *
     if (slice_eq_cstr(r->reason, "records_discarded")) return FAULT_DISCARDED;
     if (slice_eq_cstr(r->reason, "records_set_aside")) return FAULT_SET_ASIDE;
     if (slice_eq_cstr(r->reason, "disk_full") || slice_eq_cstr(r->reason, "no_files")) return FAULT_REFUSED;
+    if (slice_eq_cstr(r->reason, "repair_no_room")) return FAULT_REPAIR_NO_ROOM;
+    if (slice_eq_cstr(r->reason, "repair_link")) return FAULT_REPAIR_LINK;
+    if (slice_eq_cstr(r->reason, "repair_error")) return FAULT_REPAIR_ERROR;
     return FAULT_FAILED;
 }
 

@@ -249,6 +249,12 @@ static void recall_bygone(struct broker *b, struct part *p)
     }
 }
 
+/* If such a replica has no directory, the checkpoints can only be about one that was reassigned away. */
+static bool is_being_added(const struct broker *b, const struct image_part *p)
+{
+    return ids_have(ids_of(p->adding, p->adding_n), b->node->id) && others_have(b, p);
+}
+
 /* Chooses among the checkpoints of all directories. Another's count only for a log that has just moved: they
  * may be about an older copy. */
 static const struct checkpoints *checkpoints_of(const struct broker *b, const struct checkpoints *all,
@@ -325,7 +331,9 @@ static int open_at(struct broker *b, struct image_topic *t, int32_t index, const
     if (at.place != PLACE_MISSING) {
         bool continues = at.place != PLACE_REPLACED && (cp || before);
         if (cp) cp = checkpoints_of(b, cp, &u);
-        if (continues && !(cp && are_stale(b, cp, &u))) recall(&u, cp, before);
+        if (cp && at.place == PLACE_NEW && is_being_added(b, ip))
+            remember(b, t->id, index, checkpoint_get(&cp->recovery, t->name, index));
+        else if (continues && !(cp && are_stale(b, cp, &u))) recall(&u, cp, before);
         e.error = log_load(b, t, cfg, continues, &u, &o, &p);
     }
     if (e.error) {

@@ -8,6 +8,7 @@
  *   d  no directory can be opened (EMFILE)
  *   c  cold: nothing is in the page cache, so a read that must not wait gives EAGAIN
  *   h  syncs are held until the mode changes; each is reported on standard error
+ *   H  likewise, except those of directories
  *   l  late: each sync, wherever its file is, takes 3 ms longer
  *   anything else: no fault
  *
@@ -56,12 +57,15 @@ static char mode_of(const char *path)
 static char mode_of_fd(int fd)
 {
     char link[64], path[PATH_MAX];
-    if (!control || strchr("frwsech", *control) == NULL) return '-';
+    struct stat st;
+    if (!control || strchr("frwsechH", *control) == NULL) return '-';
+    if (*control == 'H' && fstat(fd, &st) == 0 && S_ISDIR(st.st_mode)) return '-';
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     ssize_t n = readlink(link, path, sizeof path - 1);
     if (n < 0) return '-';
     path[n] = 0;
-    return mode_of(path);
+    char mode = mode_of(path);
+    return mode == 'H' ? 'h' : mode;
 }
 static int refuse(char mode)
 {

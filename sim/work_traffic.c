@@ -225,6 +225,10 @@ static void take_batch(struct reader *r, const uint8_t *b, const struct batch_he
                    (long long)h->base_offset);
         return;
     }
+    if (!h->count && struck(r->partition) && h->base_offset <= r->position) { /* it stands for lost offsets */
+        r->position = max_i64(r->position, h->last_offset + 1);
+        return;
+    }
     kp_writer_init(&scratch, 0);
     if (batch_body(b, h, 1 << 20, &scratch, &body))
         world_fail("partition %d: a batch does not decompress", r->partition);

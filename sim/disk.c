@@ -361,6 +361,11 @@ ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off)
     if (world_chance(world.faults.cold_read)) return err(ERR_BUSY);
     return os_pread(os, fd, p, n, off);
 }
+bool os_is_cached(struct os *os, int fd, int64_t off, int64_t bytes)
+{
+    uint8_t byte;
+    return os_pread_cached(os, fd, &byte, 1, off + bytes - 1) == 1;
+}
 int os_cache_range(struct os *os, int fd, int64_t off, int64_t bytes)
 {
     uint8_t byte;

@@ -32,6 +32,7 @@
 
 static const volatile char *control;
 static const char *dir;
+static _Thread_local bool asked_uncached;
 
 #define REAL(name) __typeof__(&name) real = (__typeof__(&name))(unsigned long)dlsym(RTLD_NEXT, #name)
 
@@ -140,6 +141,28 @@ ssize_t preadv2(int fd, const struct iovec *iov, int n, off_t off, int flags)
         return -1;
     }
     return m == 'e' ? refuse(m) : real(fd, iov, n, off, flags);
+}
+static bool is_uncached(int fd)
+{
+    char m = mode_of_fd(fd);
+    return m == 'c' || m == 'e';
+}
+/* The C library has no function for cachestat. If that fails, the broker maps the file to ask mincore. */
+long syscall(long nr, ...)
+{
+    REAL(syscall);
+    va_list ap;
+    long a[6];
+    va_start(ap, nr);
+    for (int i = 0; i < 6; i++) a[i] = va_arg(ap, long);
+    va_end(ap);
+    if (nr == 451 && (asked_uncached = is_uncached((int)a[0]))) return refuse('e');
+    return real(nr, a[0], a[1], a[2], a[3], a[4], a[5]);
+}
+int mincore(void *p, size_t n, unsigned char *resident)
+{
+    REAL(mincore);
+    return asked_uncached ? refuse('e') : real(p, n, resident);
 }
 ssize_t sendfile(int to, int fd, off_t *off, size_t n)
 {

@@ -16,6 +16,7 @@ static const struct {
     const char *name;
     long nr;
 } calls[] = {{"accept4", SYS_accept4},
+             {"cachestat", 451},
              {"fadvise64", SYS_fadvise64},
              {"fsync", SYS_fsync},
              {"getdents64", SYS_getdents64},
@@ -23,6 +24,7 @@ static const struct {
              {"landlock_add_rule", SYS_landlock_add_rule},
              {"landlock_create_ruleset", SYS_landlock_create_ruleset},
              {"madvise", SYS_madvise},
+             {"mincore", SYS_mincore},
              {"pidfd_open", SYS_pidfd_open},
              {"preadv2", SYS_preadv2},
              {"sched_getaffinity", SYS_sched_getaffinity},

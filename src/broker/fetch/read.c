@@ -8,6 +8,7 @@
 #include "host/hosted.h"
 #include "part/remote.h"
 #include "ctl/ids.h"
+#include "os/page_cache.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -249,6 +250,17 @@ static bool range_is_small(const struct fetch_part *x, int64_t room)
     return x->range.seg && x->range.bytes <= min_i64(room, COPY_RANGE_BYTES_MAX);
 }
 
+/* Returns whether `to` has sound batches. Even a read that fails makes the kernel load pages. */
+static bool range_copy(const struct log_range *r, struct os *os, uint8_t *to)
+{
+    if (log_read_recent(r->seg, to, r->pos, r->bytes)) return true;
+    if (os_pread_cached(os, r->seg->fd, to, (size_t)r->bytes, r->pos) == r->bytes &&
+        log_sound_bytes(slice_of(to, (size_t)r->bytes), &(int64_t){0}) == r->bytes)
+        return true;
+    log_note_loaded(r->seg);
+    return false;
+}
+
 static void copy_small_ranges(struct fetch_subset *fs, struct shard *s)
 {
     int64_t room = COPY_FETCH_BYTES_MAX / fs->fetch->subsets_n, total = 0;
@@ -259,32 +271,13 @@ static void copy_small_ranges(struct fetch_subset *fs, struct shard *s)
     for (int i = 0; i < fs->parts_n && total; i++) {
         struct fetch_part *x = fs->parts[i];
         if (!range_is_small(x, total)) continue;
-        if (!log_read_recent(x->range.seg, to, x->range.pos, x->range.bytes) &&
-            os_pread_cached(s->os, x->range.seg->fd, to, (size_t)x->range.bytes, x->range.pos) !=
-                x->range.bytes)
-            continue;
-        if (!log_is_verified(x->range.seg, x->range.pos, x->range.bytes) &&
-            log_sound_bytes(slice_of(to, (size_t)x->range.bytes), &(int64_t){0}) < x->range.bytes)
-            continue;
+        if (!range_copy(&x->range, s->os, to)) continue;
         log_seg_put(x->range.seg);
         x->range.seg = NULL;
         x->copy = to;
         to += x->range.bytes;
         total -= x->range.bytes;
     }
-}
-
-#define PROBE_STEP_BYTES ((int64_t)256 << 10)
-
-/* Or refused: then the pool meets the error, and the answer tells it. A byte at each step tells; the kernel
- * reads ahead, so a gap between two cached steps is rare and only slow.
- */
-static bool is_cold(struct os *os, const struct log_range *r)
-{
-    uint8_t c;
-    for (int64_t at = 0; at < r->bytes; at += PROBE_STEP_BYTES)
-        if (os_pread_cached(os, r->seg->fd, &c, 1, r->pos + at) < 0) return true;
-    return os_pread_cached(os, r->seg->fd, &c, 1, r->pos + r->bytes - 1) <= 0;
 }
 
 static void warm_run(struct os_job *j)
@@ -364,7 +357,7 @@ static bool ranges_classify(struct fetch_subset *fs, struct os *os)
         struct fetch_part *x = fs->parts[i];
         const struct log_range *r = &x->range;
         if (!r->seg) continue;
-        if (is_cold(os, r)) log_note_loaded(r->seg);
+        if (!os_is_cached(os, r->seg->fd, r->pos, r->bytes)) log_note_loaded(r->seg);
         any |= x->unverified = !log_is_verified(r->seg, r->pos, r->bytes);
     }
     return any;

@@ -22,8 +22,9 @@ ssize_t log_pread(struct log_seg *s, const char *suffix, int fd, void *p, size_t
                                         .seg = s->cached ? s : NULL,
                                         .pos = pos + (int64_t)got,
                                         .n = (int64_t)(n - got)};
-            if (fd == s->fd) log_note_loaded(s);
         }
+        if (fd == s->fd && r < (ssize_t)(n - got) && pos + (int64_t)got + max_i64(r, 0) < s->size)
+            log_note_loaded(s); /* the kernel has begun to read ahead */
         if (r < 0) return r;
         got += (size_t)r;
     }

@@ -163,7 +163,7 @@ static void run(struct os_job *j)
     struct scrub_slice *x = CONTAINER_OF(j, struct scrub_slice, job);
     int64_t from = x->pos - x->pos % (2 * SLICE_BYTES); /* the kernel drops only whole folios */
     x->buf = xmalloc(x->cap = (size_t)min_i64(SLICE_BYTES, x->size + 1));
-    if (!x->pos) x->cold = os_pread_cached(x->seg->os, x->seg->fd, x->buf, 1, x->size / 2) < 0;
+    if (!x->pos) x->cold = !os_is_cached(x->seg->os, x->seg->fd, x->size / 2, 1);
     if (!x->pos && x->dir) x->rc = check_files(x);
     while (x->rc == 0 && x->bytes < x->bytes_max && x->pos < x->size) x->rc = check_some(x);
     if (x->rc == 0 && x->pos == x->size) check_times(x, INT64_MAX);

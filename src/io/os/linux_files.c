@@ -96,6 +96,30 @@ ssize_t os_pread(struct os *os, int fd, void *p, size_t n, int64_t off)
     }
     return (ssize_t)got;
 }
+
+#define CALL_CACHESTAT 451 /* of Linux 6.5, on every architecture; older headers lack it */
+
+/* cachestat takes a quarter of the time of mincore, but finds no pages on overlayfs. */
+bool os_is_cached(struct os *os, int fd, int64_t off, int64_t bytes)
+{
+    (void)os;
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE), before = (size_t)off % page;
+    const size_t pages = (before + (size_t)bytes + page - 1) / page;
+    uint64_t range[2] = {(uint64_t)off, (uint64_t)bytes}, counts[5] = {0};
+    if (syscall(CALL_CACHESTAT, fd, range, counts, 0) == 0 && counts[0] == pages) return true;
+
+    uint8_t *map = mmap(NULL, pages * page, PROT_NONE, MAP_SHARED, fd, off - (int64_t)before), resident[512];
+    if (map == MAP_FAILED) return false;
+    bool cached = true;
+    for (size_t at = 0; cached && at < pages; at += sizeof resident) {
+        size_t n = min_size(pages - at, sizeof resident);
+        cached = mincore(map + at * page, n * page, resident) == 0;
+        for (size_t i = 0; cached && i < n; i++) cached = resident[i] & 1;
+    }
+    munmap(map, pages * page);
+    return cached;
+}
+
 ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off)
 {
     struct iovec v = {p, n};
@@ -103,10 +127,11 @@ ssize_t os_pread_cached(struct os *os, int fd, void *p, size_t n, int64_t off)
     ssize_t r = preadv2(fd, &v, 1, off, RWF_NOWAIT);
     if (r > 0) return r;
     if (r < 0 && errno == EAGAIN) return ERR_BUSY;
-    /* Linux 5.9 and 5.10 can return 0 before the end of the file (readv(2), BUGS). */
-    if (r == 0 && n && fstat(fd, &st) == 0 && off < st.st_size) return ERR_BUSY;
-    /* Kernels, file systems and containers refuse the flag in many ways, so only a plain read is believed
-     * about an error or the end. */
+    /* Linux 5.9 and 5.10 can return 0 before the end of the file (readv(2), BUGS). Kernels, file systems and
+     * containers refuse the flag in many ways. So only a plain read is believed about an error or the end. */
+    if (n && fstat(fd, &st) == 0 && off < st.st_size &&
+        !os_is_cached(os, fd, off, min_i64((int64_t)n, st.st_size - off)))
+        return ERR_BUSY;
     return os_pread(os, fd, p, n, off);
 }
 /* Sending to the null device copies nothing. Whatever that leaves is read, which also names any error. */

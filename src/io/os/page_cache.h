@@ -4,6 +4,9 @@
 
 #include "os/os.h"
 
+/* Returns whether every page of a range within a file is in the page cache; false if the kernel does not say.
+ * Unlike a read, it loads nothing. */
+bool os_is_cached(struct os *os, int fd, int64_t off, int64_t bytes);
 /* Lets the kernel drop a range of a file that was read only to verify it. It may block. */
 void os_uncache(struct os *os, int fd, int64_t off, int64_t bytes);
 /* Returns the error that closing a file would report. NFS and FUSE send writes late, and only then find a

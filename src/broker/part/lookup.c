@@ -5,13 +5,15 @@
 
 #define BODY_MAX ((size_t)512 << 20) /* what a compressed batch may grow to */
 
-int lookup_batch_init(struct lookup_batch *b, const struct part *p, const struct log_range *range)
+int lookup_batch_init(struct lookup_batch *b, struct part *p, const struct log_range *range)
 {
     struct slice body;
     *b = (struct lookup_batch){.bytes = xmalloc((size_t)range->bytes)};
     kp_writer_init(&b->scratch, 0);
-    ssize_t n = log_pread(range->seg, "log", range->seg->fd, b->bytes, (size_t)range->bytes, range->pos);
-    int rc = n < 0 ? (int)n : batch_head_parse(slice_of(b->bytes, (size_t)n), &b->head);
+    struct log_range sound = *range;
+    int rc = log_read_verified(&sound, b->bytes);
+    if (rc == ERR_CORRUPT_MESSAGE) part_note_read(p, rc, NULL);
+    if (rc == 0) rc = batch_head_parse(slice_of(b->bytes, (size_t)sound.bytes), &b->head);
     if (rc) return rc;
     rc = batch_body(b->bytes, &b->head, BODY_MAX, &b->scratch, &body);
     if (rc == 0 && batch_has_large_record(&b->head, body, p->cfg.max_decompressed_message_bytes))
@@ -27,8 +29,8 @@ void lookup_batch_fini(struct lookup_batch *b)
 }
 
 /* Releases the range. */
-static int time_in_batch(const struct part *p, const struct log_range *range, int64_t time_ms,
-                         int64_t *offset, int64_t *found_ms)
+static int time_in_batch(struct part *p, const struct log_range *range, int64_t time_ms, int64_t *offset,
+                         int64_t *found_ms)
 {
     struct lookup_batch b;
     struct record rec;

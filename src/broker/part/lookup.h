@@ -11,7 +11,7 @@ struct lookup_batch {
     struct kp_writer scratch;
 };
 /* Reads and decompresses the batch that range covers. lookup_batch_fini is due after an error, too. */
-int lookup_batch_init(struct lookup_batch *b, const struct part *p, const struct log_range *range) MUST_USE;
+int lookup_batch_init(struct lookup_batch *b, struct part *p, const struct log_range *range) MUST_USE;
 void lookup_batch_fini(struct lookup_batch *b);
 /* The first record at or after a time, local or remote. Without one, offset and found_ms stay unchanged. */
 int lookup_time(struct part *p, int64_t time_ms, int64_t *offset, int64_t *found_ms) MUST_USE;

@@ -60,7 +60,7 @@ void log_fit_epochs(struct log *l, const struct batch_head *h)
     while (l->epochs_n && l->epochs[l->epochs_n - 1].epoch > h->leader_epoch) epochs_drop_last(l);
     if (log_epoch_of(l, h->base_offset) == h->leader_epoch) return;
     log_note_epoch(l, h->leader_epoch, h->base_offset);
-    l->epochs_missed = min_i64(l->epochs_missed, h->base_offset);
+    if (h->last_offset >= l->start_offset) l->epochs_missed = min_i64(l->epochs_missed, h->base_offset);
 }
 
 void log_trim_epochs(struct log *l, int64_t start_offset)

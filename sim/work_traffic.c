@@ -42,6 +42,10 @@ static struct cell *cell_at(int p, int64_t offset)
 static void learn(int p, int64_t offset, uint32_t producer, uint64_t counter, bool durable, int32_t at,
                   const char *how)
 {
+    if (struck(p) && offset >= 1000000000) { /* the broker has skipped lost offsets */
+        if (durable) model[p].durable_end = max_i64(model[p].durable_end, offset + 1);
+        return;
+    }
     struct cell *c = cell_at(p, offset);
     bool same = c->producer == producer && c->counter == counter;
     if (!same && !durable && at < run.losses) return; /* what it tells of may be gone */

@@ -141,7 +141,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     list_init(&p->held);
     snprintf(path, sizeof path, "%s/%s-%d", root, topic, index);
     log_cfg_of(p, &lc);
-    bool marked;
+    bool marked, crashed = !o->clean;
     int rc = part_dir_claim(ps->shard->os, path, topic_id, &marked);
     if (rc == 0) rc = part_open_log(p, path, &lc, o);
     /* Another shard may have made the directory in the meantime. */
@@ -161,6 +161,7 @@ int part_open(struct parts *ps, const char *root, int dir, struct uuid topic_id,
     if (o->recovery_point > log_end_offset(p->log)) {
         p->missing_from = log_end_offset(p->log);
         p->missing_to = o->recovery_point;
+        p->missing_end_unknown = crashed;
         logline(LOG_ERROR, path,
                 "records are missing: the log ends at offset %lld, but was synced up to %lld",
                 (long long)p->missing_from, (long long)p->missing_to);

@@ -162,6 +162,7 @@ struct part {
     /* ---- its health (health.h) and repair (host/repair.h) ---- */
     enum replica_health health;
     int64_t missing_from, missing_to; /* synced offsets that the log lacked when it was opened */
+    bool missing_end_unknown;         /* after a crash: the log may have gone beyond missing_to */
     bool missing_are_lost;            /* this replica became the leader without them */
     int64_t skip_to;                  /* of such a leader: new records begin here (part_skip_lost) */
     int64_t damaged_below;     /* the end of the last range that is damaged or missing; 0: none is known */

@@ -193,12 +193,14 @@ int part_followed(struct part *p, int32_t id, int64_t broker_epoch, int64_t offs
 }
 
 #define TIER_EVENTS_SKIPPED ((int64_t)1 << 24)
+#define UNKNOWN_OFFSETS_SKIPPED 1000000000 /* more than a partition takes between two checkpoints */
 
 /* Returns where new records begin after lost ones, or 0. A broker that has read lost events of tiered storage
  * notices that only if its position lies within a filler, and it may be beyond the recovery point. */
 static int64_t skip_target(const struct part *p)
 {
     if (p->cfg.importing) return 0; /* an import brings them again */
+    if (p->missing_end_unknown) return p->missing_to + UNKNOWN_OFFSETS_SKIPPED;
     return p->missing_to + (strcmp(p->topic, TIERED_TOPIC) == 0 ? TIER_EVENTS_SKIPPED : 0);
 }
 

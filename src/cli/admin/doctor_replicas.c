@@ -9,8 +9,8 @@
 typedef struct kp_describe_log_dirs_response_replica_fault replica_fault;
 
 #define AFTER_LOSS                                                                                           \
-    "new records reuse their offsets, so restore them from a backup under another name, check the groups' "  \
-    "offsets, run moldau transactions find-hanging, and restart the broker to end this report"
+    "restore them from a backup under another name, run moldau transactions find-hanging, and restart the "  \
+    "broker to end this report"
 
 enum fault_kind {
     FAULT_FAILED,
@@ -46,7 +46,7 @@ static const struct {
                     AFTER_LOSS},
     [FAULT_ELECTED] = {PROBLEM_RECORDS_MISSING, "became the leader without synced records of", AFTER_LOSS},
     [FAULT_DISCARDED] = {PROBLEM_RECORDS_MISSING, "discarded committed records, which the leader lacks, of",
-                         AFTER_LOSS},
+                         "new records may reuse their offsets, so check the groups' offsets, " AFTER_LOSS},
     [FAULT_SET_ASIDE] = {PROBLEM_RECORDS_MISSING, "dropped records that a mirror's source has lost from",
                          "they may exist only in its directories named *-stray, so read them with moldau "
                          "dump-log, remove those directories, and restart the broker to end this report"},

@@ -232,10 +232,11 @@ static int packs_check(struct restore *r)
 static int plan_check(struct restore_tool *t)
 {
     struct restore *r = &t->restore;
-    for (struct restore_topic *x = r->topics; x < r->topics + r->topics_n; x++)
-        x->replicas =
-            (int16_t)usage_number(t->o, "replication-factor",
-                                  min_i64(x->from->stored->replication_factor, r->brokers), 1, INT16_MAX);
+    int32_t least = r->connected ? state_read_default_replicas(r->admin) : 1;
+    for (struct restore_topic *x = r->topics; x < r->topics + r->topics_n; x++) {
+        int64_t replicas = min_i64(max_i64(x->from->stored->replication_factor, least), r->brokers);
+        x->replicas = (int16_t)usage_number(t->o, "replication-factor", replicas, 1, INT16_MAX);
+    }
     int rc = r->connected ? t->method->check(r) : 0;
     if (!r->produces && (rc == ERR_CLUSTER_AUTHORIZATION_FAILED || rc == ERR_UNSUPPORTED_VERSION))
         say_as("restore", "keeping offsets needs ALTER on the cluster, and today's moldau on every broker; "
@@ -339,7 +340,7 @@ int restore_main(int argc, char **argv)
         USAGE_VALUE("set", "NAME=VALUE: a setting for the restored topics; NAME= leaves one out",
                     .repeat = CLI_EACH),
         USAGE_VALUE("replication-factor",
-                    "instead of the source's, which is limited to the number of brokers"),
+                    "instead of the source's or the target's default, whichever is more"),
         USAGE_VALUE("skip", "leave out some of: groups, acls, quotas", .repeat = CLI_EACH),
         USAGE_FLAG("produce", "produce the records again, even if the cluster could keep their offsets"),
         USAGE_FLAG("execute", "restore, instead of only showing the plan"),

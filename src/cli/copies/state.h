@@ -44,6 +44,8 @@ enum state_access {
     STATE_ACCESS_CLOSED
 };
 enum state_access state_read_default_access(struct admin *a);
+/* Returns its default.replication.factor, or 3 if the login may not read that. */
+int32_t state_read_default_replicas(struct admin *a);
 
 int state_write_acls(struct admin *a, const struct kp_backup_point *point) MUST_USE;
 int state_write_quotas(struct admin *a, const struct kp_backup_point *point) MUST_USE;

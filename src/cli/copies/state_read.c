@@ -188,22 +188,39 @@ int state_read_access(struct admin *a, struct kp_backup_point *point, struct are
     return patiently(&r, access_attempt);
 }
 
-enum state_access state_read_default_access(struct admin *a)
+/* Returns whether some broker has told any of these settings. */
+static bool broker_settings_read(struct admin *a, struct slice *keys, int32_t keys_n,
+                                 struct kp_describe_configs_response *resp)
 {
     enum { BROKER = 4 };
-    struct slice keys[] = {slice_cstr("authorizer.class.name"), slice_cstr("allow.everyone.if.no.acl.found")};
     struct kp_metadata_response m;
-    struct kp_describe_configs_response resp = {0};
+    *resp = (struct kp_describe_configs_response){0};
     int rc = cluster_metadata(a, false, &m);
     if (rc == 0 && m.brokers_n) {
         struct kp_describe_configs_request_resource broker = {
-            BROKER, slice_cstr(arena_printf(&a->c.arena, "%d", m.brokers->node_id)), keys, NELEMS(keys)};
-        rc = cluster_call(a, m.brokers->node_id, KP_API_DESCRIBE_CONFIGS, -1,
-                          &(struct kp_describe_configs_request){.resources = &broker, .resources_n = 1},
-                          &resp);
+            BROKER, slice_cstr(arena_printf(&a->c.arena, "%d", m.brokers->node_id)), keys, keys_n};
+        rc =
+            cluster_call(a, m.brokers->node_id, KP_API_DESCRIBE_CONFIGS, -1,
+                         &(struct kp_describe_configs_request){.resources = &broker, .resources_n = 1}, resp);
     }
     strbuf_reset(&a->why);
-    if (rc || !resp.results_n || !resp.results->configs_n) return STATE_ACCESS_UNKNOWN;
+    return rc == 0 && resp->results_n && resp->results->configs_n;
+}
+
+int32_t state_read_default_replicas(struct admin *a)
+{
+    struct slice key = slice_cstr("default.replication.factor");
+    struct kp_describe_configs_response resp;
+    int64_t n;
+    bool told = broker_settings_read(a, &key, 1, &resp) && text_i64(resp.results->configs->value, &n);
+    return told && n > 0 && n <= INT16_MAX ? (int32_t)n : 3;
+}
+
+enum state_access state_read_default_access(struct admin *a)
+{
+    struct slice keys[] = {slice_cstr("authorizer.class.name"), slice_cstr("allow.everyone.if.no.acl.found")};
+    struct kp_describe_configs_response resp;
+    if (!broker_settings_read(a, keys, NELEMS(keys), &resp)) return STATE_ACCESS_UNKNOWN;
 
     enum state_access access = STATE_ACCESS_CLOSED;
     for (int32_t i = 0; i < resp.results->configs_n; i++) {

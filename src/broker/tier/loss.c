@@ -1,7 +1,8 @@
 /* What happens when __remote_log_metadata has lost events.
  *
  * A replica has a *gap* if records below its first segment are in no remote segment, and nothing shows that
- * they were deleted. The gap stays until the old topic is put back, or retention or a request passes it.
+ * they were deleted. The gap stays until the old topic is put back, or retention.bytes or a request passes
+ * it. Its records' age is unknown, so retention.ms does not.
  * Putting the topic back discards the events of all uploads since the loss, whichever partition they belong
  * to. So no broker deletes an uploaded local segment while there is a gap anywhere.
  *
@@ -99,18 +100,30 @@ static int64_t gap_find(struct tier_part *tp, struct part *p)
     return at < v.local_start_offset ? at : -1;
 }
 
+static void gap_report(struct tier_part *tp, const struct part *p, int64_t from)
+{
+    const struct tier_catalog *c = &tp->catalog;
+    int64_t end = log_local_start_offset(p->log);
+    for (size_t i = 0; i < c->n; i++)
+        if (c->v[i].state == TIERED_COPY_FINISHED && c->v[i].start_offset > from)
+            end = min_i64(end, c->v[i].start_offset);
+
+    strbuf_reset(&tp->gap_why);
+    strbuf_printf(&tp->gap_why,
+                  TIERED_TOPIC
+                  " has lost the events of offsets %lld to %lld; put that topic back, or give up "
+                  "all records below %lld with delete-records",
+                  (long long)from, (long long)end - 1, (long long)end);
+    tp->remote_delete = (struct tier_block){"metadata_unavailable", strbuf_cstr(&tp->gap_why), true};
+}
+
 void tier_loss_step(struct tier_part *tp, struct part *p)
 {
     struct tier_loss *x = &tp->tiers->loss;
     int64_t gap = p ? gap_find(tp, p) : -1;
     x->gaps_n -= tp->has_gap;
     x->gaps_n += tp->has_gap = gap >= 0;
-    if (tp->has_gap)
-        tp->remote_delete =
-            (struct tier_block){"metadata_unavailable",
-                                TIERED_TOPIC " has lost the events of remote segments; put that "
-                                             "topic back, or give them up with delete-records",
-                                true};
+    if (tp->has_gap) gap_report(tp, p, gap);
 
     /* The leader knows best, but it may be down. */
     bool leads = p && part_leads(p);

@@ -50,6 +50,7 @@ struct tier_part {
 
     /* ---- loss.c ---- */
     bool has_gap;
+    struct strbuf gap_why;
     int64_t missed_below; /* a catalog that was forgotten began just below this offset; 0: that is settled */
 
     /* ---- reader.c ---- */

@@ -66,6 +66,7 @@ static void part_free(struct tier_part *tp)
     list_remove(&tp->in_due);
     list_remove(&tp->in_uploaders);
     tier_catalog_clear(&tp->catalog);
+    strbuf_fini(&tp->gap_why);
     free(tp);
 }
 

@@ -387,7 +387,10 @@ static int take(struct follow *x, const struct kp_fetch_response_partition_data 
     throttle_count(x->fetcher->b, p, THROTTLE_FOLLOWER, (int64_t)d->records.s.n);
     /* Deleting what the leader has deleted may make room for the next attempt. */
     if (err_passes(rc) && !log_faulted(p->log) && follow_start(x, d->log_start_offset) == ERR_IO) rc = ERR_IO;
-    if (rc) return rc;
+    if (rc) {
+        p->awaited_below = INT64_MAX; /* some of the batches may have been appended */
+        return rc;
+    }
     x->behind = d->high_watermark > log_end_offset(p->log);
     /* No acknowledgement counts on a replica below the high watermark, so it syncs once it has caught up. */
     if (x->behind) p->awaited_below = 0;

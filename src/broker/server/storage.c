@@ -1,4 +1,5 @@
 #include "server/storage.h"
+#include "controller/commit_mark.h"
 #include "log/journal.h"
 #include "log/old_format.h"
 
@@ -273,7 +274,8 @@ static int metadata_log_check(struct os *os, const struct conf *c, const struct 
         strbuf_printf(
             why,
             "this node has run before, but %s has no metadata log, so it would start without topics; "
-            "see metadata.log.dir, or create an empty directory " METADATA_LOG " there to accept the loss",
+            "see metadata.log.dir. To accept the loss, create an empty directory " METADATA_LOG
+            " there, and remove " COMMIT_MARK_SOLE_FILE,
             n->meta_dir);
     else
         strbuf_printf(

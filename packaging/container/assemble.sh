@@ -42,6 +42,8 @@ files=("$system"/usr/lib/*/lib{ssl.so.3,curl.so.4,gssapi_krb5.so.2,jansson.so.4,
 needed=$(libraries "${files[@]}" opt/kafka/libexec/* | sort -u)
 mapfile -t -O ${#files[@]} files <<<"$needed"
 for file in "${files[@]}"; do install -D "$file" ".${file#"$system"}"; done
+# iconv loads a module for each encoding other than UTF-8.
+for modules in "$system"/usr/lib/*/gconv; do cp -R "$modules" "$(dirname ".${modules#"$system"}")"; done
 install -t usr/bin "$here"/{nc,cub}
 # As in Confluent's image, whose health checks use /dev/tcp.
 ln -s bash usr/bin/sh

@@ -8,7 +8,14 @@
 void props_init(struct props *p, struct slice file)
 {
     *p = (struct props){.lines = 1};
-    text_decode_java(file, &p->text);
+    struct strbuf why = {0};
+    if (!text_marked_encoding(file)) strbuf_add_slice(&p->text, text_skip_mark(file));
+    else if (text_decode(file, NULL, &p->text, &why)) {
+        p->lines = text_place(strbuf_slice(&p->text), p->text.n).line;
+        p->is_undecoded = true;
+        strbuf_reset(&p->text);
+    }
+    strbuf_fini(&why);
 }
 
 void props_fini(struct props *p)
@@ -141,7 +148,10 @@ static bool find_setting(struct props *p)
 
 int props_next(struct props *p)
 {
-    if (!find_setting(p)) return 0;
+    bool is_undecoded = p->is_undecoded;
+    p->is_undecoded = false;
+    if (!is_undecoded && !find_setting(p)) return 0;
+    size_t start = p->at;
     p->line = p->lines;
     int rc = read_part(p, true, &p->name);
     if (rc == 0) {
@@ -154,7 +164,14 @@ int props_next(struct props *p)
         rc = read_part(p, false, &p->value);
     }
     if (rc) skip_line(p);
-    return rc ? rc : 1;
+
+    struct slice raw = slice_of(strbuf_cstr(&p->text) + start, p->at - start);
+    p->problem = is_undecoded               ? "the file cannot be decoded; save it as UTF-8"
+                 : memchr(raw.p, 0, raw.n)  ? "the file has a zero byte, as in UTF-16; save it as UTF-8"
+                 : !text_is_utf8(raw, NULL) ? "this line is not UTF-8; write its other characters as \\uXXXX"
+                 : rc                       ? "four hexadecimal digits were expected after \\u"
+                                            : NULL;
+    return p->problem ? ERR_FORMAT : 1;
 }
 
 struct slice java_trim(struct slice s)

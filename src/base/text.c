@@ -1,8 +1,9 @@
 #include "base/text.h"
+#include "base/err.h"
 
 #include <ctype.h>
-
-#define REPLACEMENT 0xfffd
+#include <errno.h>
+#include <iconv.h>
 
 size_t utf8_len(const uint8_t *p, size_t n)
 {
@@ -48,53 +49,48 @@ struct slice text_skip_mark(struct slice file)
     return marked ? slice_of(file.p + 3, file.n - 3) : file;
 }
 
-/* ---- UTF-16 ---- */
-enum order { NOT_UTF16, LITTLE, BIG };
-
-/* By its mark, or by the zero byte of a first letter that ASCII has. */
-static enum order utf16_order(struct slice file)
+const char *text_marked_encoding(struct slice file)
 {
-    if (file.n < 2) return NOT_UTF16;
-    uint8_t a = file.p[0], b = file.p[1];
-    if ((a == 0xff && b == 0xfe) || (a && !b)) return LITTLE;
-    return (a == 0xfe && b == 0xff) || (!a && b) ? BIG : NOT_UTF16;
+    static const struct {
+        const char *mark, *encoding;
+        size_t n;
+    } marks[] = {{"\xff\xfe\0\0", "UTF-32", 4},
+                 {"\0\0\xfe\xff", "UTF-32", 4},
+                 {"\xff\xfe", "UTF-16", 2},
+                 {"\xfe\xff", "UTF-16", 2}};
+    for (size_t i = 0; i < NELEMS(marks); i++)
+        if (file.n >= marks[i].n && memcmp(file.p, marks[i].mark, marks[i].n) == 0) return marks[i].encoding;
+    return NULL;
 }
 
-static uint32_t utf16_unit(const uint8_t *p, enum order order)
+int text_decode(struct slice file, const char *encoding, struct strbuf *out, struct strbuf *why)
 {
-    return order == LITTLE ? p[0] | (uint32_t)p[1] << 8 : p[1] | (uint32_t)p[0] << 8;
-}
-
-static void add_utf16(struct slice file, enum order order, struct strbuf *out)
-{
-    const uint8_t *p = file.p, *end = p + file.n / 2 * 2;
-    if (utf16_unit(p, order) == 0xfeff) p += 2;
-    for (; p < end; p += 2) {
-        uint32_t c = utf16_unit(p, order), low = end - p >= 4 ? utf16_unit(p + 2, order) : 0;
-        if (c >= 0xd800 && c < 0xdc00 && low >= 0xdc00 && low < 0xe000) {
-            c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
-            p += 2;
-        }
-        utf8_add(out, c >= 0xd800 && c < 0xe000 ? REPLACEMENT : c);
+    const char *from = encoding ? encoding : text_marked_encoding(file);
+    iconv_t converter = iconv_open("UTF-8", from ? from : "UTF-8");
+    if ((intptr_t)converter == -1) {
+        strbuf_printf(why, "1: this system cannot read the encoding %s; save the file as UTF-8", from);
+        return ERR_FORMAT;
     }
-}
 
-void text_decode(struct slice file, struct strbuf *out)
-{
-    enum order order = utf16_order(file);
-    if (order != NOT_UTF16) {
-        add_utf16(file, order, out);
-        return;
+    char piece[16384], *in = (char *)(uintptr_t)file.p;
+    size_t start = out->n, left = file.n;
+    for (bool more = left; more;) {
+        char *to = piece;
+        size_t room = sizeof piece;
+        more = iconv(converter, &in, &left, &to, &room) == (size_t)-1 && errno == E2BIG;
+        struct slice text = slice_of(piece, sizeof piece - room);
+        strbuf_add_slice(out, out->n == start ? text_skip_mark(text) : text);
     }
-    file = text_skip_mark(file);
-    strbuf_add(out, file.p, file.n);
-}
+    iconv_close(converter);
 
-void text_decode_java(struct slice file, struct strbuf *out)
-{
-    if (utf16_order(file) != NOT_UTF16 || text_is_utf8(file, NULL)) text_decode(file, out);
-    else
-        for (size_t i = file.n - text_skip_mark(file).n; i < file.n; i++) utf8_add(out, file.p[i]);
+    /* UTF-16 without a mark is often valid UTF-8, with a zero byte beside each letter. */
+    struct slice text = slice_of(strbuf_cstr(out) + start, out->n - start);
+    const uint8_t *zero = from ? NULL : memchr(text.p, 0, text.n);
+    if (!zero && !left) return 0;
+    strbuf_printf(why, "%d: ", text_place(text, zero ? (size_t)(zero - text.p) : text.n).line);
+    if (zero) strbuf_add_cstr(why, "the file has a zero byte, as in UTF-16; save it as UTF-8");
+    else strbuf_printf(why, "the file is not %s; save it as UTF-8", from ? from : "UTF-8");
+    return ERR_FORMAT;
 }
 
 void text_add_printable(struct strbuf *out, struct slice text)

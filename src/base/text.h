@@ -10,11 +10,11 @@ void utf8_add(struct strbuf *out, uint32_t code_point);
 /* Whether all of it is UTF-8; else *line, if not NULL, is that of the first byte which is not. */
 bool text_is_utf8(struct slice text, int *line);
 
-/* The text as UTF-8: without a byte-order mark, and from UTF-16 where it is that. Other bytes stay as they
- * are. */
-void text_decode(struct slice file, struct strbuf *out);
-/* The same for Java's properties: a file that is not UTF-8 is Latin-1. */
-void text_decode_java(struct slice file, struct strbuf *out);
+/* Appends the file as UTF-8, without a byte-order mark. Unless `encoding` names another, it is in that of
+ * its mark, or else in UTF-8. Returns ERR_FORMAT with "LINE: sentence" in why. */
+int text_decode(struct slice file, const char *encoding, struct strbuf *out, struct strbuf *why) MUST_USE;
+/* Returns the encoding that a byte-order mark names; NULL for UTF-8, and without a mark. */
+const char *text_marked_encoding(struct slice file);
 /* Without the byte-order mark of UTF-8. */
 struct slice text_skip_mark(struct slice file);
 

@@ -37,20 +37,50 @@ TEST(properties_are_read_as_java_reads_them)
               "0.1 a=\xf0\x9f\x98\x80\xef\xbf\xbdx|2 bad|0.3 c=3|");
 }
 
-TEST(properties_are_utf8_utf16_or_latin1)
+TEST(properties_are_utf8_unless_a_mark_names_another_encoding)
 {
     CHECK_STR(SETTINGS("\xef\xbb\xbf"
                        "a=\xc3\xbc"),
               "0.1 a=\xc3\xbc|");
-    CHECK_STR(SETTINGS("a=b\xfcro\n"), "0.1 a=b\xc3\xbcro|");
+    CHECK_STR(SETTINGS("a=b\xfcro\n"), "1 bad|");
+    CHECK_STR(SETTINGS("# b\xfcro\na=b\\u00fcro\n"), "0.2 a=b\xc3\xbcro|");
     CHECK_STR(SETTINGS("\xff\xfe"
                        "a\0=\0\xfc\0\n\0b\0=\0\x3d\xd8\x00\xde"),
               "0.1 a=\xc3\xbc|0.2 b=\xf0\x9f\x98\x80|");
     CHECK_STR(SETTINGS("\xfe\xff\0a\0=\0\xfc"), "0.1 a=\xc3\xbc|");
     CHECK_STR(SETTINGS("a\0=\0"
                        "1\0"),
-              "0.1 a=1|");
+              "1 bad|");
+    CHECK_STR(SETTINGS("\xff\xfe"
+                       "a\0=\0\n\0\x3d\xd8x\0"),
+              "2 bad|");
     CHECK_STR(SETTINGS("\xff\xfe"), "");
+}
+
+/* Returns the text, or the reason. */
+static const char *decoded(const void *file, size_t n, const char *encoding)
+{
+    static char result[200];
+    struct strbuf text = {0}, why = {0};
+    int rc = text_decode(slice_of(file, n), encoding, &text, &why);
+    snprintf(result, sizeof result, "%s", strbuf_cstr(rc ? &why : &text));
+    strbuf_fini(&text);
+    strbuf_fini(&why);
+    return result;
+}
+#define DECODED(text, encoding) decoded(text, sizeof text - 1, encoding)
+
+TEST(a_file_that_does_not_decode_is_refused_with_its_line)
+{
+    CHECK_STR(DECODED("", NULL), "");
+    CHECK_STR(DECODED("\xef\xbb\xbfx\xc3\xbc", NULL), "x\xc3\xbc");
+    CHECK_STR(DECODED("\xff\xfe\0\0\xfc\0\0\0", NULL), "\xc3\xbc");
+    CHECK_STR(DECODED("x\n\x80", "WINDOWS-1252"), "x\n\xe2\x82\xac");
+    CHECK_STR(DECODED("x\0", "UTF-16LE"), "x");
+    CHECK_STR(DECODED("x\n\x80", NULL), "2: the file is not UTF-8; save it as UTF-8");
+    CHECK_STR(DECODED("x\n\n\xc3", NULL), "3: the file is not UTF-8; save it as UTF-8");
+    CHECK_STR(DECODED("x\0y\0", NULL), "1: the file has a zero byte, as in UTF-16; save it as UTF-8");
+    CHECK_STR(DECODED("x", "nope"), "1: this system cannot read the encoding nope; save the file as UTF-8");
 }
 
 TEST(numbers_are_digits_and_nothing_else)

@@ -398,16 +398,12 @@ static struct toml *header(struct reader *r, struct toml *top)
     return t;
 }
 
-struct toml *toml_parse(struct arena *a, struct slice text, struct strbuf *why)
+static struct toml *document(struct arena *a, struct slice text, struct strbuf *why)
 {
-    text = text_skip_mark(text);
-    const char *p = text.n ? (const char *)text.p : "";
+    const char *p = (const char *)text.p;
     struct reader r = {.arena = a, .at = p, .end = p + text.n, .line = 1, .why = why};
     r.steps = (int64_t)KEYS_MAX * 100;
     struct toml *top = node(&r, TOML_TABLE), *table = top;
-    if (text.n && memchr(p, 0, text.n))
-        return fail(&r, "the file contains a zero byte, so it is not a string file");
-    if (!text_is_utf8(text, &r.line)) return fail(&r, "this is not UTF-8; save the file in that encoding");
     for (blank_lines(&r); r.at < r.end; blank_lines(&r)) {
         if (peek(&r) == '[') {
             table = header(&r, top);
@@ -418,6 +414,14 @@ struct toml *toml_parse(struct arena *a, struct slice text, struct strbuf *why)
         if (r.failed) break;
     }
     return r.failed ? NULL : top;
+}
+
+struct toml *toml_parse(struct arena *a, struct slice file, struct strbuf *why)
+{
+    struct strbuf text = {0};
+    struct toml *top = text_decode(file, NULL, &text, why) ? NULL : document(a, strbuf_slice(&text), why);
+    strbuf_fini(&text);
+    return top;
 }
 
 const struct toml *toml_get(const struct toml *table, const char *key)

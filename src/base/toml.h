@@ -27,7 +27,7 @@ struct toml {
 };
 
 /* The whole text's table, in the arena. NULL, with "LINE: sentence" in why: it is not TOML. */
-struct toml *toml_parse(struct arena *a, struct slice text, struct strbuf *why);
+struct toml *toml_parse(struct arena *a, struct slice file, struct strbuf *why);
 /* NULL: the table (which may be NULL) has no such key. */
 const struct toml *toml_get(const struct toml *table, const char *key);
 

@@ -319,13 +319,13 @@ static int read_rows(struct admin *a, const char *path, struct slice file, bool 
 
 static int read_file(struct admin *a, const char *path, bool several, struct rows *out)
 {
-    struct strbuf file, text;
-    strbuf_init(&file);
-    strbuf_init(&text);
+    struct strbuf file = {0}, text = {0}, why = {0};
     int rc = os_read_file(NULL, path, FILE_BYTES_MAX, &file);
-    text_decode(strbuf_slice(&file), &text);
-    rc = rc ? admin_fail(a, "java.nio.file.NoSuchFileException", "%s", path)
-            : read_rows(a, path, arena_slice_dup(&a->c.arena, strbuf_slice(&text)), several, out);
+    if (rc) rc = admin_fail(a, "java.nio.file.NoSuchFileException", "%s", path);
+    else if (text_decode(strbuf_slice(&file), NULL, &text, &why))
+        rc = admin_fail(a, "java.nio.charset.MalformedInputException", "%s:%s", path, strbuf_cstr(&why));
+    else rc = read_rows(a, path, arena_slice_dup(&a->c.arena, strbuf_slice(&text)), several, out);
+    strbuf_fini(&why);
     strbuf_fini(&file);
     strbuf_fini(&text);
     return rc;

@@ -187,7 +187,7 @@ static void read_plan(struct plan *plan, const char *path)
     strbuf_init(&why);
     if (os_read_file(NULL, path, PLAN_BYTES_MAX, &file))
         tool_usage_error("cannot read %s: %s", path, os_why());
-    text_decode(strbuf_slice(&file), &text);
+    if (text_decode(strbuf_slice(&file), NULL, &text, &why)) tool_usage_error("%s:%s", path, why.s);
     if (plan_read(plan, path, strbuf_cstr(&text), text.n, &why)) tool_usage_error("%s", why.s);
     strbuf_fini(&file);
     strbuf_fini(&text);

@@ -85,7 +85,7 @@ static bool is_interrupted(void)
 static int upload(struct tool *t, const char *path, struct strbuf *why)
 {
     struct upload *u = &t->upload;
-    struct strbuf file = {0};
+    struct strbuf file = {0}, undecoded = {0};
     struct outbox to = {0};
     u->rules = (struct record_line_rules){.registry = t->view.registry,
                                           .keep_partitions = cli_given(t->o, "keep-partitions"),
@@ -99,7 +99,9 @@ static int upload(struct tool *t, const char *path, struct strbuf *why)
     if (rc)
         strbuf_printf(why, "%s cannot be read: %s", path,
                       rc == ERR_FORMAT ? "it is larger than 1 GB; split it" : os_why());
-    else text_decode(strbuf_slice(&file), &t->line);
+    else if ((rc = text_decode(strbuf_slice(&file), cli_value(t->o, "encoding"), &t->line, &undecoded)) != 0)
+        strbuf_printf(why, "line %s, or name its encoding with --encoding", strbuf_cstr(&undecoded));
+    strbuf_fini(&undecoded);
     strbuf_fini(&file);
     if (rc == 0) rc = outbox_open(&to, &t->admin.c, cli_value(t->o, "topic"), why);
     rk_defer_signals();
@@ -262,6 +264,8 @@ int records_main(int argc, char **argv)
                     .needs = "send-back"),
         USAGE_FLAG("execute", "with --send-back: write them", .needs = "send-back"),
         USAGE_VALUE("upload-format", "with --upload: one of " UPLOAD_FORMAT_NAMES, .needs = "upload"),
+        USAGE_VALUE("encoding", "with --upload: the file's encoding, such as WINDOWS-1252",
+                    .needs = "upload"),
         USAGE_VALUE("from", "search this backup instead of a cluster: a directory, or s3://BUCKET/PREFIX",
                     .excludes = "bootstrap-server upload send-back"),
         USAGE_VALUE("point", "with --from: this point instead of the newest", .needs = "from"),

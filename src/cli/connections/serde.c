@@ -97,15 +97,16 @@ static int choice_refuse(const struct choice *c, const char *name, const char *r
 static int choice_read(struct choice *c)
 {
     const char *path = choice_get(c, "schema.file"), *text = choice_get(c, "schema");
-    struct strbuf file = {0};
+    struct strbuf file = {0}, undecoded = {0};
     int rc = 0;
     if (text) strbuf_add_cstr(&c->text, text);
     else if (!path) return 0;
-    else if ((rc = os_read_file(NULL, path, SCHEMA_TEXT_BYTES_MAX, &file)) == 0)
-        text_decode(strbuf_slice(&file), &c->text);
-    else
+    else if ((rc = os_read_file(NULL, path, SCHEMA_TEXT_BYTES_MAX, &file)) != 0)
         strbuf_printf(c->why, "cannot read %s: %s", path,
                       rc == ERR_FORMAT ? "it is larger than 8 MiB" : os_why());
+    else if ((rc = text_decode(strbuf_slice(&file), NULL, &c->text, &undecoded)) != 0)
+        strbuf_printf(c->why, "%s:%s", path, strbuf_cstr(&undecoded));
+    strbuf_fini(&undecoded);
     strbuf_fini(&file);
     if (rc || (c->text.n && text_is_utf8(strbuf_slice(&c->text), NULL))) return rc;
     return choice_refuse(c, text ? "schema" : "schema.file", "is empty or not UTF-8");

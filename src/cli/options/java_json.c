@@ -34,7 +34,11 @@ json_t *java_json_read(const char *path, bool *blank, java_json_die die)
         strbuf_printf(&text, "Unable to read file %s", path);
         die("java.io.IOException", strbuf_cstr(&text));
     }
-    text_decode(strbuf_slice(&file), &text);
+    struct strbuf why = {0};
+    strbuf_printf(&why, "%s:", path);
+    if (text_decode(strbuf_slice(&file), NULL, &text, &why))
+        die("java.nio.charset.MalformedInputException", strbuf_cstr(&why));
+    strbuf_fini(&why);
     json_error_t e;
     *blank = text.n && strspn(strbuf_cstr(&text), " \t\r\n") == text.n;
     json_t *root =

@@ -1,6 +1,5 @@
 #include "accounts/form.h"
 #include "base/err.h"
-#include "base/text.h"
 
 void form_fail(struct form *x, const struct toml *at, const char *subject, const char *problem)
 {
@@ -92,14 +91,12 @@ void form_check_prefix(struct form *x, const struct toml *t, const char *prefix)
 
 const struct toml *form_parse(struct form *x, struct slice text)
 {
-    struct strbuf problem = {0}, utf8 = {0};
-    text_decode(text, &utf8);
-    const struct toml *root = toml_parse(x->arena, strbuf_slice(&utf8), &problem);
+    struct strbuf problem = {0};
+    const struct toml *root = toml_parse(x->arena, text, &problem);
     if (!root) {
         strbuf_printf(x->why, "%s:%s", x->path, strbuf_cstr(&problem));
         x->rc = ERR_INVALID_CONFIG;
     }
     strbuf_fini(&problem);
-    strbuf_fini(&utf8);
     return root;
 }

@@ -172,7 +172,7 @@ static int file_read(struct os *os, const struct setting_source *s, const struct
     int rc = path_read(os, s, x, x->path, &text, why);
     props_init(&lines, strbuf_slice(&text));
     for (int more; rc == 0 && (more = props_next(&lines)) != 0;) {
-        if (more < 0) rc = refuse(why, PROPS_BAD_ESCAPE);
+        if (more < 0) rc = refuse(why, lines.problem);
         else if (!has_used_key) has_used_key = setting_uses_key(x, strbuf_cstr(&lines.name));
         if (more < 0 || !slice_eq_cstr(strbuf_slice(&lines.name), x->key)) continue;
         out->n = start; /* the last one counts */

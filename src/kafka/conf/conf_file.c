@@ -11,9 +11,7 @@ int conf_load_file(struct conf *c, const char *text, size_t n, struct strbuf *er
     strbuf_init(&err);
     for (int rc; (rc = props_next(&p)) != 0;) {
         strbuf_reset(&err);
-        if (rc < 0)
-            strbuf_printf(&err, "\\u in the setting %s is not followed by four hexadecimal digits",
-                          strbuf_cstr(&p.name));
+        if (rc < 0) strbuf_printf(&err, "line %d: %s", p.line, p.problem);
         else rc = conf_set(c, strbuf_slice(&p.name), strbuf_slice(&p.value), CONF_LAYER_STATIC, &err);
         if (rc < 0) strbuf_printf(errors, "%s\n", strbuf_cstr(&err));
         else conf_warn_unknown(strbuf_slice(&p.name), warnings);

@@ -67,7 +67,7 @@ int properties_raw_file(struct properties *p, const char *path, struct strbuf *w
     }
     if (credentials) properties_note_file(p, path, properties_file);
     if (more < 0) {
-        strbuf_printf(why, "%s:%d: " PROPS_BAD_ESCAPE, path, lines.line);
+        strbuf_printf(why, "%s:%d: %s", path, lines.line, lines.problem);
         rc = more;
     }
     props_fini(&lines);

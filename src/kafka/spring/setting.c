@@ -64,7 +64,7 @@ int setting_properties(struct setting_list *l, const char *file, struct slice te
             continue;
         }
         strbuf_printf(why, "%s:%d: ", file, p.line);
-        if (more < 0) strbuf_add_cstr(why, PROPS_BAD_ESCAPE);
+        if (more < 0) strbuf_add_cstr(why, p.problem);
         else strbuf_printf(why, "more than %d settings", SETTINGS_MAX);
         rc = ERR_FORMAT;
     }

@@ -63,6 +63,11 @@ static bool take(struct reader *r, char c)
     return true;
 }
 
+static bool is_control(int c)
+{
+    return (c < ' ' && c != '\t') || c == 0x7F;
+}
+
 static void blanks(struct reader *r)
 {
     while (peek(r) == ' ' || peek(r) == '\t') r->at++;
@@ -73,10 +78,14 @@ static void rest_of_line(struct reader *r)
 {
     blanks(r);
     if (peek(r) == '#')
-        while (r->at < r->end && *r->at != '\n' && *r->at != '\r') r->at++;
+        for (; r->at < r->end && *r->at != '\n' && *r->at != '\r'; r->at++)
+            if (is_control(peek(r))) {
+                fail(r, "a comment contains a control character");
+                return;
+            }
     bool carriage_return = false;
     while (take(r, '\r')) carriage_return = true;
-    if (r->at < r->end && !take(r, '\n'))
+    if ((r->at < r->end || carriage_return) && !take(r, '\n'))
         fail(r, carriage_return ? "a carriage return (CR) alone ends this line; save the file with LF or CRLF"
                                 : "unexpected text after the value; write one setting per line");
 }
@@ -143,10 +152,10 @@ static bool string_into(struct reader *r, struct strbuf *b)
     }
     for (;;) {
         int c = peek(r);
-        if (c < 0 || (c == '\n' && !lines)) return fail(r, "unterminated string") != NULL;
+        bool ends_line = c == '\n' || starts(r, "\r\n");
+        if (c < 0 || (ends_line && !lines)) return fail(r, "unterminated string") != NULL;
         if (c == quote && (!lines || starts(r, three))) break;
-        if ((c < ' ' && c != '\t' && c != '\n' && c != '\r') || c == 0x7F)
-            return fail(r, "a string contains a control character") != NULL;
+        if (is_control(c) && !ends_line) return fail(r, "a string contains a control character") != NULL;
         take(r, (char)c);
         if (c != '\\' || !escapes) strbuf_add_char(b, (char)c);
         else if (!lines || !line_goes_on(r)) escape(r, b);
@@ -177,7 +186,9 @@ static const char *key(struct reader *r)
     blanks(r);
     const char *from = r->at;
     char *k;
-    if (peek(r) == '"' || peek(r) == '\'') {
+    if (starts(r, "\"\"\"") || starts(r, "'''")) {
+        k = fail(r, "a name cannot stand in triple quotes");
+    } else if (peek(r) == '"' || peek(r) == '\'') {
         k = (char *)(uintptr_t)string(r).p;
     } else {
         while (bare(peek(r))) r->at++;
@@ -236,8 +247,9 @@ static void pair(struct reader *r, struct toml *table)
     const char *k = key(r);
     for (int depth = 0; k && take(r, '.') && table; k = key(r)) {
         table = descend(r, table, k);
-        if (table && (table->u.in.closed || ++depth > DEPTH_MAX))
+        if (table && (table->u.in.origin > TOML_DOTTED || ++depth > DEPTH_MAX))
             fail(r, "nothing can be added to that table here");
+        else if (table) table->u.in.origin = TOML_DOTTED;
     }
     if (!k || r->failed) return;
     if (!take(r, '=')) {
@@ -262,7 +274,7 @@ static struct toml *inline_table(struct reader *r)
         blanks(r);
         if (!take(r, '}')) return fail(r, "} is missing");
     }
-    t->u.in.closed = true;
+    t->u.in.origin = TOML_INLINE;
     return t;
 }
 
@@ -387,12 +399,14 @@ static struct toml *header(struct reader *r, struct toml *top)
     do {
         const char *k = key(r);
         t = k && t ? descend(r, t, k) : NULL;
+        if (t && t->u.in.origin == TOML_INLINE) return fail(r, "nothing can be added to a table in { }");
         if (++depth > DEPTH_MAX) return fail(r, "a dotted name has too many parts");
     } while (!r->failed && take(r, '.'));
     if (r->failed) return NULL;
     if (!take(r, ']')) return fail(r, "] is missing at the end of a section's name");
-    if (t->u.in.closed) return fail(r, "this section appears twice");
-    t->u.in.closed = true;
+    if (t->u.in.origin == TOML_DOTTED) return fail(r, "this section was begun above, by a name with a dot");
+    if (t->u.in.origin == TOML_HEADER) return fail(r, "this section appears twice");
+    t->u.in.origin = TOML_HEADER;
     t->line = r->line;
     rest_of_line(r);
     return t;

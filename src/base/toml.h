@@ -9,6 +9,9 @@
 
 enum toml_type { TOML_TEXT, TOML_WHOLE, TOML_REAL, TOML_FLAG, TOML_ARRAY, TOML_TABLE };
 
+/* What has made a table: the header of a table within it, a dotted key, its own header, or braces. */
+enum toml_origin { TOML_IMPLIED, TOML_DOTTED, TOML_HEADER, TOML_INLINE };
+
 struct toml {
     enum toml_type type;
     int line;
@@ -21,7 +24,7 @@ struct toml {
         bool flag;
         struct {
             struct toml *first, **end; /* of an array or table, in the order of the file */
-            bool closed;               /* written in {} or by its own header: not to be added to */
+            enum toml_origin origin;   /* of a table */
         } in;
     } u;
 };

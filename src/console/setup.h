@@ -3,7 +3,7 @@
 #ifndef MOLDAU_SETUP_H
 #define MOLDAU_SETUP_H
 
-#include "accounts/form.h"
+#include "base/form.h"
 #include "records/mask.h"
 
 enum role { ROLE_NONE, ROLE_SEE, ROLE_WORK, ROLE_ADMINISTER };

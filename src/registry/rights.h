@@ -2,7 +2,7 @@
 #ifndef MOLDAU_RIGHTS_H
 #define MOLDAU_RIGHTS_H
 
-#include "accounts/form.h"
+#include "base/form.h"
 
 enum right { RIGHT_NONE, RIGHT_READ, RIGHT_WRITE };
 

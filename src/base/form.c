@@ -1,4 +1,4 @@
-#include "accounts/form.h"
+#include "base/form.h"
 #include "base/err.h"
 
 void form_fail(struct form *x, const struct toml *at, const char *subject, const char *problem)

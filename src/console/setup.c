@@ -18,7 +18,7 @@ static const struct form_field top_fields[] = {
     FORM_FIELD("audit-log", setup, audit_log, FORM_PATH, false),
     FORM_FIELD("read-only", setup, read_only, FORM_FLAG, false),
     FORM_FIELD("no-login", setup, no_login, FORM_FLAG, false),
-    FORM_FIELD("session-seconds", setup, session_s, FORM_SECONDS, false),
+    {"session-seconds", FORM_INT64, FORM_AT(setup, session_s), .least = 1, .most = INT32_MAX},
     FORM_FIELD("cluster", setup, clusters, FORM_SECTION, false),
     FORM_FIELD("user", setup, users, FORM_SECTION, false),
     FORM_FIELD("group", setup, groups, FORM_SECTION, false),

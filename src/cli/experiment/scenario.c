@@ -1,16 +1,15 @@
 #include "experiment/scenario.h"
+#include "base/form.h"
 #include "base/topic_name.h"
-#include "base/toml.h"
 
-#include <stdio.h>
-#include <stdlib.h>
+#include <strings.h>
 
 #define CONSUMERS_MAX 16
 #define RECORDS_MAX 100000
 #define PARTITIONS_MAX 1000
 
-static const char *const resets[] = {"earliest", "latest", "none"};
-static const char *const styles[] = {"tutorial", "moldau", "share"};
+static const char *const resets[] = {"earliest", "latest", "none", NULL};
+static const char *const styles[] = {"tutorial", "moldau", "share", NULL};
 
 const char *scenario_reset_name(enum consumer_reset r)
 {
@@ -21,170 +20,119 @@ const char *scenario_style_name(enum worker_style s)
     return styles[s];
 }
 
-struct reading {
-    struct scenario *scenario;
-    const char *path;
-    struct strbuf *why;
-};
-static void refuse(struct reading *r, const struct toml *at, const char *fmt, ...) PRINTF_LIKE(3, 4);
-static void refuse(struct reading *r, const struct toml *at, const char *fmt, ...)
-{
-    va_list ap;
-    if (r->why->n) return; /* the first one counts */
-    strbuf_printf(r->why, "%s:%d: ", r->path, at->line);
-    va_start(ap, fmt);
-    strbuf_vprintf(r->why, fmt, ap);
-    va_end(ap);
-}
-
-static int32_t whole(struct reading *r, const struct toml *t, int32_t low, int32_t high)
-{
-    if (t->type == TOML_WHOLE && t->u.whole >= low && t->u.whole <= high) return (int32_t)t->u.whole;
-    refuse(r, t, "%s must be a number from %d to %d", t->key ? t->key : "this", low, high);
-    return low;
-}
-static const char *text_of(struct reading *r, const struct toml *t)
-{
-    if (t->type == TOML_TEXT) return (const char *)t->u.text.p;
-    refuse(r, t, "%s must be a quoted string", t->key ? t->key : "this");
-    return "";
-}
-static const char *topic_of(struct reading *r, const struct toml *t)
-{
-    struct strbuf wrong = {0};
-    const char *name = text_of(r, t);
-    if (topic_name_check(slice_cstr(name), &wrong)) refuse(r, t, "%s", strbuf_cstr(&wrong));
-    strbuf_fini(&wrong);
-    return name;
-}
-/* 90s, 5m, 6h, 14d */
-static int64_t duration(struct reading *r, const struct toml *t)
-{
-    static const struct {
-        char unit;
-        int64_t ms;
-    } units[] = {{'s', 1000}, {'m', 60000}, {'h', 3600000}, {'d', 86400000}};
-    char *end = NULL;
-    const char *s = text_of(r, t);
-    long n = strtol(s, &end, 10);
-    for (size_t i = 0; i < NELEMS(units); i++)
-        if (end != s && *end == units[i].unit && !end[1] && n > 0 && n < 100000) return n * units[i].ms;
-    refuse(r, t, "%s must be a duration: 90s, 5m, 6h, 14d", t->key);
-    return 0;
-}
-/* One name or an array of them; how many. */
-static int names(struct reading *r, const struct toml *t, const char *const *known, int known_n, int *out)
+/* Reads one value, or a list of at most n_max, of a kind that has four bytes. Returns their number. */
+static int several_read(struct form *x, const struct toml *t, struct form_field f, int n_max, void *out)
 {
     int n = 0;
-    const struct toml *at = t->type == TOML_ARRAY ? t->u.in.first : t;
-    for (; at; at = t->type == TOML_ARRAY ? at->next : NULL) {
-        int i = 0;
-        const char *s = text_of(r, at);
-        while (i < known_n && strcasecmp(known[i], s) != 0) i++;
-        if (i == known_n || n == known_n) {
-            refuse(r, at, "%s must be one or more of %s, %s%s%s", t->key, known[0], known[1],
-                   known_n > 2 ? ", " : "", known_n > 2 ? known[2] : "");
-            return 0;
-        }
-        out[n++] = i;
+    const struct toml *e = t->type == TOML_ARRAY ? t->u.in.first : t;
+    for (; e && n < n_max; e = t->type == TOML_ARRAY ? e->next : NULL) {
+        struct toml named = *e;
+        named.key = t->key;
+        form_read_value(x, &named, &f, (int32_t *)out + n++);
     }
+    if (e || !n) form_refuse(x, t, "%s must have from 1 to %d values", t->key, n_max);
     return n;
 }
-
-static void read_work(struct reading *r, const struct toml *t, struct scenario_phase *p)
+static bool says(const struct toml *t, const char *word)
 {
-    const struct toml *low = t->type == TOML_ARRAY ? t->u.in.first : t,
-                      *high = low && low->next ? low->next : low;
-    if (!low || (t->type == TOML_ARRAY && high->next)) {
-        refuse(r, t, "work must be a number of seconds, or [min, max]");
-        return;
-    }
-    p->work_low = whole(r, low, 0, 86400);
-    p->work_high = t->type == TOML_ARRAY ? whole(r, high, p->work_low, 86400) : p->work_low;
+    return t->type == TOML_TEXT && strcasecmp((const char *)t->u.text.p, word) == 0;
 }
-static void read_run(struct reading *r, const struct toml *t, struct scenario_phase *p)
+
+static void read_work(struct form *x, const struct toml *t, void *element)
 {
-    p->scaled = t->type == TOML_TEXT && strcasecmp((const char *)t->u.text.p, "auto") == 0;
+    struct scenario_phase *p = element;
+    int32_t seconds[2] = {0};
+    int n = several_read(x, t, (struct form_field){.kind = FORM_INT32, .most = 86400}, 2, seconds);
+    p->work_low = seconds[0];
+    p->work_high = seconds[n > 1];
+    if (p->work_high < p->work_low) form_refuse(x, t, "work must be a number of seconds, or [min, max]");
+}
+static void read_run(struct form *x, const struct toml *t, void *element)
+{
+    struct scenario_phase *p = element;
+    p->scaled = says(t, "auto");
     if (p->scaled) return;
-    const struct toml *at = t->type == TOML_ARRAY ? t->u.in.first : t;
-    for (p->run_n = 0; at && p->run_n < SCENARIO_STEPS_MAX; at = t->type == TOML_ARRAY ? at->next : NULL)
-        p->run[p->run_n++] = whole(r, at, 0, CONSUMERS_MAX);
-    if (at || !p->run_n)
-        refuse(r, t, "run must be a number of consumers, \"auto\", or up to %d numbers", SCENARIO_STEPS_MAX);
+    if (t->type == TOML_TEXT) form_refuse(x, t, "run must be a number of consumers, \"auto\", or a list of numbers");
+    p->run_n = several_read(x, t, (struct form_field){.kind = FORM_INT32, .most = CONSUMERS_MAX}, SCENARIO_STEPS_MAX, p->run);
 }
-static void read_phase(struct reading *r, const struct toml *t)
+static void read_until(struct form *x, const struct toml *t, void *element)
 {
-    if (r->scenario->phases_n == SCENARIO_PHASES_MAX) {
-        refuse(r, t, "there are more than %d phases", SCENARIO_PHASES_MAX);
-        return;
-    }
-    struct scenario_phase *p = &r->scenario->phases[r->scenario->phases_n++];
-    *p = (struct scenario_phase){.name = t->key,
-                                 .work_high = 10,
-                                 .run_n = 1,
-                                 .each_ms = 180000,
-                                 .run_min = 1,
-                                 .until_done = true,
-                                 .most_ms = 86400000};
-    for (const struct toml *x = t->type == TOML_TABLE ? t->u.in.first : NULL; x; x = x->next) {
-        if (strcmp(x->key, "send") == 0) p->send = whole(r, x, 0, RECORDS_MAX);
-        else if (strcmp(x->key, "send-after") == 0) p->send_after_ms = duration(r, x);
-        else if (strcmp(x->key, "gathered") == 0) p->gathered = whole(r, x, 1, RECORDS_MAX);
-        else if (strcmp(x->key, "work") == 0) read_work(r, x, p);
-        else if (strcmp(x->key, "run") == 0) read_run(r, x, p);
-        else if (strcmp(x->key, "each") == 0) p->each_ms = duration(r, x);
-        else if (strcmp(x->key, "run-min") == 0) p->run_min = whole(r, x, 0, CONSUMERS_MAX);
-        else if (strcmp(x->key, "stop-after") == 0) p->stop_after = whole(r, x, 1, RECORDS_MAX);
-        else if (strcmp(x->key, "daily") == 0) p->daily_ms = duration(r, x);
-        else if (strcmp(x->key, "most") == 0) p->most_ms = duration(r, x);
-        else if (strcmp(x->key, "until") == 0) {
-            p->until_done = x->type == TOML_TEXT && strcasecmp((const char *)x->u.text.p, "done") == 0;
-            if (!p->until_done) p->most_ms = duration(r, x);
-        } else
-            refuse(r, x,
-                   "unknown phase setting %s; valid settings are send, send-after, gathered, work, run, "
-                   "each, run-min, stop-after, daily, until, most",
-                   x->key);
-    }
+    struct scenario_phase *p = element;
+    p->until_done = says(t, "done");
+    if (!p->until_done) form_read_value(x, t, &(struct form_field){.kind = FORM_DURATION, .least = 1}, &p->most_ms);
 }
+static const struct form_field phase_fields[] = {
+    {"send", FORM_INT32, FORM_AT(scenario_phase, send), .most = RECORDS_MAX},
+    {"send-after", FORM_DURATION, FORM_AT(scenario_phase, send_after_ms), .least = 1},
+    {"gathered", FORM_INT32, FORM_AT(scenario_phase, gathered), .least = 1, .most = RECORDS_MAX},
+    {"work", FORM_OTHER, .read = read_work},
+    {"run", FORM_OTHER, .read = read_run},
+    {"each", FORM_DURATION, FORM_AT(scenario_phase, each_ms), .least = 1},
+    {"run-min", FORM_INT32, FORM_AT(scenario_phase, run_min), .most = CONSUMERS_MAX},
+    {"stop-after", FORM_INT32, FORM_AT(scenario_phase, stop_after), .least = 1, .most = RECORDS_MAX},
+    {"daily", FORM_DURATION, FORM_AT(scenario_phase, daily_ms), .least = 1},
+    {"until", FORM_OTHER, .read = read_until},
+    {"most", FORM_DURATION, FORM_AT(scenario_phase, most_ms), .least = 1},
+    {0},
+};
 
-static void read_key(struct reading *r, const struct toml *t)
+static void read_phases(struct form *x, const struct toml *all, void *element)
 {
-    struct scenario *p = r->scenario;
-    int v[3] = {0};
-    if (strcmp(t->key, "title") == 0) p->title = text_of(r, t);
-    else if (strcmp(t->key, "question") == 0) p->question = text_of(r, t);
-    else if (strcmp(t->key, "topic") == 0) p->topic = topic_of(r, t);
-    else if (strcmp(t->key, "partitions") == 0) p->partitions = whole(r, t, 1, PARTITIONS_MAX);
-    else if (strcmp(t->key, "keys") == 0 && t->type == TOML_FLAG) p->keys = t->u.flag;
-    else if (strcmp(t->key, "reset") == 0) {
-        p->resets_n = names(r, t, resets, NELEMS(resets), v);
-        for (int i = 0; i < p->resets_n; i++) p->resets[i] = (enum consumer_reset)v[i];
-    } else if (strcmp(t->key, "consumers") == 0) {
-        p->styles_n = names(r, t, styles, NELEMS(styles), v);
-        for (int i = 0; i < p->styles_n; i++) p->styles[i] = (enum worker_style)v[i];
-    } else if (strcmp(t->key, "scale-to") == 0) {
-        const struct toml *x = t->type == TOML_ARRAY ? t->u.in.first : t;
-        for (p->scale_to_n = 0; x && p->scale_to_n < (int)NELEMS(p->scale_to);
-             x = t->type == TOML_ARRAY ? x->next : NULL)
-            p->scale_to[p->scale_to_n++] = whole(r, x, 1, CONSUMERS_MAX);
-    } else if (strcmp(t->key, "phase") == 0 && t->type == TOML_TABLE) {
-        int n = 0;
-        for (const struct toml *x = t->u.in.first; x; x = x->next) n++;
-        p->phases = arena_zalloc(&p->arena, (size_t)n, sizeof *p->phases);
-        for (const struct toml *x = t->u.in.first; x; x = x->next) read_phase(r, x);
-    } else
-        refuse(r, t,
-               "unknown setting %s; valid settings are title, question, topic, partitions, keys = true or "
-               "false, reset, scale-to, consumers and phases, [phase.NAME]",
-               t->key);
+    struct scenario *s = element;
+    size_t n = form_count_sections(x, all);
+    if (n > SCENARIO_PHASES_MAX) form_refuse(x, all, "there are more than %d phases", SCENARIO_PHASES_MAX);
+    s->phases = arena_zalloc(x->arena, n, sizeof *s->phases);
+    for (const struct toml *t = n ? all->u.in.first : NULL; t && x->rc == 0; t = t->next) {
+        struct scenario_phase *p = &s->phases[s->phases_n++];
+        *p = (struct scenario_phase){.name = t->key,
+                                     .work_high = 10,
+                                     .run_n = 1,
+                                     .each_ms = 180000,
+                                     .run_min = 1,
+                                     .until_done = true,
+                                     .most_ms = 86400000};
+        form_read_table(x, t, phase_fields, p);
+    }
 }
+static void read_topic(struct form *x, const struct toml *t, void *element)
+{
+    struct scenario *s = element;
+    struct strbuf wrong = {0};
+    form_read_value(x, t, &(struct form_field){.kind = FORM_TEXT}, &s->topic);
+    if (topic_name_check(slice_cstr(s->topic), &wrong)) form_refuse(x, t, "%s", strbuf_cstr(&wrong));
+    strbuf_fini(&wrong);
+}
+static void read_resets(struct form *x, const struct toml *t, void *element)
+{
+    struct scenario *s = element;
+    s->resets_n = several_read(x, t, (struct form_field){.kind = FORM_CHOICE, .choices = resets}, NELEMS(s->resets), s->resets);
+}
+static void read_styles(struct form *x, const struct toml *t, void *element)
+{
+    struct scenario *s = element;
+    s->styles_n = several_read(x, t, (struct form_field){.kind = FORM_CHOICE, .choices = styles}, NELEMS(s->styles), s->styles);
+}
+static void read_scale_to(struct form *x, const struct toml *t, void *element)
+{
+    struct scenario *s = element;
+    s->scale_to_n = several_read(x, t, (struct form_field){.kind = FORM_INT32, .least = 1, .most = CONSUMERS_MAX},
+                                 NELEMS(s->scale_to), s->scale_to);
+}
+static const struct form_field top_fields[] = {
+    {"title", FORM_TEXT, FORM_AT(scenario, title)},
+    {"question", FORM_TEXT, FORM_AT(scenario, question)},
+    {"topic", FORM_OTHER, .read = read_topic},
+    {"partitions", FORM_INT32, FORM_AT(scenario, partitions), .least = 1, .most = PARTITIONS_MAX},
+    {"keys", FORM_FLAG, FORM_AT(scenario, keys)},
+    {"reset", FORM_OTHER, .read = read_resets},
+    {"scale-to", FORM_OTHER, .read = read_scale_to},
+    {"consumers", FORM_OTHER, .read = read_styles},
+    {"phase", FORM_OTHER, .read = read_phases},
+    {0},
+};
 
 int scenario_read(struct scenario *p, const char *path, struct slice text, struct strbuf *why)
 {
-    struct reading r = {p, path, why};
-    struct strbuf wrong;
-    strbuf_init(&wrong);
     *p = (struct scenario){.title = path,
                            .question = "",
                            .topic = "Topic",
@@ -194,18 +142,15 @@ int scenario_read(struct scenario *p, const char *path, struct slice text, struc
                            .styles_n = 1,
                            .scale_to = {8},
                            .scale_to_n = 1};
-    arena_init(&p->arena);
-    const struct toml *t = toml_parse(&p->arena, text, &wrong);
-    if (!t) strbuf_printf(why, "%s:%s", path, strbuf_cstr(&wrong));
-    for (const struct toml *x = t ? t->u.in.first : NULL; x; x = x->next) read_key(&r, x);
+    struct form x = {.arena = &p->arena, .path = path, .why = why};
+    const struct toml *root = form_parse(&x, text);
+    if (root) form_read_table(&x, root, top_fields, p);
     for (int i = 0; i < p->styles_n; i++)
-        if (p->styles[i] == WORKER_SHARE && (p->resets_n > 1 || p->resets[0] != RESET_EARLIEST))
-            refuse(&r, toml_get(t, "reset"), "consumers = \"share\" requires reset = \"earliest\"");
-    if (t && !why->n && !p->phases_n)
-        strbuf_printf(why, "%s: there is no phase; write one, such as [phase.first] send = 1000 run = 1",
-                      path);
-    strbuf_fini(&wrong);
-    return why->n ? ERR_INVALID_CONFIG : 0;
+        if (x.rc == 0 && p->styles[i] == WORKER_SHARE && (p->resets_n > 1 || p->resets[0] != RESET_EARLIEST))
+            form_refuse(&x, toml_get(root, "reset"), "consumers = \"share\" requires reset = \"earliest\"");
+    if (x.rc || p->phases_n) return x.rc;
+    strbuf_printf(why, "%s: there is no phase; write one, such as [phase.first] send = 1000 run = 1", path);
+    return ERR_INVALID_CONFIG;
 }
 void scenario_fini(struct scenario *p)
 {

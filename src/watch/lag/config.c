@@ -7,31 +7,30 @@
 
 #include <stdlib.h>
 
-#define AT(type, member) offsetof(struct type, member)
 #define READ(r, section, settings, into) conf_read(r, section, settings, NELEMS(settings), into)
 
 /* ---- general, logging, zookeeper ---- */
 
-static const struct conf_setting general_settings[] = {
-    {"pidfile", CONF_TEXT, AT(lag_config, pidfile), "burrow.pid", 0, 0},
-    {"stdout-logfile", CONF_TEXT, AT(lag_config, stdout_logfile), NULL, 0, 0},
-    {"access-control-allow-origin", CONF_TEXT, AT(lag_config, allow_origin), NULL, 0, 0},
-    {"env-var-prefix", CONF_TEXT, AT(lag_config, env_prefix), "burrow", 0, 0},
+static const struct form_field general_settings[] = {
+    {"pidfile", FORM_TEXT, FORM_AT(lag_config, pidfile), .otherwise = "burrow.pid"},
+    {"stdout-logfile", FORM_TEXT, FORM_AT(lag_config, stdout_logfile)},
+    {"access-control-allow-origin", FORM_TEXT, FORM_AT(lag_config, allow_origin)},
+    {"env-var-prefix", FORM_TEXT, FORM_AT(lag_config, env_prefix), .otherwise = "burrow"},
 };
-static const struct conf_setting logging_settings[] = {
-    {"filename", CONF_TEXT, AT(lag_config, log_filename), NULL, 0, 0},
-    {"level", CONF_TEXT, AT(lag_config, log_level), "info", 0, 0},
-    {"maxsize", CONF_WHOLE, AT(lag_config, log_mb_max), "100", 0, 0},
-    {"maxbackups", CONF_WHOLE, AT(lag_config, log_backups_max), "10", 0, 0},
-    {"maxage", CONF_WHOLE, AT(lag_config, log_days_max), "30", 0, 0},
-    {"use-localtime", CONF_FLAG, AT(lag_config, log_localtime), NULL, 0, 0},
-    {"use-compression", CONF_FLAG, AT(lag_config, log_compression), NULL, 0, 0},
+static const struct form_field logging_settings[] = {
+    {"filename", FORM_TEXT, FORM_AT(lag_config, log_filename)},
+    {"level", FORM_TEXT, FORM_AT(lag_config, log_level), .otherwise = "info"},
+    {"maxsize", FORM_INT64, FORM_AT(lag_config, log_mb_max), .otherwise = "100"},
+    {"maxbackups", FORM_INT64, FORM_AT(lag_config, log_backups_max), .otherwise = "10"},
+    {"maxage", FORM_INT64, FORM_AT(lag_config, log_days_max), .otherwise = "30"},
+    {"use-localtime", FORM_FLAG, FORM_AT(lag_config, log_localtime)},
+    {"use-compression", FORM_FLAG, FORM_AT(lag_config, log_compression)},
 };
-static const struct conf_setting zookeeper_settings[] = {
-    {"servers", CONF_TEXTS, AT(lag_config, zookeeper_servers), NULL, 0, 0},
-    {"timeout", CONF_WHOLE, AT(lag_config, zookeeper_timeout_s), "6", 0, 0},
-    {"root-path", CONF_TEXT, AT(lag_config, zookeeper_root), "/burrow", 0, 0},
-    {"tls", CONF_TEXT, AT(lag_config, zookeeper_tls), NULL, 0, 0},
+static const struct form_field zookeeper_settings[] = {
+    {"servers", FORM_TEXTS, FORM_AT(lag_config, zookeeper_servers)},
+    {"timeout", FORM_INT64, FORM_AT(lag_config, zookeeper_timeout_s), .otherwise = "6"},
+    {"root-path", FORM_TEXT, FORM_AT(lag_config, zookeeper_root), .otherwise = "/burrow"},
+    {"tls", FORM_TEXT, FORM_AT(lag_config, zookeeper_tls)},
 };
 
 static struct conf_section section_named(const struct conf_reader *r, const char *of, const char *name)
@@ -87,32 +86,32 @@ static void read_general(struct conf_reader *r)
 
 /* ---- how to speak to a cluster ---- */
 
-static const struct conf_setting profile_settings[] = {
-    {"client-id", CONF_TEXT, AT(lag_client_profile, client_id), "burrow-lagchecker", 0, 0},
-    {"kafka-version", CONF_TEXT, AT(lag_client_profile, kafka_version), "2.8.0", 0, 0},
-    {"tls", CONF_TEXT, AT(lag_client_profile, tls_name), NULL, 0, 0},
-    {"sasl", CONF_TEXT, AT(lag_client_profile, sasl_name), NULL, 0, 0},
-    {"iam", CONF_TEXT, AT(lag_client_profile, iam_name), NULL, 0, 0},
-    {"command-config", CONF_TEXT, AT(lag_client_profile, command_config), NULL, 0, 0},
-    {"dial-timeout", CONF_WHOLE, AT(lag_client_profile, dial_timeout_s), NULL, 0, INT32_MAX},
-    {"read-timeout", CONF_WHOLE, AT(lag_client_profile, read_timeout_s), NULL, 0, INT32_MAX},
+static const struct form_field profile_settings[] = {
+    {"client-id", FORM_TEXT, FORM_AT(lag_client_profile, client_id), .otherwise = "burrow-lagchecker"},
+    {"kafka-version", FORM_TEXT, FORM_AT(lag_client_profile, kafka_version), .otherwise = "2.8.0"},
+    {"tls", FORM_TEXT, FORM_AT(lag_client_profile, tls_name)},
+    {"sasl", FORM_TEXT, FORM_AT(lag_client_profile, sasl_name)},
+    {"iam", FORM_TEXT, FORM_AT(lag_client_profile, iam_name)},
+    {"command-config", FORM_TEXT, FORM_AT(lag_client_profile, command_config)},
+    {"dial-timeout", FORM_INT64, FORM_AT(lag_client_profile, dial_timeout_s), .most = INT32_MAX},
+    {"read-timeout", FORM_INT64, FORM_AT(lag_client_profile, read_timeout_s), .most = INT32_MAX},
 };
-static const struct conf_setting tls_settings[] = {
-    {"cafile", CONF_TEXT, AT(lag_tls, cafile), NULL, 0, 0},
-    {"certfile", CONF_TEXT, AT(lag_tls, certfile), NULL, 0, 0},
-    {"keyfile", CONF_TEXT, AT(lag_tls, keyfile), NULL, 0, 0},
-    {"noverify", CONF_FLAG, AT(lag_tls, noverify), NULL, 0, 0},
+static const struct form_field tls_settings[] = {
+    {"cafile", FORM_TEXT, FORM_AT(lag_tls, cafile)},
+    {"certfile", FORM_TEXT, FORM_AT(lag_tls, certfile)},
+    {"keyfile", FORM_TEXT, FORM_AT(lag_tls, keyfile)},
+    {"noverify", FORM_FLAG, FORM_AT(lag_tls, noverify)},
 };
-static const struct conf_setting sasl_settings[] = {
-    {"mechanism", CONF_TEXT, AT(lag_sasl, mechanism), "PLAIN", 0, 0},
-    {"username", CONF_TEXT, AT(lag_sasl, username), NULL, 0, 0},
-    {"password", CONF_TEXT, AT(lag_sasl, password), NULL, 0, 0},
-    {"handshake-first", CONF_FLAG, AT(lag_sasl, handshake_first), NULL, 0, 0},
+static const struct form_field sasl_settings[] = {
+    {"mechanism", FORM_TEXT, FORM_AT(lag_sasl, mechanism), .otherwise = "PLAIN"},
+    {"username", FORM_TEXT, FORM_AT(lag_sasl, username)},
+    {"password", FORM_TEXT, FORM_AT(lag_sasl, password)},
+    {"handshake-first", FORM_FLAG, FORM_AT(lag_sasl, handshake_first)},
 };
-static const struct conf_setting iam_settings[] = {
-    {"region", CONF_TEXT, AT(lag_iam, region), NULL, 0, 0},
-    {"role-arn", CONF_TEXT, AT(lag_iam, role_arn), NULL, 0, 0},
-    {"profile", CONF_TEXT, AT(lag_iam, profile), NULL, 0, 0},
+static const struct form_field iam_settings[] = {
+    {"region", FORM_TEXT, FORM_AT(lag_iam, region)},
+    {"role-arn", FORM_TEXT, FORM_AT(lag_iam, role_arn)},
+    {"profile", FORM_TEXT, FORM_AT(lag_iam, profile)},
 };
 
 static void file_needed(struct conf_reader *r, const struct conf_section *s, const char *setting,
@@ -234,26 +233,26 @@ static void check_servers(struct conf_reader *r, const struct conf_section *s,
 
 /* ---- what is watched ---- */
 
-static const struct conf_setting cluster_settings[] = {
-    {"class-name", CONF_TEXT, AT(lag_conf_cluster, class_name), NULL, 0, 0},
-    {"servers", CONF_TEXTS, AT(lag_conf_cluster, servers), NULL, 0, 0},
-    {"client-profile", CONF_TEXT, AT(lag_conf_cluster, profile_name), NULL, 0, 0},
-    {"topic-refresh", CONF_WHOLE, AT(lag_conf_cluster, topic_refresh_s), "60", 1, INT32_MAX},
-    {"offset-refresh", CONF_WHOLE, AT(lag_conf_cluster, offset_refresh_s), "10", 1, INT32_MAX},
-    {"groups-reaper-refresh", CONF_WHOLE, AT(lag_conf_cluster, groups_reaper_refresh_s), NULL, 0, INT32_MAX},
+static const struct form_field cluster_settings[] = {
+    {"class-name", FORM_TEXT, FORM_AT(lag_conf_cluster, class_name)},
+    {"servers", FORM_TEXTS, FORM_AT(lag_conf_cluster, servers)},
+    {"client-profile", FORM_TEXT, FORM_AT(lag_conf_cluster, profile_name)},
+    {"topic-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, topic_refresh_s), .otherwise = "60", .least = 1, .most = INT32_MAX},
+    {"offset-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, offset_refresh_s), .otherwise = "10", .least = 1, .most = INT32_MAX},
+    {"groups-reaper-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, groups_reaper_refresh_s), .most = INT32_MAX},
 };
-static const struct conf_setting consumer_settings[] = {
-    {"class-name", CONF_TEXT, AT(lag_conf_consumer, class_name), NULL, 0, 0},
-    {"cluster", CONF_TEXT, AT(lag_conf_consumer, cluster_name), NULL, 0, 0},
-    {"servers", CONF_TEXTS, AT(lag_conf_consumer, servers), NULL, 0, 0},
-    {"client-profile", CONF_TEXT, AT(lag_conf_consumer, profile_name), NULL, 0, 0},
-    {"offsets-topic", CONF_TEXT, AT(lag_conf_consumer, offsets_topic), "__consumer_offsets", 0, 0},
-    {"start-latest", CONF_FLAG, AT(lag_conf_consumer, start_latest), NULL, 0, 0},
-    {"backfill-earliest", CONF_FLAG, AT(lag_conf_consumer, backfill_earliest), NULL, 0, 0},
-    {"group-allowlist", CONF_TEXT, AT(lag_conf_consumer, allow), NULL, 0, 0},
-    {"group-denylist", CONF_TEXT, AT(lag_conf_consumer, deny), NULL, 0, 0},
-    {"zookeeper-path", CONF_TEXT, AT(lag_conf_consumer, zookeeper_path), NULL, 0, 0},
-    {"zookeeper-timeout", CONF_WHOLE, AT(lag_conf_consumer, zookeeper_timeout_s), NULL, 0, 0},
+static const struct form_field consumer_settings[] = {
+    {"class-name", FORM_TEXT, FORM_AT(lag_conf_consumer, class_name)},
+    {"cluster", FORM_TEXT, FORM_AT(lag_conf_consumer, cluster_name)},
+    {"servers", FORM_TEXTS, FORM_AT(lag_conf_consumer, servers)},
+    {"client-profile", FORM_TEXT, FORM_AT(lag_conf_consumer, profile_name)},
+    {"offsets-topic", FORM_TEXT, FORM_AT(lag_conf_consumer, offsets_topic), .otherwise = "__consumer_offsets"},
+    {"start-latest", FORM_FLAG, FORM_AT(lag_conf_consumer, start_latest)},
+    {"backfill-earliest", FORM_FLAG, FORM_AT(lag_conf_consumer, backfill_earliest)},
+    {"group-allowlist", FORM_TEXT, FORM_AT(lag_conf_consumer, allow)},
+    {"group-denylist", FORM_TEXT, FORM_AT(lag_conf_consumer, deny)},
+    {"zookeeper-path", FORM_TEXT, FORM_AT(lag_conf_consumer, zookeeper_path)},
+    {"zookeeper-timeout", FORM_INT64, FORM_AT(lag_conf_consumer, zookeeper_timeout_s)},
 };
 
 static struct pattern *read_pattern(struct conf_reader *r, const struct conf_section *s, const char *setting,
@@ -333,23 +332,23 @@ static void read_consumers(struct conf_reader *r)
 
 /* ---- storage and evaluator: one each ---- */
 
-static const struct conf_setting storage_settings[] = {
-    {"class-name", CONF_TEXT, AT(lag_conf_storage, class_name), NULL, 0, 0},
-    {"intervals", CONF_WHOLE, AT(lag_conf_storage, intervals), "10", 1, 10000},
-    {"min-distance", CONF_WHOLE, AT(lag_conf_storage, min_distance_s), NULL, INT32_MIN, INT32_MAX},
-    {"expire-group", CONF_WHOLE, AT(lag_conf_storage, expire_group_s), "604800", 1, INT32_MAX},
-    {"workers", CONF_WHOLE, AT(lag_conf_storage, workers), "20", 1, INT32_MAX},
-    {"queue-depth", CONF_WHOLE, AT(lag_conf_storage, queue_depth), "1", 0, INT32_MAX},
-    {"group-allowlist", CONF_TEXT, AT(lag_conf_storage, allow), NULL, 0, 0},
-    {"group-denylist", CONF_TEXT, AT(lag_conf_storage, deny), NULL, 0, 0},
+static const struct form_field storage_settings[] = {
+    {"class-name", FORM_TEXT, FORM_AT(lag_conf_storage, class_name)},
+    {"intervals", FORM_INT64, FORM_AT(lag_conf_storage, intervals), .otherwise = "10", .least = 1, .most = 10000},
+    {"min-distance", FORM_INT64, FORM_AT(lag_conf_storage, min_distance_s), .least = INT32_MIN, .most = INT32_MAX},
+    {"expire-group", FORM_INT64, FORM_AT(lag_conf_storage, expire_group_s), .otherwise = "604800", .least = 1, .most = INT32_MAX},
+    {"workers", FORM_INT64, FORM_AT(lag_conf_storage, workers), .otherwise = "20", .least = 1, .most = INT32_MAX},
+    {"queue-depth", FORM_INT64, FORM_AT(lag_conf_storage, queue_depth), .otherwise = "1", .most = INT32_MAX},
+    {"group-allowlist", FORM_TEXT, FORM_AT(lag_conf_storage, allow)},
+    {"group-denylist", FORM_TEXT, FORM_AT(lag_conf_storage, deny)},
 };
-static const struct conf_setting evaluator_settings[] = {
-    {"class-name", CONF_TEXT, AT(lag_conf_evaluator, class_name), NULL, 0, 0},
-    {"expire-cache", CONF_WHOLE, AT(lag_conf_evaluator, expire_cache_s), "10", 0, INT32_MAX},
-    {"minimum-complete", CONF_REAL, AT(lag_conf_evaluator, minimum_complete), NULL, 0, 0},
-    {"allowed-lag", CONF_WHOLE, AT(lag_conf_evaluator, allowed_lag), NULL, 0, 0},
-    {"judge", CONF_TEXT, AT(lag_conf_evaluator, judge), "moldau", 0, 0},
-    {"patience", CONF_WHOLE, AT(lag_conf_evaluator, patience_s), "60", 1, INT32_MAX},
+static const struct form_field evaluator_settings[] = {
+    {"class-name", FORM_TEXT, FORM_AT(lag_conf_evaluator, class_name)},
+    {"expire-cache", FORM_INT64, FORM_AT(lag_conf_evaluator, expire_cache_s), .otherwise = "10", .most = INT32_MAX},
+    {"minimum-complete", FORM_REAL, FORM_AT(lag_conf_evaluator, minimum_complete)},
+    {"allowed-lag", FORM_INT64, FORM_AT(lag_conf_evaluator, allowed_lag)},
+    {"judge", FORM_TEXT, FORM_AT(lag_conf_evaluator, judge), .otherwise = "moldau"},
+    {"patience", FORM_INT64, FORM_AT(lag_conf_evaluator, patience_s), .otherwise = "60", .least = 1, .most = INT32_MAX},
 };
 
 /* The only section of its kind, or [of.default] if there is none. */
@@ -396,8 +395,8 @@ static void read_evaluator(struct conf_reader *r)
 
 /* ---- names on /metrics ---- */
 
-static const struct conf_setting metrics_settings[] = {
-    {"names", CONF_TEXTS, AT(lag_config, metric_names), NULL, 0, 0},
+static const struct form_field metrics_settings[] = {
+    {"names", FORM_TEXTS, FORM_AT(lag_config, metric_names)},
 };
 
 static void read_metrics(struct conf_reader *r)
@@ -415,11 +414,11 @@ static void read_metrics(struct conf_reader *r)
 
 /* ---- history ---- */
 
-static const struct conf_setting history_settings[] = {
-    {"file", CONF_TEXT, AT(lag_conf_history, file), NULL, 0, 0},
-    {"keep-minutes", CONF_WHOLE, AT(lag_conf_history, keep_minutes_s), "86400", 3600, INT32_MAX},
-    {"keep-ten-minutes", CONF_WHOLE, AT(lag_conf_history, keep_ten_minutes_s), "1209600", 3600, INT32_MAX},
-    {"keep-hours", CONF_WHOLE, AT(lag_conf_history, keep_hours_s), "31536000", 3600, INT32_MAX},
+static const struct form_field history_settings[] = {
+    {"file", FORM_TEXT, FORM_AT(lag_conf_history, file)},
+    {"keep-minutes", FORM_INT64, FORM_AT(lag_conf_history, keep_minutes_s), .otherwise = "86400", .least = 3600, .most = INT32_MAX},
+    {"keep-ten-minutes", FORM_INT64, FORM_AT(lag_conf_history, keep_ten_minutes_s), .otherwise = "1209600", .least = 3600, .most = INT32_MAX},
+    {"keep-hours", FORM_INT64, FORM_AT(lag_conf_history, keep_hours_s), .otherwise = "31536000", .least = 3600, .most = INT32_MAX},
 };
 
 static void read_history(struct conf_reader *r)
@@ -433,16 +432,16 @@ static void read_history(struct conf_reader *r)
 
 /* ---- HTTP listeners ---- */
 
-static const struct conf_setting http_settings[] = {
-    {"address", CONF_TEXT, AT(lag_conf_http, address), NULL, 0, 0},
-    {"timeout", CONF_WHOLE, AT(lag_conf_http, timeout_s), "300", 0, INT32_MAX},
-    {"tls", CONF_TEXT, AT(lag_conf_http, tls_name), NULL, 0, 0},
-    {"username", CONF_TEXT, AT(lag_conf_http, username), NULL, 0, 0},
-    {"password", CONF_TEXT, AT(lag_conf_http, password), NULL, 0, 0},
-    {"token", CONF_TEXT, AT(lag_conf_http, token), NULL, 0, 0},
-    {"credentials", CONF_TEXT, AT(lag_conf_http, credentials), NULL, 0, 0},
-    {"no-login", CONF_FLAG, AT(lag_conf_http, no_login), NULL, 0, 0},
-    {"allowed-hosts", CONF_TEXTS, AT(lag_conf_http, names), NULL, 0, 0},
+static const struct form_field http_settings[] = {
+    {"address", FORM_TEXT, FORM_AT(lag_conf_http, address)},
+    {"timeout", FORM_INT64, FORM_AT(lag_conf_http, timeout_s), .otherwise = "300", .most = INT32_MAX},
+    {"tls", FORM_TEXT, FORM_AT(lag_conf_http, tls_name)},
+    {"username", FORM_TEXT, FORM_AT(lag_conf_http, username)},
+    {"password", FORM_TEXT, FORM_AT(lag_conf_http, password)},
+    {"token", FORM_TEXT, FORM_AT(lag_conf_http, token)},
+    {"credentials", FORM_TEXT, FORM_AT(lag_conf_http, credentials)},
+    {"no-login", FORM_FLAG, FORM_AT(lag_conf_http, no_login)},
+    {"allowed-hosts", FORM_TEXTS, FORM_AT(lag_conf_http, names)},
 };
 
 static void read_https(struct conf_reader *r)
@@ -470,35 +469,35 @@ static void read_https(struct conf_reader *r)
 
 /* ---- notifiers ---- */
 
-static const struct conf_setting notifier_settings[] = {
-    {"class-name", CONF_TEXT, AT(lag_conf_notifier, class_name), NULL, 0, 0},
-    {"interval", CONF_WHOLE, AT(lag_conf_notifier, interval_s), "60", 0, INT32_MAX},
-    {"send-interval", CONF_WHOLE, AT(lag_conf_notifier, send_interval_s), "-1", -1, INT32_MAX},
-    {"threshold", CONF_WHOLE, AT(lag_conf_notifier, threshold), "2", 0, 0},
-    {"send-close", CONF_FLAG, AT(lag_conf_notifier, send_close), NULL, 0, 0},
-    {"send-once", CONF_FLAG, AT(lag_conf_notifier, send_once), NULL, 0, 0},
-    {"group-allowlist", CONF_TEXT, AT(lag_conf_notifier, allow), NULL, 0, 0},
-    {"group-denylist", CONF_TEXT, AT(lag_conf_notifier, deny), NULL, 0, 0},
-    {"template-open", CONF_TEXT, AT(lag_conf_notifier, template_open_path), NULL, 0, 0},
-    {"template-close", CONF_TEXT, AT(lag_conf_notifier, template_close_path), NULL, 0, 0},
-    {"extras", CONF_PAIRS, AT(lag_conf_notifier, extras), NULL, 0, 0},
-    {"url-open", CONF_TEXT, AT(lag_conf_notifier, url_open), NULL, 0, 0},
-    {"url-close", CONF_TEXT, AT(lag_conf_notifier, url_close), NULL, 0, 0},
-    {"method-open", CONF_TEXT, AT(lag_conf_notifier, method_open), NULL, 0, 0},
-    {"method-close", CONF_TEXT, AT(lag_conf_notifier, method_close), NULL, 0, 0},
-    {"headers", CONF_PAIRS, AT(lag_conf_notifier, headers), NULL, 0, 0},
-    {"timeout", CONF_WHOLE, AT(lag_conf_notifier, timeout_s), "5", 0, INT32_MAX},
-    {"keepalive", CONF_WHOLE, AT(lag_conf_notifier, keepalive_s), "300", 0, INT32_MAX},
-    {"disable-http-keepalive", CONF_FLAG, AT(lag_conf_notifier, disable_http_keepalive), NULL, 0, 0},
-    {"server", CONF_TEXT, AT(lag_conf_notifier, server), NULL, 0, 0},
-    {"port", CONF_WHOLE, AT(lag_conf_notifier, port), NULL, 0, 65535},
-    {"auth-type", CONF_TEXT, AT(lag_conf_notifier, auth_type), NULL, 0, 0},
-    {"from", CONF_TEXT, AT(lag_conf_notifier, from), NULL, 0, 0},
-    {"to", CONF_TEXT, AT(lag_conf_notifier, to), NULL, 0, 0},
-    {"username", CONF_TEXT, AT(lag_conf_notifier, username), NULL, 0, 0},
-    {"password", CONF_TEXT, AT(lag_conf_notifier, password), NULL, 0, 0},
-    {"extra-ca", CONF_TEXT, AT(lag_conf_notifier, extra_ca), NULL, 0, 0},
-    {"noverify", CONF_TEXT, AT(lag_conf_notifier, noverify_text), NULL, 0, 0},
+static const struct form_field notifier_settings[] = {
+    {"class-name", FORM_TEXT, FORM_AT(lag_conf_notifier, class_name)},
+    {"interval", FORM_INT64, FORM_AT(lag_conf_notifier, interval_s), .otherwise = "60", .most = INT32_MAX},
+    {"send-interval", FORM_INT64, FORM_AT(lag_conf_notifier, send_interval_s), .otherwise = "-1", .least = -1, .most = INT32_MAX},
+    {"threshold", FORM_INT64, FORM_AT(lag_conf_notifier, threshold), .otherwise = "2"},
+    {"send-close", FORM_FLAG, FORM_AT(lag_conf_notifier, send_close)},
+    {"send-once", FORM_FLAG, FORM_AT(lag_conf_notifier, send_once)},
+    {"group-allowlist", FORM_TEXT, FORM_AT(lag_conf_notifier, allow)},
+    {"group-denylist", FORM_TEXT, FORM_AT(lag_conf_notifier, deny)},
+    {"template-open", FORM_TEXT, FORM_AT(lag_conf_notifier, template_open_path)},
+    {"template-close", FORM_TEXT, FORM_AT(lag_conf_notifier, template_close_path)},
+    {"extras", FORM_PAIRS, FORM_AT(lag_conf_notifier, extras)},
+    {"url-open", FORM_TEXT, FORM_AT(lag_conf_notifier, url_open)},
+    {"url-close", FORM_TEXT, FORM_AT(lag_conf_notifier, url_close)},
+    {"method-open", FORM_TEXT, FORM_AT(lag_conf_notifier, method_open)},
+    {"method-close", FORM_TEXT, FORM_AT(lag_conf_notifier, method_close)},
+    {"headers", FORM_PAIRS, FORM_AT(lag_conf_notifier, headers)},
+    {"timeout", FORM_INT64, FORM_AT(lag_conf_notifier, timeout_s), .otherwise = "5", .most = INT32_MAX},
+    {"keepalive", FORM_INT64, FORM_AT(lag_conf_notifier, keepalive_s), .otherwise = "300", .most = INT32_MAX},
+    {"disable-http-keepalive", FORM_FLAG, FORM_AT(lag_conf_notifier, disable_http_keepalive)},
+    {"server", FORM_TEXT, FORM_AT(lag_conf_notifier, server)},
+    {"port", FORM_INT64, FORM_AT(lag_conf_notifier, port), .most = 65535},
+    {"auth-type", FORM_TEXT, FORM_AT(lag_conf_notifier, auth_type)},
+    {"from", FORM_TEXT, FORM_AT(lag_conf_notifier, from)},
+    {"to", FORM_TEXT, FORM_AT(lag_conf_notifier, to)},
+    {"username", FORM_TEXT, FORM_AT(lag_conf_notifier, username)},
+    {"password", FORM_TEXT, FORM_AT(lag_conf_notifier, password)},
+    {"extra-ca", FORM_TEXT, FORM_AT(lag_conf_notifier, extra_ca)},
+    {"noverify", FORM_TEXT, FORM_AT(lag_conf_notifier, noverify_text)},
 };
 
 static struct lag_template *read_template(struct conf_reader *r, const struct conf_section *s,
@@ -592,10 +591,7 @@ int lag_config_read(struct lag_config *c, const struct lag_config_from *from, st
     *c = (struct lag_config){0};
     arena_init(&c->arena);
     struct conf_reader r = {.c = c, .from = from, .notes = notes, .why = why};
-    struct strbuf broken = {0};
-    r.file = toml_parse(&c->arena, from->text, &broken);
-    if (!r.file) strbuf_printf(why, "%s:%s", from->path, strbuf_cstr(&broken));
-    strbuf_fini(&broken);
+    r.file = form_parse(&(struct form){.arena = &c->arena, .path = from->path, .why = why}, from->text);
     if (!r.file) return -1;
     static void (*const parts[])(struct conf_reader *) = {read_general, read_clusters,  read_consumers,
                                                           read_storage, read_evaluator, read_metrics,

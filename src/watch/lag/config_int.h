@@ -4,16 +4,7 @@
 #define MOLDAU_LAG_CONFIG_INT_H
 
 #include "lag/config.h"
-#include "base/toml.h"
-
-enum conf_kind { CONF_TEXT, CONF_WHOLE, CONF_REAL, CONF_FLAG, CONF_TEXTS, CONF_PAIRS };
-struct conf_setting {
-    const char *name;
-    enum conf_kind kind;
-    size_t at;           /* of the struct that the section becomes */
-    const char *deflt;   /* NULL: "", 0, false, none */
-    int64_t least, most; /* of a whole number; both 0: any */
-};
+#include "base/form.h"
 
 struct conf_reader {
     struct lag_config *c;
@@ -34,7 +25,7 @@ void conf_note(struct conf_reader *r, const struct conf_section *s, const char *
     PRINTF_LIKE(4, 5);
 /* Fills into with the section's settings: from the environment, the file, or their defaults. Names that are
  * not in the table are noted. */
-void conf_read(struct conf_reader *r, const struct conf_section *s, const struct conf_setting *settings,
+void conf_read(struct conf_reader *r, const struct conf_section *s, const struct form_field *settings,
                size_t n, void *into);
 /* Is it given, by the file or by the environment? */
 bool conf_given(const struct conf_reader *r, const struct conf_section *s, const char *setting);

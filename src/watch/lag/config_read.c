@@ -1,7 +1,6 @@
 #include "lag/config_int.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -62,127 +61,34 @@ bool conf_given(const struct conf_reader *r, const struct conf_section *s, const
     return toml_get(s->table, setting) || from_environment(r, s, setting);
 }
 
-/* ---- values; a number in quotes is a number, one text a list of one, as Burrow has it ---- */
+/* ---- values ---- */
 
-/* NULL: a list or a table. */
-static const char *scalar(struct conf_reader *r, const struct toml *t)
+static void set_one(struct conf_reader *r, const struct conf_section *s, const struct form_field *set, void *into)
 {
-    switch (t->type) {
-    case TOML_TEXT:
-        return (const char *)t->u.text.p;
-    case TOML_WHOLE:
-        return arena_printf(&r->c->arena, "%lld", (long long)t->u.whole);
-    case TOML_REAL:
-        return arena_printf(&r->c->arena, "%.17g", t->u.real);
-    case TOML_FLAG:
-        return t->u.flag ? "true" : "false";
-    default:
-        return NULL;
+    const struct toml *given = toml_get(s->table, set->name), *near = given ? given : s->table;
+    const char *text = (given && r->from->firm) || set->kind == FORM_PAIRS ? NULL : from_environment(r, s, set->name);
+    bool many = set->kind == FORM_TEXTS || set->kind == FORM_PAIRS;
+    if (!text && !given && many) return;
+    if (!text && !given) text = set->otherwise ? set->otherwise : set->kind == FORM_REAL ? "0" : "";
+
+    const struct toml value =
+        text ? (struct toml){TOML_TEXT, near ? near->line : 1, set->name, .u.text = slice_cstr(text)} : *given;
+    struct form x = {.arena = &r->c->arena,
+                     .path = r->from->path,
+                     .why = r->why,
+                     .style = FORM_BURROW,
+                     .section = arena_printf(&r->c->arena, "[%s%s%s]", s->of, *s->name ? "." : "", s->name),
+                     .rc = r->failed};
+    struct form_texts list;
+    if (!many) form_read_value(&x, &value, set, into);
+    else {
+        form_read_value(&x, &value, &(struct form_field){.kind = set->kind}, &list);
+        *(struct lag_texts *)(void *)((char *)into + set->at) = (struct lag_texts){list.v, (int)list.n};
     }
+    r->failed = x.rc != 0;
 }
 
-static bool flag_from(const char *text, bool *out)
-{
-    static const char *const yes[] = {"1", "t", "T", "true", "TRUE", "True"};
-    static const char *const no[] = {"0", "f", "F", "false", "FALSE", "False", ""};
-    for (size_t i = 0; i < NELEMS(yes); i++)
-        if (strcmp(text, yes[i]) == 0) return *out = true;
-    *out = false;
-    for (size_t i = 0; i < NELEMS(no); i++)
-        if (strcmp(text, no[i]) == 0) return true;
-    return false;
-}
-
-static void set_whole(struct conf_reader *r, const struct conf_section *s, const struct conf_setting *set,
-                      const char *text, int64_t *out)
-{
-    char *end;
-    errno = 0;
-    *out = strtoll(text, &end, 10);
-    if (*end || errno) conf_refuse(r, s, set->name, "\"%s\" is not a whole number", text);
-    else if ((set->least || set->most) && *out < set->least)
-        conf_refuse(r, s, set->name, "%s is too small; the minimum is %lld", text, (long long)set->least);
-    else if (set->most && *out > set->most)
-        conf_refuse(r, s, set->name, "%s is too large; the maximum is %lld", text, (long long)set->most);
-}
-
-static void set_scalar(struct conf_reader *r, const struct conf_section *s, const struct conf_setting *set,
-                       const char *text, void *out)
-{
-    char *end;
-    if (set->kind == CONF_TEXT) {
-        *(const char **)out = text;
-    } else if (set->kind == CONF_WHOLE) {
-        set_whole(r, s, set, text, out);
-    } else if (set->kind == CONF_FLAG) {
-        if (!flag_from(text, out)) conf_refuse(r, s, set->name, "\"%s\" is neither true nor false", text);
-    } else {
-        *(double *)out = strtod(text, &end);
-        if (*end || !*text) conf_refuse(r, s, set->name, "\"%s\" is not a number", text);
-    }
-}
-
-static void texts_add(struct conf_reader *r, struct lag_texts *l, const char *text)
-{
-    if ((l->n & (l->n - 1)) == 0) { /* room for 1, 2, 4, … */
-        const char **v = arena_zalloc(&r->c->arena, l->n ? (size_t)l->n * 2 : 1, sizeof *v);
-        if (l->n) memcpy(v, l->v, (size_t)l->n * sizeof *v);
-        l->v = v;
-    }
-    l->v[l->n++] = text;
-}
-
-static void texts_split(struct conf_reader *r, struct lag_texts *l, const char *text)
-{
-    for (size_t n; *(text += strspn(text, " \t\r\n")); text += n) {
-        n = strcspn(text, " \t\r\n");
-        texts_add(r, l, arena_strndup(&r->c->arena, text, n));
-    }
-}
-
-static void set_many(struct conf_reader *r, const struct conf_section *s, const struct conf_setting *set,
-                     const struct toml *t, struct lag_texts *out)
-{
-    bool pairs = set->kind == CONF_PAIRS;
-    if (t->type != (pairs ? TOML_TABLE : TOML_ARRAY)) {
-        const char *text = pairs ? NULL : scalar(r, t);
-        if (text) texts_split(r, out, text);
-        else
-            conf_refuse(r, s, set->name,
-                        pairs ? "write { name = \"value\", ... }" : "a list of strings is expected");
-        return;
-    }
-    for (const struct toml *in = t->u.in.first; in; in = in->next) {
-        const char *text = scalar(r, in);
-        if (!text) {
-            conf_refuse(r, s, set->name, "strings are expected, not lists or tables");
-            return;
-        }
-        if (pairs) texts_add(r, out, in->key);
-        texts_add(r, out, text);
-    }
-}
-
-static void set_one(struct conf_reader *r, const struct conf_section *s, const struct conf_setting *set,
-                    void *out)
-{
-    const struct toml *t = toml_get(s->table, set->name);
-    const char *text = t && r->from->firm ? NULL : from_environment(r, s, set->name);
-    bool many = set->kind == CONF_TEXTS || set->kind == CONF_PAIRS;
-    if (many) {
-        if (text && set->kind == CONF_TEXTS) texts_split(r, out, text);
-        else if (t) set_many(r, s, set, t, out);
-        return;
-    }
-    if (!text && t) {
-        text = scalar(r, t);
-        if (!text) conf_refuse(r, s, set->name, "one value is expected, not a list or a table");
-    }
-    if (!text) text = set->deflt ? set->deflt : set->kind == CONF_WHOLE || set->kind == CONF_REAL ? "0" : "";
-    set_scalar(r, s, set, text, out);
-}
-
-void conf_read(struct conf_reader *r, const struct conf_section *s, const struct conf_setting *settings,
+void conf_read(struct conf_reader *r, const struct conf_section *s, const struct form_field *settings,
                size_t n, void *into)
 {
     for (const struct toml *t = s->table ? s->table->u.in.first : NULL; t; t = t->next) {
@@ -194,7 +100,7 @@ void conf_read(struct conf_reader *r, const struct conf_section *s, const struct
                         t->key[6] == 'w' ? "allow" : "deny");
         else conf_note(r, s, t->key, "there is no such setting; it has no effect");
     }
-    for (size_t i = 0; i < n; i++) set_one(r, s, &settings[i], (char *)into + settings[i].at);
+    for (size_t i = 0; i < n; i++) set_one(r, s, &settings[i], into);
 }
 
 void *conf_sections(struct conf_reader *r, const char *of, size_t size, int *n,

@@ -102,7 +102,8 @@ static int64_t duration_read(struct form *x, const struct toml *t, const struct 
 {
     int64_t ms = duration_of(x, t);
     if (ms < 0) form_fail(x, t, t->key, "must be a duration: 30s, 5m, 2h, 1d, or a number of seconds");
-    else if (ms < f->least * 1000) form_refuse(x, t, "%s must be at least %lld s", t->key, (long long)f->least);
+    else if (ms < f->least * 1000)
+        form_refuse(x, t, "%s must be at least %lld s", t->key, (long long)f->least);
     return ms;
 }
 
@@ -120,8 +121,10 @@ static unsigned choice_read(struct form *x, const struct toml *t, const struct f
 static const char *text_read(struct form *x, const struct toml *t, enum form_kind kind)
 {
     const char *text = text_of(x, t), *slash = strrchr(x->path, '/');
-    if (!text) form_fail(x, t, t->key, kind == FORM_PATH ? "must be a path in quotes" : "must be text in quotes");
-    else if (kind == FORM_NAME && !text[strspn(text, BLANKS)]) form_fail(x, t, t->key, "must not have an empty name");
+    if (!text)
+        form_fail(x, t, t->key, kind == FORM_PATH ? "must be a path in quotes" : "must be text in quotes");
+    else if (kind == FORM_NAME && !text[strspn(text, BLANKS)])
+        form_fail(x, t, t->key, "must not have an empty name");
     else if (kind == FORM_PATH && slash && *text != '/')
         return arena_printf(x->arena, "%.*s%s", (int)(slash + 1 - x->path), x->path, text);
     return text ? text : "";
@@ -151,9 +154,12 @@ static struct form_texts texts_read(struct form *x, const struct toml *t, bool p
     const char *single = pairs ? NULL : quoted_of(x, t);
     if (single) return words_of(x, single);
     bool is_list = t->type == (pairs ? TOML_TABLE : TOML_ARRAY);
-    struct form_texts out = {.v = arena_zalloc(x->arena, 2 * (is_list ? entries_of(t) : 0) + 1, sizeof *out.v)};
+    struct form_texts out = {
+        .v = arena_zalloc(x->arena, 2 * (is_list ? entries_of(t) : 0) + 1, sizeof *out.v)};
     if (!is_list)
-        form_fail(x, t, t->key, pairs ? "must be a table such as { name = \"value\" }" : "must be a list such as [\"a\", \"b\"]");
+        form_fail(x, t, t->key,
+                  pairs ? "must be a table such as { name = \"value\" }"
+                        : "must be a list such as [\"a\", \"b\"]");
 
     for (const struct toml *e = is_list ? t->u.in.first : NULL; e; e = e->next) {
         const char *text = text_of(x, e);
@@ -222,7 +228,8 @@ static void unknown_refuse(struct form *x, const struct toml *table, const struc
     for (const struct form_field *f = fields; f->name; f++)
         all = arena_printf(x->arena, "%s%s%s", all, f > fields ? ", " : "", f->name);
     if (t->type == TOML_TABLE && x->in_named)
-        form_refuse(x, t, "%s is not a setting here; a name with a dot needs quotes: \"%s.%s\"", t->key, table->key, t->key);
+        form_refuse(x, t, "%s is not a setting here; a name with a dot needs quotes: \"%s.%s\"", t->key,
+                    table->key, t->key);
     else form_refuse(x, t, "%s is not a setting here; there are %s", t->key, all);
 }
 

@@ -33,7 +33,10 @@ struct form_field {
     void (*read)(struct form *x, const struct toml *t, void *element);
 };
 #define FORM_AT(type, member) .at = offsetof(struct type, member)
-#define FORM_FIELD(name, type, member, kind, is_required) {name, kind, FORM_AT(type, member), .required = is_required}
+#define FORM_FIELD(name, type, member, kind, is_required)                                                    \
+    {                                                                                                        \
+        name, kind, FORM_AT(type, member), .required = is_required                                           \
+    }
 
 struct form_texts {
     const char **v; /* ends with NULL */
@@ -43,7 +46,7 @@ struct form_texts {
 /* Files in another program's style are read as leniently as that program does. */
 enum form_style {
     FORM_MOLDAU,
-    FORM_KEDA,   /* numbers and flags may be quoted, names may lack their dashes, and a text is a list of one */
+    FORM_KEDA, /* numbers and flags may be quoted, names may lack their dashes, and a text is a list of one */
     FORM_BURROW, /* likewise for values; also any single value is a text, and a text is a list of its words */
 };
 struct form {
@@ -63,12 +66,13 @@ void form_refuse(struct form *x, const struct toml *at, const char *fmt, ...) PR
 void form_fail(struct form *x, const struct toml *at, const char *subject, const char *problem);
 /* Reads one value into the member of `element` that the field names. */
 void form_read_value(struct form *x, const struct toml *t, const struct form_field *f, void *element);
-void form_read_table(struct form *x, const struct toml *table, const struct form_field *fields, void *element);
+void form_read_table(struct form *x, const struct toml *table, const struct form_field *fields,
+                     void *element);
 /* Returns an array with an element for each named section. Each element begins with its name. */
 void *form_read_sections(struct form *x, const struct toml *all, const struct form_field *fields, size_t size,
                          size_t *n, void (*check)(struct form *x, const struct toml *t, void *element));
-/* Returns the number of named sections in `all`, which may be NULL. If it has anything else, that is an error,
- * and the number is 0. */
+/* Returns the number of named sections in `all`, which may be NULL. If it has anything else, that is an
+ * error, and the number is 0. */
 size_t form_count_sections(struct form *x, const struct toml *all);
 /* Whether a key of the file is the setting with this name. */
 bool form_key_is(const struct form *x, const struct toml *t, const char *name);

@@ -1,13 +1,9 @@
 #include "console/amazon.h"
 #include "aws/aws_sign.h"
 #include "base/ini.h"
-#include "base/percent.h"
 #include "os/blocking.h"
 
-#include <time.h>
-
 #define KEYS_BYTES_MAX (1 << 20)
-#define SIGNED_HEADERS "host;x-amz-date"
 
 const char *amazon_region(const struct ask *a)
 {
@@ -49,37 +45,28 @@ static void request_sign(struct ask *a, const struct amazon_request *r, struct h
 {
     const char *id, *secret, *base = upstream_base(a, r->endpoint), *scheme = strstr(base, "://"),
                              *host = scheme ? scheme + 3 : base, *query = r->path + strcspn(r->path, "?");
-    char date[20], digest[65], signature[65];
-    time_t now = os_now_wall_ms() / 1000;
-    struct strbuf canonical = {0};
-    struct aws_scope scope;
+    char date[AWS_DATE_BYTES], digest[65];
+    struct strbuf login = {0};
     struct openssl crypto;
-    struct tm tm;
     key_read(a, &id, &secret);
     if (a->status || !ask_ok(a, openssl_load(&crypto, &a->why))) return;
-    strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-    const char *credential =
-        arena_printf(&a->arena, "%s/%.8s/%s/%s/aws4_request", id, date, amazon_region(a), r->service);
-    if (!aws_scope_read(slice_cstr(credential), slice_cstr(date), r->service, &scope)) {
-        ask_fail(a, 500, "the access key's ID or aws-region is invalid");
-        return;
-    }
+    aws_date(os_now_wall_ms(), date);
     aws_digest(&crypto, r->body ? q->body : KP_EMPTY, digest);
-    strbuf_printf(&canonical, "%s\n", r->method);
-    for (const char *p = r->path; p < query; p++)
-        if (*p == '/') strbuf_add_char(&canonical, '/');
-        else percent_add(&canonical, slice_of(p, 1));
-    strbuf_printf(&canonical, "\n%s\nhost:%s\nx-amz-date:%s\n\n" SIGNED_HEADERS "\n%s",
-                  query + (*query == '?'), host, date, digest);
-    aws_seal(&crypto, &scope, slice_cstr(date), strbuf_slice(&canonical), secret, signature);
-    strbuf_fini(&canonical);
+
+    const struct aws_header headers[] = {{slice_cstr("host"), host}, {slice_cstr("x-amz-date"), date}};
+    const struct aws_message m = {r->method,
+                                  slice_of(r->path, (size_t)(query - r->path)),
+                                  slice_cstr(query + (*query == '?')),
+                                  headers,
+                                  NELEMS(headers),
+                                  digest,
+                                  slice_cstr(date)};
+    if (!aws_authorization_add(&crypto, &m, id, secret, amazon_region(a), r->service, &login))
+        ask_fail(a, 500, "the request's query cannot be signed");
     http_header_add(q, "Host", slice_cstr(host));
     http_header_add(q, "X-Amz-Date", slice_cstr(date));
-    http_header_add(q, "Authorization",
-                    slice_cstr(arena_printf(&a->arena,
-                                            "AWS4-HMAC-SHA256 Credential=%s, SignedHeaders=" SIGNED_HEADERS
-                                            ", Signature=%s",
-                                            credential, signature)));
+    http_header_add(q, "Authorization", strbuf_slice(&login));
+    strbuf_fini(&login);
 }
 
 json_t *amazon_call(struct ask *a, const struct amazon_request *r)

@@ -52,14 +52,17 @@ static void read_run(struct form *x, const struct toml *t, void *element)
     struct scenario_phase *p = element;
     p->scaled = says(t, "auto");
     if (p->scaled) return;
-    if (t->type == TOML_TEXT) form_refuse(x, t, "run must be a number of consumers, \"auto\", or a list of numbers");
-    p->run_n = several_read(x, t, (struct form_field){.kind = FORM_INT32, .most = CONSUMERS_MAX}, SCENARIO_STEPS_MAX, p->run);
+    if (t->type == TOML_TEXT)
+        form_refuse(x, t, "run must be a number of consumers, \"auto\", or a list of numbers");
+    p->run_n = several_read(x, t, (struct form_field){.kind = FORM_INT32, .most = CONSUMERS_MAX},
+                            SCENARIO_STEPS_MAX, p->run);
 }
 static void read_until(struct form *x, const struct toml *t, void *element)
 {
     struct scenario_phase *p = element;
     p->until_done = says(t, "done");
-    if (!p->until_done) form_read_value(x, t, &(struct form_field){.kind = FORM_DURATION, .least = 1}, &p->most_ms);
+    if (!p->until_done)
+        form_read_value(x, t, &(struct form_field){.kind = FORM_DURATION, .least = 1}, &p->most_ms);
 }
 static const struct form_field phase_fields[] = {
     {"send", FORM_INT32, FORM_AT(scenario_phase, send), .most = RECORDS_MAX},
@@ -105,18 +108,21 @@ static void read_topic(struct form *x, const struct toml *t, void *element)
 static void read_resets(struct form *x, const struct toml *t, void *element)
 {
     struct scenario *s = element;
-    s->resets_n = several_read(x, t, (struct form_field){.kind = FORM_CHOICE, .choices = resets}, NELEMS(s->resets), s->resets);
+    s->resets_n = several_read(x, t, (struct form_field){.kind = FORM_CHOICE, .choices = resets},
+                               NELEMS(s->resets), s->resets);
 }
 static void read_styles(struct form *x, const struct toml *t, void *element)
 {
     struct scenario *s = element;
-    s->styles_n = several_read(x, t, (struct form_field){.kind = FORM_CHOICE, .choices = styles}, NELEMS(s->styles), s->styles);
+    s->styles_n = several_read(x, t, (struct form_field){.kind = FORM_CHOICE, .choices = styles},
+                               NELEMS(s->styles), s->styles);
 }
 static void read_scale_to(struct form *x, const struct toml *t, void *element)
 {
     struct scenario *s = element;
-    s->scale_to_n = several_read(x, t, (struct form_field){.kind = FORM_INT32, .least = 1, .most = CONSUMERS_MAX},
-                                 NELEMS(s->scale_to), s->scale_to);
+    s->scale_to_n =
+        several_read(x, t, (struct form_field){.kind = FORM_INT32, .least = 1, .most = CONSUMERS_MAX},
+                     NELEMS(s->scale_to), s->scale_to);
 }
 static const struct form_field top_fields[] = {
     {"title", FORM_TEXT, FORM_AT(scenario, title)},

@@ -8,7 +8,6 @@
 #include "base/props.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 #define EXPIRES_MAX_S 900
 #define CLAIM_BYTES_MAX 1024 /* of a region or user agent */
@@ -160,34 +159,38 @@ static bool scope_of(const struct aws_request *q, struct aws_scope *s)
     return aws_scope_read(strbuf_slice(&q->field[AWS_CREDENTIAL]), strbuf_slice(&q->field[AWS_DATE]),
                           "kafka-cluster", s);
 }
+static void query_add(const struct aws_request *q, int last, struct strbuf *out)
+{
+    for (int i = 0; i <= last; i++) {
+        if (!q->has[i]) continue;
+        strbuf_printf(out, "%s%s=", i ? "&" : "", names[i]);
+        percent_add(out, strbuf_slice(&q->field[i]));
+    }
+}
 bool aws_sign(const struct openssl *o, const struct aws_request *q, const char *secret, char out[65])
 {
     struct aws_scope sc;
-    struct strbuf b;
+    struct strbuf query = {0};
     char of_nothing[65];
-    if (!scope_of(q, &sc)) return false;
-    strbuf_init(&b);
-    strbuf_add_cstr(&b, "GET\n/\n");
-    for (int i = 0; i <= AWS_SIGNED_HEADERS; i++) {
-        if (!q->has[i]) continue;
-        strbuf_printf(&b, "%s%s=", i ? "&" : "", names[i]);
-        percent_add(&b, strbuf_slice(&q->field[i]));
-    }
+    query_add(q, AWS_SIGNED_HEADERS, &query);
     aws_digest(o, slice_cstr(""), of_nothing);
-    strbuf_printf(&b, "\nhost:%s\n\nhost\n%s", strbuf_cstr(&q->field[AWS_HOST]), of_nothing);
-    aws_seal(o, &sc, strbuf_slice(&q->field[AWS_DATE]), strbuf_slice(&b), secret, out);
-    strbuf_fini(&b);
-    return true;
+    const struct aws_header host = {slice_cstr("host"), strbuf_cstr(&q->field[AWS_HOST])};
+    const struct aws_message m = {"GET",
+                                  slice_cstr("/"),
+                                  strbuf_slice(&query),
+                                  &host,
+                                  1,
+                                  of_nothing,
+                                  strbuf_slice(&q->field[AWS_DATE])};
+    bool well = scope_of(q, &sc) && aws_signature(o, &m, &sc, secret, out);
+    strbuf_fini(&query);
+    return well;
 }
 
 void aws_write_url(const struct aws_request *q, struct strbuf *out)
 {
     strbuf_printf(out, "https://%s/?", strbuf_cstr(&q->field[AWS_HOST]));
-    for (int i = 0; i <= AWS_SIGNATURE; i++) {
-        if (!q->has[i]) continue;
-        strbuf_printf(out, "%s%s=", i ? "&" : "", names[i]);
-        percent_add(out, strbuf_slice(&q->field[i]));
-    }
+    query_add(q, AWS_SIGNATURE, out);
     strbuf_add_cstr(out, "&User-Agent=moldau");
 }
 void aws_token_add(struct strbuf *out, struct slice url)
@@ -201,12 +204,10 @@ void aws_token_add(struct strbuf *out, struct slice url)
 void aws_request_make(const struct openssl *o, struct aws_request *q, const struct aws_key *k,
                       const char *region, const char *host, int64_t now_ms)
 {
-    struct tm tm;
-    char now[20], signature[65];
-    time_t t = (time_t)(now_ms / 1000);
-    strftime(now, sizeof now, "%Y%m%dT%H%M%SZ", gmtime_r(&t, &tm));
+    char now[AWS_DATE_BYTES], signature[65];
+    aws_date(now_ms, now);
     strbuf_add_cstr(&q->field[AWS_ACTION], "kafka-cluster:Connect");
-    strbuf_add_cstr(&q->field[AWS_ALGORITHM], "AWS4-HMAC-SHA256");
+    strbuf_add_cstr(&q->field[AWS_ALGORITHM], AWS_ALGORITHM_NAME);
     strbuf_printf(&q->field[AWS_CREDENTIAL], "%s/%.8s/%s/kafka-cluster/aws4_request", k->id, now, region);
     strbuf_add_cstr(&q->field[AWS_DATE], now);
     strbuf_printf(&q->field[AWS_EXPIRES], "%d", EXPIRES_MAX_S);
@@ -236,7 +237,7 @@ const struct aws_key *aws_verify(const struct sasl_rules *r, const struct aws_re
     struct slice token = strbuf_slice(&q->field[AWS_TOKEN]);
     const char *what = NULL;
     if (!scope_of(q, &sc) || !slice_eq_cstr(strbuf_slice(&q->field[AWS_ACTION]), "kafka-cluster:Connect") ||
-        !slice_eq_cstr(strbuf_slice(&q->field[AWS_ALGORITHM]), "AWS4-HMAC-SHA256") ||
+        !slice_eq_cstr(strbuf_slice(&q->field[AWS_ALGORITHM]), AWS_ALGORITHM_NAME) ||
         !slice_eq_cstr(strbuf_slice(&q->field[AWS_SIGNED_HEADERS]), "host")) {
         strbuf_add_cstr(why, "it is not a signed request for kafka-cluster:Connect");
         return NULL;

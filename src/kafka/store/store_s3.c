@@ -20,7 +20,6 @@
 
 #include <stdlib.h>
 #include <strings.h>
-#include <time.h>
 
 #define CONNECT_MS 10000
 #define REQUEST_MS 60000
@@ -51,7 +50,7 @@ struct s3_request {
     struct s3_store *s3;
     struct arena arena;
     const char *method, *key, *query;    /* key NULL: the bucket. The query is sorted and encoded */
-    const char *headers[HEADERS_MAX][2]; /* all are signed; names are in lower case */
+    struct aws_header headers[HEADERS_MAX]; /* all are signed; names are in lower case */
     int headers_n;
     struct http_request http;
     struct aws_error error;
@@ -69,13 +68,12 @@ static void header_add(struct s3_request *r, const char *name, const char *value
 {
     if (!value) return;
     ASSERT(r->headers_n < HEADERS_MAX);
-    r->headers[r->headers_n][0] = name;
-    r->headers[r->headers_n++][1] = value;
+    r->headers[r->headers_n++] = (struct aws_header){slice_cstr(name), value};
 }
 
 static int header_order(const void *a, const void *b)
 {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
+    return slice_cmp(((const struct aws_header *)a)->name, ((const struct aws_header *)b)->name);
 }
 
 static const char *path_encode(struct s3_request *r)
@@ -95,40 +93,27 @@ static const char *path_encode(struct s3_request *r)
 static void request_sign(struct s3_request *r)
 {
     struct s3_store *s = r->s3;
-    struct strbuf canonical = {0}, names = {0};
-    struct aws_scope scope;
-    struct tm tm;
-    char date[32], signature[65];
-    time_t now = (time_t)(os_now_wall_ms() / 1000);
-    strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+    struct strbuf login = {0};
+    char date[AWS_DATE_BYTES];
+    aws_date(os_now_wall_ms(), date);
     header_add(r, "host", s->host);
     header_add(r, "x-amz-content-sha256", "UNSIGNED-PAYLOAD");
     header_add(r, "x-amz-date", date);
     header_add(r, "x-amz-security-token", s->key.token);
     qsort(r->headers, (size_t)r->headers_n, sizeof r->headers[0], header_order);
     const char *path = path_encode(r), *query = r->query ? r->query : "";
-    strbuf_printf(&canonical, "%s\n%s\n%s\n", r->method, path, query);
-    for (int i = 0; i < r->headers_n; i++) {
-        strbuf_printf(&canonical, "%s:%s\n", r->headers[i][0], r->headers[i][1]);
-        strbuf_printf(&names, "%s%s", i ? ";" : "", r->headers[i][0]);
-        http_header_add(&r->http, r->headers[i][0], slice_cstr(r->headers[i][1]));
-    }
-    strbuf_printf(&canonical, "\n%s\nUNSIGNED-PAYLOAD", strbuf_cstr(&names));
-    const char *credential = arena_printf(&r->arena, "%.8s/%s/s3/aws4_request", date, s->region);
-    scope = (struct aws_scope){.all = slice_cstr(credential),
-                               .date = slice_of(date, 8),
-                               .region = slice_cstr(s->region),
-                               .service = slice_cstr("s3"),
-                               .end = slice_cstr("aws4_request")};
-    aws_seal(&s->openssl, &scope, slice_cstr(date), strbuf_slice(&canonical), s->key.secret, signature);
-    const char *login =
-        arena_printf(&r->arena, "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s",
-                     s->key.id, credential, strbuf_cstr(&names), signature);
-    http_header_add(&r->http, "Authorization", slice_cstr(login));
+    for (int i = 0; i < r->headers_n; i++)
+        http_header_add(&r->http, (const char *)r->headers[i].name.p, slice_cstr(r->headers[i].value));
+    const struct aws_message m = {r->method,       slice_cstr(path),     slice_cstr(query),
+                                  r->headers,      (size_t)r->headers_n, "UNSIGNED-PAYLOAD",
+                                  slice_cstr(date)};
+    bool is_signed =
+        aws_authorization_add(&s->openssl, &m, s->key.id, s->key.secret, s->region, "s3", &login);
+    ASSERT(is_signed); /* the query is built here */
+    http_header_add(&r->http, "Authorization", strbuf_slice(&login));
     r->http.url =
         arena_printf(&r->arena, "%s://%s%s%s%s", s->scheme, s->host, path, *query ? "?" : "", query);
-    strbuf_fini(&canonical);
-    strbuf_fini(&names);
+    strbuf_fini(&login);
 }
 
 /* ---- requests ---- */

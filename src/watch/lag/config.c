@@ -237,16 +237,20 @@ static const struct form_field cluster_settings[] = {
     {"class-name", FORM_TEXT, FORM_AT(lag_conf_cluster, class_name)},
     {"servers", FORM_TEXTS, FORM_AT(lag_conf_cluster, servers)},
     {"client-profile", FORM_TEXT, FORM_AT(lag_conf_cluster, profile_name)},
-    {"topic-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, topic_refresh_s), .otherwise = "60", .least = 1, .most = INT32_MAX},
-    {"offset-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, offset_refresh_s), .otherwise = "10", .least = 1, .most = INT32_MAX},
-    {"groups-reaper-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, groups_reaper_refresh_s), .most = INT32_MAX},
+    {"topic-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, topic_refresh_s), .otherwise = "60", .least = 1,
+     .most = INT32_MAX},
+    {"offset-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, offset_refresh_s), .otherwise = "10", .least = 1,
+     .most = INT32_MAX},
+    {"groups-reaper-refresh", FORM_INT64, FORM_AT(lag_conf_cluster, groups_reaper_refresh_s),
+     .most = INT32_MAX},
 };
 static const struct form_field consumer_settings[] = {
     {"class-name", FORM_TEXT, FORM_AT(lag_conf_consumer, class_name)},
     {"cluster", FORM_TEXT, FORM_AT(lag_conf_consumer, cluster_name)},
     {"servers", FORM_TEXTS, FORM_AT(lag_conf_consumer, servers)},
     {"client-profile", FORM_TEXT, FORM_AT(lag_conf_consumer, profile_name)},
-    {"offsets-topic", FORM_TEXT, FORM_AT(lag_conf_consumer, offsets_topic), .otherwise = "__consumer_offsets"},
+    {"offsets-topic", FORM_TEXT, FORM_AT(lag_conf_consumer, offsets_topic),
+     .otherwise = "__consumer_offsets"},
     {"start-latest", FORM_FLAG, FORM_AT(lag_conf_consumer, start_latest)},
     {"backfill-earliest", FORM_FLAG, FORM_AT(lag_conf_consumer, backfill_earliest)},
     {"group-allowlist", FORM_TEXT, FORM_AT(lag_conf_consumer, allow)},
@@ -334,21 +338,27 @@ static void read_consumers(struct conf_reader *r)
 
 static const struct form_field storage_settings[] = {
     {"class-name", FORM_TEXT, FORM_AT(lag_conf_storage, class_name)},
-    {"intervals", FORM_INT64, FORM_AT(lag_conf_storage, intervals), .otherwise = "10", .least = 1, .most = 10000},
-    {"min-distance", FORM_INT64, FORM_AT(lag_conf_storage, min_distance_s), .least = INT32_MIN, .most = INT32_MAX},
-    {"expire-group", FORM_INT64, FORM_AT(lag_conf_storage, expire_group_s), .otherwise = "604800", .least = 1, .most = INT32_MAX},
-    {"workers", FORM_INT64, FORM_AT(lag_conf_storage, workers), .otherwise = "20", .least = 1, .most = INT32_MAX},
+    {"intervals", FORM_INT64, FORM_AT(lag_conf_storage, intervals), .otherwise = "10", .least = 1,
+     .most = 10000},
+    {"min-distance", FORM_INT64, FORM_AT(lag_conf_storage, min_distance_s), .least = INT32_MIN,
+     .most = INT32_MAX},
+    {"expire-group", FORM_INT64, FORM_AT(lag_conf_storage, expire_group_s), .otherwise = "604800", .least = 1,
+     .most = INT32_MAX},
+    {"workers", FORM_INT64, FORM_AT(lag_conf_storage, workers), .otherwise = "20", .least = 1,
+     .most = INT32_MAX},
     {"queue-depth", FORM_INT64, FORM_AT(lag_conf_storage, queue_depth), .otherwise = "1", .most = INT32_MAX},
     {"group-allowlist", FORM_TEXT, FORM_AT(lag_conf_storage, allow)},
     {"group-denylist", FORM_TEXT, FORM_AT(lag_conf_storage, deny)},
 };
 static const struct form_field evaluator_settings[] = {
     {"class-name", FORM_TEXT, FORM_AT(lag_conf_evaluator, class_name)},
-    {"expire-cache", FORM_INT64, FORM_AT(lag_conf_evaluator, expire_cache_s), .otherwise = "10", .most = INT32_MAX},
+    {"expire-cache", FORM_INT64, FORM_AT(lag_conf_evaluator, expire_cache_s), .otherwise = "10",
+     .most = INT32_MAX},
     {"minimum-complete", FORM_REAL, FORM_AT(lag_conf_evaluator, minimum_complete)},
     {"allowed-lag", FORM_INT64, FORM_AT(lag_conf_evaluator, allowed_lag)},
     {"judge", FORM_TEXT, FORM_AT(lag_conf_evaluator, judge), .otherwise = "moldau"},
-    {"patience", FORM_INT64, FORM_AT(lag_conf_evaluator, patience_s), .otherwise = "60", .least = 1, .most = INT32_MAX},
+    {"patience", FORM_INT64, FORM_AT(lag_conf_evaluator, patience_s), .otherwise = "60", .least = 1,
+     .most = INT32_MAX},
 };
 
 /* The only section of its kind, or [of.default] if there is none. */
@@ -416,9 +426,12 @@ static void read_metrics(struct conf_reader *r)
 
 static const struct form_field history_settings[] = {
     {"file", FORM_TEXT, FORM_AT(lag_conf_history, file)},
-    {"keep-minutes", FORM_INT64, FORM_AT(lag_conf_history, keep_minutes_s), .otherwise = "86400", .least = 3600, .most = INT32_MAX},
-    {"keep-ten-minutes", FORM_INT64, FORM_AT(lag_conf_history, keep_ten_minutes_s), .otherwise = "1209600", .least = 3600, .most = INT32_MAX},
-    {"keep-hours", FORM_INT64, FORM_AT(lag_conf_history, keep_hours_s), .otherwise = "31536000", .least = 3600, .most = INT32_MAX},
+    {"keep-minutes", FORM_INT64, FORM_AT(lag_conf_history, keep_minutes_s), .otherwise = "86400",
+     .least = 3600, .most = INT32_MAX},
+    {"keep-ten-minutes", FORM_INT64, FORM_AT(lag_conf_history, keep_ten_minutes_s), .otherwise = "1209600",
+     .least = 3600, .most = INT32_MAX},
+    {"keep-hours", FORM_INT64, FORM_AT(lag_conf_history, keep_hours_s), .otherwise = "31536000",
+     .least = 3600, .most = INT32_MAX},
 };
 
 static void read_history(struct conf_reader *r)
@@ -472,7 +485,8 @@ static void read_https(struct conf_reader *r)
 static const struct form_field notifier_settings[] = {
     {"class-name", FORM_TEXT, FORM_AT(lag_conf_notifier, class_name)},
     {"interval", FORM_INT64, FORM_AT(lag_conf_notifier, interval_s), .otherwise = "60", .most = INT32_MAX},
-    {"send-interval", FORM_INT64, FORM_AT(lag_conf_notifier, send_interval_s), .otherwise = "-1", .least = -1, .most = INT32_MAX},
+    {"send-interval", FORM_INT64, FORM_AT(lag_conf_notifier, send_interval_s), .otherwise = "-1", .least = -1,
+     .most = INT32_MAX},
     {"threshold", FORM_INT64, FORM_AT(lag_conf_notifier, threshold), .otherwise = "2"},
     {"send-close", FORM_FLAG, FORM_AT(lag_conf_notifier, send_close)},
     {"send-once", FORM_FLAG, FORM_AT(lag_conf_notifier, send_once)},

@@ -63,16 +63,19 @@ bool conf_given(const struct conf_reader *r, const struct conf_section *s, const
 
 /* ---- values ---- */
 
-static void set_one(struct conf_reader *r, const struct conf_section *s, const struct form_field *set, void *into)
+static void set_one(struct conf_reader *r, const struct conf_section *s, const struct form_field *set,
+                    void *into)
 {
     const struct toml *given = toml_get(s->table, set->name), *near = given ? given : s->table;
-    const char *text = (given && r->from->firm) || set->kind == FORM_PAIRS ? NULL : from_environment(r, s, set->name);
+    const char *text =
+        (given && r->from->firm) || set->kind == FORM_PAIRS ? NULL : from_environment(r, s, set->name);
     bool many = set->kind == FORM_TEXTS || set->kind == FORM_PAIRS;
     if (!text && !given && many) return;
     if (!text && !given) text = set->otherwise ? set->otherwise : set->kind == FORM_REAL ? "0" : "";
 
     const struct toml value =
-        text ? (struct toml){TOML_TEXT, near ? near->line : 1, set->name, .u.text = slice_cstr(text)} : *given;
+        text ? (struct toml){TOML_TEXT, near ? near->line : 1, set->name, .u.text = slice_cstr(text)}
+             : *given;
     struct form x = {.arena = &r->c->arena,
                      .path = r->from->path,
                      .why = r->why,

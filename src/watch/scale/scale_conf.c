@@ -12,10 +12,12 @@ static const struct form_field alarm_fields[] = {
     {"topic", FORM_NAME, FORM_AT(rule_conf, topic)},
     {"metric", FORM_CHOICE, FORM_AT(rule_conf, metric), .choices = rule_metric_names},
     {"statistic", FORM_CHOICE, FORM_AT(rule_conf, alarm.statistic), .choices = alarm_statistic_names},
-    {"comparison-operator", FORM_CHOICE, FORM_AT(rule_conf, alarm.comparison), .choices = alarm_comparison_names},
+    {"comparison-operator", FORM_CHOICE, FORM_AT(rule_conf, alarm.comparison),
+     .choices = alarm_comparison_names},
     {"threshold", FORM_REAL, FORM_AT(rule_conf, alarm.threshold)},
     {"period", FORM_DURATION, FORM_AT(rule_conf, alarm.period_ms), .least = 1},
-    {"evaluation-periods", FORM_INT32, FORM_AT(rule_conf, alarm.periods), .least = 1, .most = ALARM_PERIODS_MAX},
+    {"evaluation-periods", FORM_INT32, FORM_AT(rule_conf, alarm.periods), .least = 1,
+     .most = ALARM_PERIODS_MAX},
     {"datapoints-to-alarm", FORM_INT32, FORM_AT(rule_conf, alarm.datapoints), .most = ALARM_PERIODS_MAX},
     {"treat-missing-data", FORM_CHOICE, FORM_AT(rule_conf, alarm.missing), .choices = alarm_missing_names},
     {"alarm-command", FORM_TEXT, FORM_AT(rule_conf, on[ALARM_ALARM])},
@@ -101,8 +103,9 @@ static void read_port_variable(struct form *x, const struct toml *t, void *eleme
     const char *name = out->port_variable = t->type == TOML_TEXT ? (const char *)t->u.text.p : "";
     if (!*name || strchr("0123456789", *name) ||
         name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_")])
-        form_refuse(x, t,
-               "port-variable must be the quoted name of an environment variable, such as \"SERVER_PORT\"");
+        form_refuse(
+            x, t,
+            "port-variable must be the quoted name of an environment variable, such as \"SERVER_PORT\"");
 }
 static const struct form_field scale_fields[] = {
     {"group", FORM_NAME, FORM_AT(scale_one, scaler.group)},
@@ -113,7 +116,8 @@ static const struct form_field scale_fields[] = {
     {"cooldown-period", FORM_DURATION, FORM_AT(scale_one, scaler.cooldown_ms)},
     {"average", FORM_DURATION, FORM_AT(scale_one, scaler.average_ms)},
     {"lag-threshold", FORM_INT64, FORM_AT(scale_one, scaler.keda.lag_threshold), .least = 1, .most = LAG_MAX},
-    {"activation-lag-threshold", FORM_INT64, FORM_AT(scale_one, scaler.keda.activation_lag_threshold), .most = LAG_MAX},
+    {"activation-lag-threshold", FORM_INT64, FORM_AT(scale_one, scaler.keda.activation_lag_threshold),
+     .most = LAG_MAX},
     {"allow-idle-consumers", FORM_FLAG, FORM_AT(scale_one, scaler.keda.allow_idle_consumers)},
     {"limit-to-partitions-with-lag", FORM_FLAG, FORM_AT(scale_one, scaler.keda.limit_to_partitions_with_lag)},
     {"exclude-persistent-lag", FORM_FLAG, FORM_AT(scale_one, scaler.keda.exclude_persistent_lag)},
@@ -230,6 +234,7 @@ int scale_conf_read(struct scale_conf *c, const char *path, struct slice text, s
     for (const struct toml *t = scalers_n ? scalers->u.in.first : NULL; t; t = t->next)
         read_scaler(&x, t, &c->scalers[c->scalers_n++]);
     if (x.rc || alarms_n || scalers_n) return x.rc;
-    strbuf_printf(why, "%s: there is no alarm and nothing to scale; write [alarm.NAME] or [scale.NAME]", path);
+    strbuf_printf(why, "%s: there is no alarm and nothing to scale; write [alarm.NAME] or [scale.NAME]",
+                  path);
     return ERR_INVALID_CONFIG;
 }

@@ -65,14 +65,14 @@ OWN_CFLAGS = -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE $(PLACES) -Iinclude -
 OWN_CFLAGS += $(if $(filter x86_64,$(MACHINE)),,-fsigned-char)
 OWN_CFLAGS += -fvisibility=hidden $(if $(filter asan,$(V)),,-ffunction-sections -fdata-sections) -DMOLDAU_BUILD
 OWN_LDFLAGS = $(filter -fsanitize=%,$(CFLAGS_$(V))) -pthread
-# The codecs come into the executable where their archives are installed: each shared one costs a broker memory and time
+# The server's libraries come into the executable where their archives are installed: each shared one costs a broker memory and time
 # to load, snappy's brings all of C++. What a sanitizer watches stays shared.
 static = $(if $(and $(filter release,$(V)),$(findstring /,$(shell $(CC) -print-file-name=lib$(1).a))),-l:lib$(1).a,$(2))
-SERVER_LIBS := $(call static,zstd,-lzstd) $(call static,lz4,-llz4) $(call static,z,-lz)
+SERVER_LIBS := $(foreach l,zstd lz4 z jansson pcre2-8 expat,$(call static,$(l),-l$(l)))
 SERVER_LIBS += $(if $(call static,stdc++,),$(call static,snappy,-lsnappy) -l:libstdc++.a,-lsnappy)
 OWN_LDFLAGS += -Wl,--as-needed,--build-id $(if $(filter release,$(V)),-static-libgcc -Xlinker --gc-sections)
-TOOL_LIBS := -lrdkafka -ljansson -lcrypto -lsqlite3 -lpcre2-8 -lm
-LISTEN_LIBS := -lrdkafka -lsqlite3
+TOOL_LIBS := -lrdkafka -lcrypto -lsqlite3 -lm
+LISTEN_LIBS := -lrdkafka -lsqlite3 -ljansson -lpcre2-8 -lexpat
 include tools/make/hardening.mk
 ifeq ($(V),release)
 # The programs do not depend on the directory that they were built in.
@@ -161,7 +161,7 @@ EXPERIMENT_C := sim/experiment.c sim/acks_lab.c sim/jobs.c sim/lab.c
 WORLD_C := sim/world.c sim/http_sim.c sim/node.c sim/os_sim.c sim/wire.c sim/disk.c sim/damage.c
 # The same world with consumers, a producer and the lag monitor in it: what `moldau experiment` runs.
 $(B)/moldau-experiment: $(patsubst %.c,$(B)/o/%.o,$(EXPERIMENT_C) $(WORLD_C)) $(ALL_A)
-	@$(call link,$(SERVER_LIBS) -lpcre2-8 -lm)
+	@$(call link,$(SERVER_LIBS) -lm)
 
 $(B)/o/%.o: %.c $(FLAGS_FILE)
 	@mkdir -p $(@D)

@@ -86,11 +86,10 @@ static double policy(void)
         "\"arn:aws:kafka:eu-west-1:123456789012:cluster/c/*\"},"
         "{\"Effect\": \"Allow\", \"Action\": [\"kafka-cluster:*Topic*\", \"kafka-cluster:WriteData\", "
         "\"kafka-cluster:ReadData\"], \"Resource\": \"arn:aws:kafka:eu-west-1:123456789012:topic/c/*\"}]}";
-    struct jansson j = {0};
     struct strbuf why;
     struct policy *p;
     strbuf_init(&why);
-    if (jansson_load(&j, &why) || policy_read(&j, slice_cstr(text), &p, &why)) give_up(strbuf_cstr(&why));
+    if (policy_read(slice_cstr(text), &p, &why)) give_up(strbuf_cstr(&why));
     const struct policy_ask q = {.action = "ReadData",
                                  .type = ACL_TOPIC,
                                  .name = slice_cstr("team-1.orders"),

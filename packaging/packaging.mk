@@ -13,7 +13,7 @@ PORTABLE := $(B)/portable
 PORTABLE_O := $(B)/o/packaging/portable
 PORTABLE_PROGRAMS := $(addprefix $(PORTABLE)/libexec/,moldau moldau-tools moldau-experiment)
 PORTABLE_FILES := $(PORTABLE_PROGRAMS) $(addprefix $(PORTABLE)/,bin/moldau LICENSE NOTICE LIBRARIES)
-PORTABLE_LIBS = $(foreach l,rdkafka jansson sqlite3 pcre2-8,$(call static,$(l),-l$(l))) $(SERVER_LIBS) -lm
+PORTABLE_LIBS = $(foreach l,rdkafka sqlite3,$(call static,$(l),-l$(l))) $(SERVER_LIBS) -lm
 library_file = $(abspath $(filter-out $(1),$(shell $(CC) -print-file-name=$(1))))
 portable: $(PORTABLE_FILES)
 

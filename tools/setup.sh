@@ -5,7 +5,7 @@
 # kubernetes (what a test cluster needs beside conda-forge's programs).
 moldau_packages() {
     case $1 in
-    build) echo gcc g++ make python3 libc6-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev librdkafka-dev libjansson-dev libmicrohttpd-dev libsqlite3-dev libyaml-dev libcurl4-openssl-dev libpcre2-dev libxxhash-dev libkrb5-dev ;;
+    build) echo gcc g++ make python3 libc6-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev librdkafka-dev libjansson-dev libexpat1-dev libmicrohttpd-dev libsqlite3-dev libyaml-dev libcurl4-openssl-dev libpcre2-dev libxxhash-dev libkrb5-dev ;;
     test) echo ccache git curl pkg-config openssl libfaketime libisal2 kcat jq wamerican procps iproute2 python3-venv ;;
     checks) echo clang-tidy shellcheck ;;
     clang) echo clang libclang-rt-14-dev ;;

@@ -5,13 +5,13 @@
 #   docker run --rm -p 127.0.0.1:8081:8081 moldau-consumer --bootstrap-server HOST:9092
 FROM debian:12 AS build
 RUN apt-get update && apt-get install -y --no-install-recommends gcc g++ make python3 libc6-dev libzstd-dev liblz4-dev \
-    libsnappy-dev zlib1g-dev libssl-dev librdkafka-dev libjansson-dev libmicrohttpd-dev libsqlite3-dev \
+    libsnappy-dev zlib1g-dev libssl-dev librdkafka-dev libjansson-dev libexpat1-dev libmicrohttpd-dev libsqlite3-dev \
     libyaml-dev libcurl4-openssl-dev libpcre2-dev libkrb5-dev libxxhash-dev
 COPY . /src
 RUN make -C /src -j"$(nproc)" && make -C /src install DESTDIR=/out
 
 FROM debian:12-slim AS run
-RUN apt-get update && apt-get install -y --no-install-recommends librdkafka1 libjansson4 libssl3 libmicrohttpd12 libsqlite3-0 libyaml-0-2 libpcre2-8-0 tzdata \
+RUN apt-get update && apt-get install -y --no-install-recommends librdkafka1 libssl3 libmicrohttpd12 libsqlite3-0 libyaml-0-2 tzdata \
     libcurl4 ca-certificates && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/usr/local /usr/local
 USER nobody

@@ -37,7 +37,7 @@ mkdir -p usr/{bin,lib,lib64} etc/kafka/docker opt/bitnami/scripts/kafka mnt/shar
 ln -s usr/{bin,lib,lib64} .
 
 # The programs load these libraries only when a feature needs them, so ldd does not find them.
-files=("$system"/usr/lib/*/lib{ssl.so.3,curl.so.4,gssapi_krb5.so.2,jansson.so.4,microhttpd.so.12,pcre2-8.so.0,sasl2.so.2,yaml-0.so.2,gcc_s.so.1}
+files=("$system"/usr/lib/*/lib{ssl.so.3,curl.so.4,gssapi_krb5.so.2,microhttpd.so.12,sasl2.so.2,yaml-0.so.2,gcc_s.so.1}
     "$system"/usr/lib/*/ossl-modules/legacy.so "$system"/bin/{bash,busybox} "$system"/usr/bin/getent)
 needed=$(libraries "${files[@]}" opt/kafka/libexec/* | sort -u)
 mapfile -t -O ${#files[@]} files <<<"$needed"

@@ -3,12 +3,12 @@
 # For this machine's processor, that is a link to the running system.
 set -euo pipefail
 export DEBIAN_FRONTEND=noninteractive
-packages=(busybox libcurl4 libgssapi-krb5-2 libjansson4 libmicrohttpd12 libyaml-0-2)
+packages=(busybox libcurl4 libgssapi-krb5-2 libmicrohttpd12 libyaml-0-2)
 apt-get -qq update
 if [[ ${2-} = "" || $2 = "$(dpkg --print-architecture)" ]]; then
     apt-get -qq install --no-install-recommends ca-certificates "${packages[@]}"
     ln -s / "$1"
 else
     apt-get -qq install --no-install-recommends ca-certificates busybox binutils
-    bash "${0%/*}/sysroot.sh" "$2" "$1" bash libc-bin libpcre2-8-0 "${packages[@]}"
+    bash "${0%/*}/sysroot.sh" "$2" "$1" bash libc-bin "${packages[@]}"
 fi

@@ -71,7 +71,7 @@ for library in "${libraries[@]##*/}"; do echo "${library%%.so*} 0 libmoldau0 (>=
 depends=$(shared_libraries "${libraries[@]}")
 package libmoldau0 <<END
 Section: libs
-Depends: $depends, libpcre2-8-0
+Depends: $depends
 Description: moldau's C libraries for Kafka
  This package contains the shared libraries.
 END
@@ -79,7 +79,7 @@ END
 package libmoldau-dev <<END
 Section: libdevel
 Depends: libmoldau0 (= $version), librdkafka-dev, libsqlite3-dev
-Recommends: liblz4-dev, libsnappy-dev, libzstd-dev, zlib1g-dev
+Recommends: libexpat1-dev, libjansson-dev, liblz4-dev, libpcre2-dev, libsnappy-dev, libzstd-dev, zlib1g-dev
 Description: moldau's C libraries for Kafka (development files)
  This package contains the headers and the static libraries.
 END

@@ -14,6 +14,7 @@ for file; do
     case ${file##*/} in
     librdkafka.a) name=librdkafka license=BSD-2-Clause ;;
     libjansson.a) name=Jansson license=MIT ;;
+    libexpat.a) name=Expat license=MIT ;;
     libsqlite3.a) name=SQLite license=blessing ;;
     libpcre2-8.a) name=PCRE2 license=BSD-3-Clause ;;
     libzstd.a) name=Zstandard license='BSD-3-Clause OR GPL-2.0-only' ;;

@@ -153,8 +153,7 @@ static json_t *token_verify(struct ask *a, const json_t *key_set, const char *to
     struct jwt_bearer bearer = {0};
     struct strbuf why = {0};
     char *text = json_dumps(key_set, 0);
-    if (openssl_load(&crypto, &why) || jansson_load(&rules.json, &why) ||
-        jwks_read(&crypto, &rules.json, slice_cstr(text), &keys, &why) ||
+    if (openssl_load(&crypto, &why) || jwks_read(&crypto, slice_cstr(text), &keys, &why) ||
         jwt_check(&crypto, &rules, keys, slice_cstr(token), os_now_wall_ms(), &bearer, &why) != JWT_GOOD)
         ask_fail(a, 401, "the ID token is invalid: %s", strbuf_cstr(&why));
     json_t *claims = a->status ? NULL : issuer_claims(token);

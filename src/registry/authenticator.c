@@ -150,8 +150,7 @@ static void fetch_run(struct os_job *j)
     if (provider && !url) strbuf_add_cstr(&a->fetch_why, "the provider names no jwks_uri");
     json_t *set = url ? issuer_request(url, o->ca_file, NULL, NULL, &a->fetch_why) : NULL;
     char *text = set ? json_dumps(set, 0) : NULL;
-    if (!text || jwks_read(&a->crypto, &a->rules.json, slice_cstr(text), &a->fetched, &a->fetch_why))
-        a->fetched = NULL;
+    if (!text || jwks_read(&a->crypto, slice_cstr(text), &a->fetched, &a->fetch_why)) a->fetched = NULL;
     free(text);
     json_decref(set);
     json_decref(provider);
@@ -275,8 +274,7 @@ int authenticator_new(struct shard *shard, const struct rights_file *file, struc
                                   .skew_ms = ISSUER_SKEW_MS};
     list_init(&a->waiting);
     token_new(a->salt);
-    if (file->oidc.issuer &&
-        (http_load(why) || openssl_load(&a->crypto, why) || jansson_load(&a->rules.json, why))) {
+    if (file->oidc.issuer && (http_load(why) || openssl_load(&a->crypto, why))) {
         authenticator_free(a);
         return ERR_NOENT;
     }

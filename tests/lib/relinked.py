@@ -20,5 +20,5 @@ def server(folder, runtime, bug=None):
         sh("cc", "-std=c17", "-Og", "-g1", "-fsanitize=thread", "-D_GNU_SOURCE", "-DMOLDAU_VERIFY", *includes,
            "-c", folder + "/planted.c", "-o", *planted)
     sh("cc", "-pthread", "-o", folder + "/moldau", *runtime, *planted, BUILD + "/o/src/main.o", BUILD + "/libmoldau.a",
-       "-lzstd", "-llz4", "-lz", "-lsnappy")
+       "-lzstd", "-llz4", "-lz", "-lsnappy", "-ljansson", "-lpcre2-8", "-lexpat")
     return folder + "/moldau"

@@ -3,7 +3,6 @@
 #include "base/percent.h"
 #include "conf/conf_tiers.h"
 #include "controller/stored.h"
-#include "libs/jansson.h"
 #include "server/storage.h"
 #include "tier/marker.h"
 #include "tiered/ledger.h"
@@ -143,7 +142,6 @@ static int place_open(struct tiers_setup *t, struct os *os, const struct conf *c
                       struct strbuf *why)
 {
     struct conf_store s;
-    struct jansson jansson;
     conf_store_init(&s, c, &t->arena);
     t->place = (struct tiered_place){.store = {.url = s.url,
                                                .dots = true,
@@ -161,8 +159,7 @@ static int place_open(struct tiers_setup *t, struct os *os, const struct conf *c
                                      .key_prefix = s.key_prefix,
                                      .chunk_bytes = s.chunk_bytes,
                                      .compress = s.compress};
-    int rc = jansson_load(&jansson, why);
-    return rc ? rc : store_open(os, &t->place.store, out, why);
+    return store_open(os, &t->place.store, out, why);
 }
 
 /* ---- the store of the last start ---- */

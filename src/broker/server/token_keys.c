@@ -120,10 +120,7 @@ int token_rules(const struct conf *c, const char *listener, struct sasl_rules *r
     }
     if (!open && !keys) return 0;
     r->tokens = xcalloc(1, sizeof *r->tokens);
-    int rc = jansson_load(&r->tokens->json, why);
-    if (rc == 0 && open) rc = unsecured(c, listener, r->tokens, why);
-    else if (rc == 0) rc = by_keys(c, listener, r->tokens, why);
-    return rc;
+    return open ? unsecured(c, listener, r->tokens, why) : by_keys(c, listener, r->tokens, why);
 }
 
 /* ---- the keys ---- */
@@ -138,7 +135,6 @@ struct token_keys {
     struct strbuf trust; /* PEM; empty: whom the system trusts */
     bool is_file;
     struct openssl crypto;
-    struct jansson json;
     int64_t refresh_ms, backoff_ms, backoff_ms_max;
     struct jwks *now;
     /* of the look under way */
@@ -180,7 +176,7 @@ static void read_keys(struct token_keys *k)
         if (k->rc == 0) k->rc = os_read_file(k->os, k->url, JWKS_BYTES_MAX, &text);
         if (k->rc) strbuf_add_cstr(&k->why, os_why());
     } else k->rc = ask_server(k, &text, &k->why);
-    if (k->rc == 0) k->rc = jwks_read(&k->crypto, &k->json, strbuf_slice(&text), &k->fresh, &k->why);
+    if (k->rc == 0) k->rc = jwks_read(&k->crypto, strbuf_slice(&text), &k->fresh, &k->why);
     if (k->rc) k->seen = (struct os_stat){0};
     else if (k->why.n) {
         logline(LOG_WARN, k->listener->name, "skipping keys from %s: %s", strbuf_cstr(&k->shown),
@@ -217,7 +213,6 @@ static int keys_open(struct os *os, const struct conf *c, const struct net_liste
     k->os = os;
     k->listener = l;
     k->crypto = r->crypto;
-    k->json = r->tokens->json;
     strbuf_init(&k->trust);
     strbuf_init(&k->why);
     k->url = percent_file_path(url);

@@ -518,7 +518,7 @@ static int delete_offsets(struct admin *a, const struct cli_option *o)
 static int validate_regex(const char *text)
 {
     struct pattern *p;
-    if (pattern_new_linked(slice_cstr(text), PATTERN_RE2, &p)) {
+    if (pattern_new_for_topics(slice_cstr(text), PATTERN_RE2, &p)) {
         printf("The regular expression `%s` is invalid: it does not follow RE2's syntax.\n", text);
         return 1;
     }

@@ -238,7 +238,7 @@ static bool partitions_compare(struct admin *from, struct slice selection, struc
     struct pattern *wanted = NULL;
     bool equal = true;
     if (cluster_metadata(from, true, &m)) cli_die("Cannot read the source: %s", strbuf_cstr(&from->why));
-    if (selection.p && pattern_new_linked(selection, PATTERN_RE2, &wanted))
+    if (selection.p && pattern_new_for_topics(selection, PATTERN_RE2, &wanted))
         cli_die("Cannot use the mirror's --topic.");
     for (int32_t i = 0; i < m.topics_n; i++) {
         const struct kp_metadata_response_topic *there = &m.topics[i];

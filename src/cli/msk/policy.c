@@ -103,7 +103,6 @@ void msk_put_policy(struct msk *m, const struct msk_call *c, struct msk_reply *o
     json_t *k = msk_cluster_of(m, c, out);
     const char *version = msk_text(c->body, "currentVersion"), *text = msk_text(c->body, "policy");
     struct policy *p = NULL;
-    struct jansson j;
     struct strbuf why;
     if (!k) return;
     if (*version && strcmp(version, msk_text(k, "policyVersion")) != 0) {
@@ -115,7 +114,7 @@ void msk_put_policy(struct msk *m, const struct msk_call *c, struct msk_reply *o
     sscanf(msk_text(msk_at(k, "info"), "clusterArn"), "arn:%*[^:]:kafka:%*[^:]:%12[0-9]", account);
     char *brokers = translate(text, account, out);
     strbuf_init(&why);
-    if (brokers && (jansson_load(&j, &why) || policy_read(&j, slice_cstr(brokers), &p, &why)))
+    if (brokers && policy_read(slice_cstr(brokers), &p, &why))
         msk_refuse(out, BAD, "policy", "The policy is not valid for Amazon MSK: %s", strbuf_cstr(&why));
     policy_put(p);
     strbuf_fini(&why);

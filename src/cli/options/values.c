@@ -32,7 +32,7 @@ int name_filter_new(struct name_filter **out, const char *text, struct strbuf *w
     }
 
     struct pattern *pattern;
-    int rc = pattern_new_linked(strbuf_slice(&b), PATTERN_JAVA, &pattern);
+    int rc = pattern_new_for_topics(strbuf_slice(&b), PATTERN_JAVA, &pattern);
     strbuf_fini(&b);
     if (rc) {
         strbuf_printf(why, "%s is an invalid regex.", text);

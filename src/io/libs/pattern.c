@@ -1,8 +1,6 @@
 #include "libs/pattern_int.h"
-#include "base/logline.h"
 #include "base/text.h"
 #include "libs/pattern_lexer.h"
-#include "os/library.h"
 
 #include <stdlib.h>
 
@@ -15,17 +13,6 @@
 #define METERED_HEAP_KIB_MAX 32768
 
 /* ---- compiling ---- */
-static int calls_load(struct pattern_calls *out, struct strbuf *why)
-{
-#define X(call) #call,
-    static const char *const names[] = {PATTERN_CALLS(X)};
-#undef X
-    if (pattern_calls_linked) pattern_calls_linked(out);
-    else if (os_library("libpcre2-8.so.0", "PCRE2 (libpcre2-8-0)", names, NELEMS(names), out, why))
-        return ERR_UNKNOWN_SERVER_ERROR;
-    return 0;
-}
-
 /* Compiles p->source. Returns 0 or PCRE2's error. */
 static int source_compile(struct pattern *p, uint32_t options, uint32_t newline)
 {
@@ -35,21 +22,21 @@ static int source_compile(struct pattern *p, uint32_t options, uint32_t newline)
     if (!(p->flags & PATTERN_BYTES))
         options |= PCRE2_UTF | (p->flags & PATTERN_BULK ? PCRE2_MATCH_INVALID_UTF : 0);
 
-    pcre2_compile_context *context = p->pcre.pcre2_compile_context_create_8(NULL);
-    p->pcre.pcre2_set_newline_8(context, newline);
+    pcre2_compile_context *context = pcre2_compile_context_create(NULL);
+    pcre2_set_newline(context, newline);
     if (p->dialect != PATTERN_LITERAL)
-        p->pcre.pcre2_set_compile_extra_options_8(context, PCRE2_EXTRA_ALLOW_SURROGATE_ESCAPES);
-    p->code = p->pcre.pcre2_compile_8(pattern_subject(strbuf_slice(&p->source)), p->source.n, options, &error,
-                                      &at, context);
-    p->pcre.pcre2_compile_context_free_8(context);
+        pcre2_set_compile_extra_options(context, PCRE2_EXTRA_ALLOW_SURROGATE_ESCAPES);
+    p->code =
+        pcre2_compile(pattern_subject(strbuf_slice(&p->source)), p->source.n, options, &error, &at, context);
+    pcre2_compile_context_free(context);
     return p->code ? 0 : error;
 }
 
-static int error_report(const struct pattern *p, int error, struct strbuf *why)
+static int error_report(int error, struct strbuf *why)
 {
     uint8_t message[200];
     if (!error) return 0;
-    p->pcre.pcre2_get_error_message_8(error, message, sizeof message);
+    pcre2_get_error_message(error, message, sizeof message);
     strbuf_add_cstr(why, (const char *)message);
     return ERR_INVALID_REGULAR_EXPRESSION;
 }
@@ -68,7 +55,7 @@ static int verbatim_compile(struct pattern *p, struct strbuf *why)
 {
     source_set(p, strbuf_slice(&p->text));
     return error_report(
-        p, source_compile(p, p->dialect == PATTERN_LITERAL ? PCRE2_LITERAL : 0, PCRE2_NEWLINE_LF), why);
+        source_compile(p, p->dialect == PATTERN_LITERAL ? PCRE2_LITERAL : 0, PCRE2_NEWLINE_LF), why);
 }
 
 /* Prepares the end of a repeated group, which begins at `start` in out. */
@@ -120,8 +107,7 @@ static int translated_compile(struct pattern *p, struct strbuf *why)
     if (x.backtracks) options |= PCRE2_NO_AUTO_POSSESS; /* it can lose a match before an atomic group */
     if (x.problem) strbuf_add_cstr(why, x.problem);
     else
-        rc = error_report(p, source_compile(p, options, x.java ? PCRE2_NEWLINE_ANYCRLF : PCRE2_NEWLINE_LF),
-                          why);
+        rc = error_report(source_compile(p, options, x.java ? PCRE2_NEWLINE_ANYCRLF : PCRE2_NEWLINE_LF), why);
     p->regular = rc == 0 && !x.backtracks;
     strbuf_fini(&body);
     pattern_lexer_fini(&x);
@@ -150,7 +136,7 @@ static int json_schema_compile(struct pattern *p, struct strbuf *why)
     bool exceeds_pcre2 =
         error_is_size(error) || error == PCRE2_ERROR_LOOKBEHIND_NOT_FIXED_LENGTH ||
         (error == PCRE2_ERROR_UNKNOWN_UNICODE_PROPERTY && (strstr(source, "{In") || strstr(source, "{java")));
-    return exceeds_pcre2 ? 0 : error_report(p, error, why);
+    return exceeds_pcre2 ? 0 : error_report(error, why);
 }
 
 static int dialect_compile(struct pattern *p, struct strbuf *why)
@@ -176,9 +162,7 @@ int pattern_compile(struct slice text, enum pattern_dialect dialect, unsigned fl
     struct pattern *p = xmalloc(sizeof *p);
     *p = (struct pattern){.dialect = dialect, .flags = flags, .characters_max = INT64_MAX};
     strbuf_add_slice(&p->text, text);
-    int rc = calls_load(&p->pcre, &reason);
-    if (rc && !why) logline(LOG_ERROR, "server", "a regular expression cannot be matched: %s", reason.s);
-    if (rc == 0) rc = dialect_compile(p, &reason);
+    int rc = dialect_compile(p, &reason);
     if (rc && why) strbuf_add_slice(why, strbuf_slice(&reason));
     strbuf_fini(&reason);
     if (rc) {
@@ -188,12 +172,18 @@ int pattern_compile(struct slice text, enum pattern_dialect dialect, unsigned fl
 
     /* If this fails, the pattern is interpreted. */
     if (flags & PATTERN_BULK && jit_is_right(strbuf_slice(&p->source)))
-        p->pcre.pcre2_jit_compile_8(p->code, PCRE2_JIT_COMPLETE);
+        pcre2_jit_compile(p->code, PCRE2_JIT_COMPLETE);
     uint32_t untrusted_steps = flags & PATTERN_BULK ? UNTRUSTED_BULK_STEPS_MAX : UNTRUSTED_STEPS_MAX;
-    p->context = p->pcre.pcre2_match_context_create_8(NULL);
-    p->pcre.pcre2_set_match_limit_8(p->context, flags & PATTERN_UNTRUSTED ? untrusted_steps : STEPS_MAX);
+    p->context = pcre2_match_context_create(NULL);
+    pcre2_set_match_limit(p->context, flags & PATTERN_UNTRUSTED ? untrusted_steps : STEPS_MAX);
     *out = p;
     return 0;
+}
+
+int pattern_new_for_topics(struct slice text, enum pattern_dialect dialect, struct pattern **out)
+{
+    if (dialect == PATTERN_RE2) return pattern_new(text, out);
+    return pattern_compile(text, dialect, PATTERN_TOPICS, out, NULL);
 }
 
 struct pattern *pattern_of_setting(const char *text, enum pattern_dialect dialect, unsigned flags,
@@ -216,8 +206,8 @@ int pattern_new(struct slice text, struct pattern **out)
 void pattern_free(struct pattern *p)
 {
     if (!p) return;
-    if (p->code) p->pcre.pcre2_code_free_8(p->code);
-    if (p->context) p->pcre.pcre2_match_context_free_8(p->context);
+    if (p->code) pcre2_code_free(p->code);
+    if (p->context) pcre2_match_context_free(p->context);
     strbuf_fini(&p->text);
     strbuf_fini(&p->source);
     free(p);
@@ -231,7 +221,7 @@ int64_t pattern_characters_max(const struct pattern *p)
 size_t pattern_bytes(const struct pattern *p)
 {
     size_t bytes = 4 * p->source.n; /* without code, this stands for the attempts to compile it */
-    if (p->code) p->pcre.pcre2_pattern_info_8(p->code, PCRE2_INFO_SIZE, &bytes);
+    if (p->code) pcre2_pattern_info(p->code, PCRE2_INFO_SIZE, &bytes);
     return bytes;
 }
 
@@ -252,19 +242,18 @@ struct pattern *pattern_for_bytes(const struct pattern *p)
 static int all_paths_match(const struct pattern *p, struct slice text, pcre2_match_data *data)
 {
     int workspace[WORKSPACE];
-    return p->pcre.pcre2_dfa_match_8(p->code, pattern_subject(text), text.n, 0, PCRE2_DFA_SHORTEST, data,
-                                     p->context, workspace,
-                                     p->flags & PATTERN_UNTRUSTED ? UNTRUSTED_WORKSPACE : WORKSPACE);
+    return pcre2_dfa_match(p->code, pattern_subject(text), text.n, 0, PCRE2_DFA_SHORTEST, data, p->context,
+                           workspace, p->flags & PATTERN_UNTRUSTED ? UNTRUSTED_WORKSPACE : WORKSPACE);
 }
 
 static enum pattern_result code_match(const struct pattern *p, struct slice text)
 {
-    pcre2_match_data *data = p->pcre.pcre2_match_data_create_8(1, NULL);
+    pcre2_match_data *data = pcre2_match_data_create(1, NULL);
     int rc = p->regular ? all_paths_match(p, text, data) : PCRE2_ERROR_DFA_WSSIZE;
     /* A long list of names has too many paths to follow at once, but needs little backtracking. */
     if (rc < PCRE2_ERROR_NOMATCH)
-        rc = p->pcre.pcre2_match_8(p->code, pattern_subject(text), text.n, 0, 0, data, p->context);
-    p->pcre.pcre2_match_data_free_8(data);
+        rc = pcre2_match(p->code, pattern_subject(text), text.n, 0, 0, data, p->context);
+    pcre2_match_data_free(data);
     return pattern_result_of(rc);
 }
 
@@ -280,12 +269,11 @@ enum pattern_result pattern_match(const struct pattern *p, struct slice text)
 
 enum pattern_result pattern_find(const struct pattern *p, struct slice text, size_t from, struct slice *out)
 {
-    pcre2_match_data *data = p->pcre.pcre2_match_data_create_8(1, NULL);
-    const size_t *span = p->pcre.pcre2_get_ovector_pointer_8(data);
-    int rc =
-        p->pcre.pcre2_match_8(p->code, pattern_subject(text), text.n, from, PCRE2_NOTEMPTY, data, p->context);
+    pcre2_match_data *data = pcre2_match_data_create(1, NULL);
+    const size_t *span = pcre2_get_ovector_pointer(data);
+    int rc = pcre2_match(p->code, pattern_subject(text), text.n, from, PCRE2_NOTEMPTY, data, p->context);
     if (rc >= 0) *out = slice_of(text.p + span[0], span[1] - span[0]);
-    p->pcre.pcre2_match_data_free_8(data);
+    pcre2_match_data_free(data);
     return pattern_result_of(rc);
 }
 
@@ -322,12 +310,12 @@ enum pattern_result pattern_match_metered(const struct pattern *p, struct slice 
                                           bool (*spend)(void *arg, size_t bytes))
 {
     struct meter meter = {spend, arg, p->source.n ? p->source.s : "", 0};
-    pcre2_match_context *context = p->pcre.pcre2_match_context_create_8(NULL);
-    pcre2_match_data *data = p->pcre.pcre2_match_data_create_8(1, NULL);
-    p->pcre.pcre2_set_callout_8(context, meter_cb, &meter);
-    p->pcre.pcre2_set_heap_limit_8(context, METERED_HEAP_KIB_MAX);
-    int rc = p->pcre.pcre2_match_8(p->code, pattern_subject(text), text.n, 0, 0, data, context);
-    p->pcre.pcre2_match_data_free_8(data);
-    p->pcre.pcre2_match_context_free_8(context);
+    pcre2_match_context *context = pcre2_match_context_create(NULL);
+    pcre2_match_data *data = pcre2_match_data_create(1, NULL);
+    pcre2_set_callout(context, meter_cb, &meter);
+    pcre2_set_heap_limit(context, METERED_HEAP_KIB_MAX);
+    int rc = pcre2_match(p->code, pattern_subject(text), text.n, 0, 0, data, context);
+    pcre2_match_data_free(data);
+    pcre2_match_context_free(context);
     return pattern_result_of(rc);
 }

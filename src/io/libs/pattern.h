@@ -1,5 +1,5 @@
-/* Regular expressions in the dialects of the programs that moldau follows. Each is translated for PCRE2,
- * which is loaded unless the program is linked with it. Every match is bounded, so its result may be unknown.
+/* Regular expressions in the dialects of the programs that moldau follows. Each is translated for PCRE2.
+ * Every match is bounded, so its result may be unknown.
  * A compiled pattern never changes, and threads may share it. */
 #ifndef MOLDAU_PATTERN_H
 #define MOLDAU_PATTERN_H
@@ -28,8 +28,7 @@ enum {
 enum pattern_result { PATTERN_NO, PATTERN_YES, PATTERN_TOO_COMPLEX };
 
 struct pattern;
-/* Returns ERR_INVALID_REGULAR_EXPRESSION, or ERR_UNKNOWN_SERVER_ERROR if there is no library, and adds the
- * reason to why, which may be NULL. */
+/* Returns ERR_INVALID_REGULAR_EXPRESSION and adds the reason to why, which may be NULL. */
 int pattern_compile(struct slice text, enum pattern_dialect dialect, unsigned flags, struct pattern **out,
                     struct strbuf *why) MUST_USE;
 /* The same for a setting or an option. On an error it returns NULL, and why names the pattern. */
@@ -37,8 +36,8 @@ struct pattern *pattern_of_setting(const char *text, enum pattern_dialect dialec
                                    struct strbuf *why);
 /* Compiles a client's RE2 pattern for whole names. */
 int pattern_new(struct slice text, struct pattern **out) MUST_USE;
-/* Compiles a tool's pattern for whole names of topics. A program that has this call is linked with PCRE2. */
-int pattern_new_linked(struct slice text, enum pattern_dialect dialect, struct pattern **out) MUST_USE;
+/* Compiles a tool's pattern for whole names of topics. */
+int pattern_new_for_topics(struct slice text, enum pattern_dialect dialect, struct pattern **out) MUST_USE;
 void pattern_free(struct pattern *p);
 
 /* A text that is not UTF-8 is matched byte by byte. */

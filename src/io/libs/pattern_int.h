@@ -1,4 +1,4 @@
-/* A compiled pattern, and the calls of PCRE2, whether they are loaded or linked. */
+/* A compiled pattern. */
 #ifndef MOLDAU_PATTERN_INT_H
 #define MOLDAU_PATTERN_INT_H
 
@@ -7,38 +7,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-#define PATTERN_CALLS(X)                                                                                     \
-    X(pcre2_compile_8)                                                                                       \
-    X(pcre2_compile_context_create_8)                                                                        \
-    X(pcre2_compile_context_free_8)                                                                          \
-    X(pcre2_set_compile_extra_options_8)                                                                     \
-    X(pcre2_set_newline_8)                                                                                   \
-    X(pcre2_jit_compile_8)                                                                                   \
-    X(pcre2_get_error_message_8)                                                                             \
-    X(pcre2_pattern_info_8)                                                                                  \
-    X(pcre2_code_free_8)                                                                                     \
-    X(pcre2_dfa_match_8)                                                                                     \
-    X(pcre2_match_8)                                                                                         \
-    X(pcre2_substitute_8)                                                                                    \
-    X(pcre2_substring_number_from_name_8)                                                                    \
-    X(pcre2_match_data_create_8)                                                                             \
-    X(pcre2_match_data_free_8)                                                                               \
-    X(pcre2_get_ovector_pointer_8)                                                                           \
-    X(pcre2_match_context_create_8)                                                                          \
-    X(pcre2_match_context_free_8)                                                                            \
-    X(pcre2_set_callout_8)                                                                                   \
-    X(pcre2_set_heap_limit_8)                                                                                \
-    X(pcre2_set_match_limit_8)
-struct pattern_calls {
-#define X(call) __typeof__(&call) call;
-    PATTERN_CALLS(X)
-#undef X
-};
-/* It exists only in programs that have pattern_linked.c. */
-__attribute__((weak)) void pattern_calls_linked(struct pattern_calls *out);
-
 struct pattern {
-    struct pattern_calls pcre;
     enum pattern_dialect dialect;
     unsigned flags;
     struct strbuf text, source; /* as given, and as compiled */

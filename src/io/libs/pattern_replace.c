@@ -9,7 +9,7 @@
 static int groups_count(const struct pattern *p)
 {
     uint32_t n = 0;
-    p->pcre.pcre2_pattern_info_8(p->code, PCRE2_INFO_CAPTURECOUNT, &n);
+    pcre2_pattern_info(p->code, PCRE2_INFO_CAPTURECOUNT, &n);
     return (int)n + 1;
 }
 
@@ -27,7 +27,7 @@ static int reference_take(const struct pattern *p, const char **at)
     if (*s == '{') {
         *at = strchr(s, '}');
         char *name = xstrndup(s + 1, (size_t)(*at - s - 1));
-        group = p->pcre.pcre2_substring_number_from_name_8(p->code, (PCRE2_SPTR)name);
+        group = pcre2_substring_number_from_name(p->code, (PCRE2_SPTR)name);
         free(name);
         return group;
     }
@@ -69,15 +69,15 @@ static bool replacement_add(const struct pattern *p, const char *with, PCRE2_SPT
 static enum pattern_result code_replace(const struct pattern *p, struct slice text, const char *with,
                                         bool every, struct strbuf *out)
 {
-    pcre2_match_data *data = p->pcre.pcre2_match_data_create_8((uint32_t)groups_count(p), NULL);
-    const size_t *spans = p->pcre.pcre2_get_ovector_pointer_8(data);
+    pcre2_match_data *data = pcre2_match_data_create((uint32_t)groups_count(p), NULL);
+    const size_t *spans = pcre2_get_ovector_pointer(data);
     PCRE2_SPTR subject = pattern_subject(text);
     struct strbuf replaced = {0};
     enum pattern_result result = PATTERN_NO;
     size_t copied = 0;
 
     for (size_t from = 0; from <= text.n && (result == PATTERN_NO || (every && result == PATTERN_YES));) {
-        int rc = p->pcre.pcre2_match_8(p->code, subject, text.n, from, 0, data, p->context);
+        int rc = pcre2_match(p->code, subject, text.n, from, 0, data, p->context);
         if (rc != PCRE2_ERROR_NOMATCH) result = pattern_result_of(rc);
         if (rc < 0) break;
         strbuf_add(&replaced, subject + copied, spans[0] - copied);
@@ -90,7 +90,7 @@ static enum pattern_result code_replace(const struct pattern *p, struct slice te
     strbuf_add(&replaced, subject + copied, text.n - copied);
     if (result == PATTERN_YES) strbuf_add_slice(out, strbuf_slice(&replaced));
     strbuf_fini(&replaced);
-    p->pcre.pcre2_match_data_free_8(data);
+    pcre2_match_data_free(data);
     return result;
 }
 
@@ -116,9 +116,9 @@ static int unicode_change_case(struct strbuf *text, size_t from, bool upper)
 
     size_t n = 2 * text->n + 1; /* a letter of two bytes may become one of three */
     uint8_t *changed = xmalloc(n);
-    rc = p->pcre.pcre2_substitute_8(p->code, (PCRE2_SPTR)text->s + from, text->n - from, 0,
-                                    PCRE2_SUBSTITUTE_GLOBAL | PCRE2_SUBSTITUTE_EXTENDED, NULL, p->context,
-                                    (PCRE2_SPTR)with, strlen(with), changed, &n);
+    rc = pcre2_substitute(p->code, (PCRE2_SPTR)text->s + from, text->n - from, 0,
+                          PCRE2_SUBSTITUTE_GLOBAL | PCRE2_SUBSTITUTE_EXTENDED, NULL, p->context,
+                          (PCRE2_SPTR)with, strlen(with), changed, &n);
     if (rc >= 0) {
         text->n = from;
         strbuf_add(text, changed, n);

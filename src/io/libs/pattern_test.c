@@ -9,7 +9,7 @@
 static int match(enum pattern_dialect dialect, const char *pattern, const char *text)
 {
     struct pattern *p;
-    if (pattern_new_linked(slice_cstr(pattern), dialect, &p)) return INVALID;
+    if (pattern_new_for_topics(slice_cstr(pattern), dialect, &p)) return INVALID;
     int result = (int)pattern_match(p, slice_cstr(text));
     pattern_free(p);
     return result;

@@ -71,7 +71,6 @@ struct loading {
     const char *path;
     struct iam *iam;
     const struct iam *before;
-    struct jansson json;
     struct map drafts; /* identities, including broken ones */
     struct strbuf *faults;
 };
@@ -150,8 +149,7 @@ static void identity_load_policy(struct loading *x, struct iam_identity *who, co
     struct policy *p = NULL;
     if (file_read(x, path, &text))
         strbuf_printf(&fault, "the policy %s cannot be read: %s\n", path, os_why());
-    else if ((!x->json.loadb && jansson_load(&x->json, &why)) ||
-             policy_read(&x->json, strbuf_slice(&text), &p, &why))
+    else if (policy_read(strbuf_slice(&text), &p, &why))
         strbuf_printf(&fault, "%s, %s\n", path, strbuf_cstr(&why));
     lines_add_once(x->faults, &fault);
 

@@ -14,14 +14,14 @@ static const struct curve {
     int coordinate_bytes;
 } curves[] = {{"P-256", 32}, {"P-384", 48}, {"P-521", 66}};
 
-static const char *member(const struct jansson *j, const json_t *object, const char *name)
+static const char *member(const json_t *object, const char *name)
 {
-    const json_t *v = j->object_get(object, name);
-    return json_is_string(v) ? j->string_value(v) : NULL;
+    const json_t *v = json_object_get(object, name);
+    return json_is_string(v) ? json_string_value(v) : NULL;
 }
-static bool bytes_of(const struct jansson *j, const json_t *object, const char *name, struct strbuf *out)
+static bool bytes_of(const json_t *object, const char *name, struct strbuf *out)
 {
-    const char *text = member(j, object, name);
+    const char *text = member(object, name);
     strbuf_reset(out);
     return text && base64_read(slice_cstr(text), out) && out->n > 0;
 }
@@ -49,13 +49,13 @@ static OSSL_PARAM number(const char *name, struct strbuf *b)
 }
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "number() turns them round");
 
-static EVP_PKEY *rsa_key(const struct openssl *o, const struct jansson *j, const json_t *k)
+static EVP_PKEY *rsa_key(const struct openssl *o, const json_t *k)
 {
     struct strbuf n, e;
     EVP_PKEY *key = NULL;
     strbuf_init(&n);
     strbuf_init(&e);
-    if (bytes_of(j, k, "n", &n) && bytes_of(j, k, "e", &e) && n.n <= RSA_BITS_MAX / 8 && e.n <= 8) {
+    if (bytes_of(k, "n", &n) && bytes_of(k, "e", &e) && n.n <= RSA_BITS_MAX / 8 && e.n <= 8) {
         OSSL_PARAM parts[] = {number(OSSL_PKEY_PARAM_RSA_N, &n), number(OSSL_PKEY_PARAM_RSA_E, &e), {0}};
         key = make_key(o, "RSA", parts);
     }
@@ -67,8 +67,7 @@ static EVP_PKEY *rsa_key(const struct openssl *o, const struct jansson *j, const
     strbuf_fini(&e);
     return key;
 }
-static EVP_PKEY *curve_key(const struct openssl *o, const struct jansson *j, const json_t *k,
-                           const struct curve *c)
+static EVP_PKEY *curve_key(const struct openssl *o, const json_t *k, const struct curve *c)
 {
     struct strbuf x, y;
     char group[8];
@@ -77,7 +76,7 @@ static EVP_PKEY *curve_key(const struct openssl *o, const struct jansson *j, con
     EVP_PKEY *key = NULL;
     strbuf_init(&x);
     strbuf_init(&y);
-    if (bytes_of(j, k, "x", &x) && bytes_of(j, k, "y", &y) && x.n == n && y.n == n) {
+    if (bytes_of(k, "x", &x) && bytes_of(k, "y", &y) && x.n == n && y.n == n) {
         snprintf(group, sizeof group, "%s", c->name);
         memcpy(point + 1, x.s, n);
         memcpy(point + 1 + n, y.s, n);
@@ -92,10 +91,10 @@ static EVP_PKEY *curve_key(const struct openssl *o, const struct jansson *j, con
     return key;
 }
 
-static int read_key(struct jwks *set, const struct jansson *j, const json_t *k, struct strbuf *why)
+static int read_key(struct jwks *set, const json_t *k, struct strbuf *why)
 {
-    const char *type = member(j, k, "kty"), *use = member(j, k, "use"), *id = member(j, k, "kid"),
-               *curve = member(j, k, "crv"), *algorithm = member(j, k, "alg");
+    const char *type = member(k, "kty"), *use = member(k, "use"), *id = member(k, "kid"),
+               *curve = member(k, "crv"), *algorithm = member(k, "alg");
     struct jwk *to = &set->v[set->n];
     *to = (struct jwk){0};
     if (!type) {
@@ -103,21 +102,21 @@ static int read_key(struct jwks *set, const struct jansson *j, const json_t *k, 
         return ERR_INVALID_CONFIG;
     }
     if (use && strcmp(use, "sig") != 0) return 0;
-    if (strcmp(type, "RSA") == 0) to->key = rsa_key(&set->crypto, j, k);
+    if (strcmp(type, "RSA") == 0) to->key = rsa_key(&set->crypto, k);
     else if (strcmp(type, "EC") == 0 && curve) {
         const struct curve *c = NULL;
         for (size_t i = 0; i < NELEMS(curves) && !c; i++)
             if (strcmp(curves[i].name, curve) == 0) c = &curves[i];
         if (!c) return 0;
         to->coordinate_bytes = c->coordinate_bytes;
-        to->key = curve_key(&set->crypto, j, k, c);
+        to->key = curve_key(&set->crypto, k, c);
     } else return 0;
     if (!to->key) {
         strbuf_printf(why, "the key %.100s is incomplete, or is an RSA key shorter than %d bits",
                       id ? id : "without a kid", RSA_BITS_MIN);
         return ERR_INVALID_CONFIG;
     }
-    const char *number = member(j, k, to->coordinate_bytes ? "x" : "n");
+    const char *number = member(k, to->coordinate_bytes ? "x" : "n");
     ASSERT(number);
     to->fingerprint = hash_bytes(0, number, strlen(number)) | 1;
     to->id = id ? xstrdup(id) : NULL;
@@ -125,15 +124,14 @@ static int read_key(struct jwks *set, const struct jansson *j, const json_t *k, 
     set->n++;
     return 0;
 }
-int jwks_read(const struct openssl *o, const struct jansson *j, struct slice text, struct jwks **out,
-              struct strbuf *why)
+int jwks_read(const struct openssl *o, struct slice text, struct jwks **out, struct strbuf *why)
 {
-    json_t *root = jansson_read(j, text_skip_mark(text), why);
+    json_t *root = jansson_read(text_skip_mark(text), why);
     if (!root) return ERR_INVALID_CONFIG;
-    const json_t *keys = json_is_object(root) ? j->object_get(root, "keys") : NULL;
+    const json_t *keys = json_is_object(root) ? json_object_get(root, "keys") : NULL;
     struct jwks *set = xcalloc(1, sizeof *set);
     int rc = json_is_array(keys) ? 0 : ERR_INVALID_CONFIG;
-    size_t n = rc == 0 ? j->array_size(keys) : 0;
+    size_t n = rc == 0 ? json_array_size(keys) : 0;
     if (rc) strbuf_add_cstr(why, "it is not a key set: expected an object with a keys array");
     set->refs = 1;
     set->crypto = *o;
@@ -141,12 +139,12 @@ int jwks_read(const struct openssl *o, const struct jansson *j, struct slice tex
     for (size_t i = 0; i < n; i++) {
         struct strbuf what;
         strbuf_init(&what);
-        if (read_key(set, j, j->array_get(keys, i), &what))
+        if (read_key(set, json_array_get(keys, i), &what))
             strbuf_printf(why, "%s%s", why->n ? "; " : "", what.s);
         strbuf_fini(&what);
     }
     if (rc == 0 && why->n && set->n == 0) rc = ERR_INVALID_CONFIG;
-    jansson_free(j, root);
+    json_decref(root);
     if (rc == 0) *out = set;
     else jwks_put(set);
     return rc;

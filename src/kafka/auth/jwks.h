@@ -27,8 +27,7 @@ struct jwks {
 /* Held once for the caller. Keys that are not for signatures, and kinds that no algorithm of jwt.h uses, are
  * passed over; so are broken ones (RFC 7517, section 5), and why names them. ERR_INVALID_CONFIG, and why: it
  * is no set of keys, or none of them can be used. */
-int jwks_read(const struct openssl *o, const struct jansson *j, struct slice text, struct jwks **out,
-              struct strbuf *why) MUST_USE;
+int jwks_read(const struct openssl *o, struct slice text, struct jwks **out, struct strbuf *why) MUST_USE;
 struct jwks *jwks_hold(struct jwks *k);
 /* NULL is nothing. */
 void jwks_put(struct jwks *k);

@@ -111,20 +111,19 @@ static bool split(struct slice token, struct parts *p)
     return true;
 }
 
-static const char *string_member(const struct jansson *j, const json_t *o, const char *name)
+static const char *string_member(const json_t *o, const char *name)
 {
-    const json_t *v = j->object_get(o, name);
-    return json_is_string(v) ? j->string_value(v) : NULL;
+    const json_t *v = json_object_get(o, name);
+    return json_is_string(v) ? json_string_value(v) : NULL;
 }
 /* Of those that fit, the one that the token names, or else each. */
-static enum jwt_result check_signature(const struct openssl *o, const struct jansson *j, const json_t *header,
-                                       const struct jwks *keys, const struct parts *p, uint64_t *signer,
-                                       struct strbuf *why)
+static enum jwt_result check_signature(const struct openssl *o, const json_t *header, const struct jwks *keys,
+                                       const struct parts *p, uint64_t *signer, struct strbuf *why)
 {
-    const char *name = string_member(j, header, "alg"), *id = string_member(j, header, "kid");
+    const char *name = string_member(header, "alg"), *id = string_member(header, "kid");
     const struct algorithm *a = name ? algorithm_find(name) : NULL;
     int fit = 0;
-    if (!a || j->object_get(header, "crit")) {
+    if (!a || json_object_get(header, "crit")) {
         strbuf_printf(why, "tokens signed with %.20s are not accepted",
                       !a ? (name ? name : "nothing") : "critical rules");
         return JWT_REFUSED;
@@ -146,45 +145,43 @@ static enum jwt_result check_signature(const struct openssl *o, const struct jan
 
 /* ---- claims ---- */
 /* Without blanks around it, as Java trims; empty: it is blank or no text. */
-static struct slice text_of(const struct jansson *j, const json_t *v)
+static struct slice text_of(const json_t *v)
 {
     struct slice s =
-        json_is_string(v) ? slice_of(j->string_value(v), j->string_length(v)) : (struct slice){0};
+        json_is_string(v) ? slice_of(json_string_value(v), json_string_length(v)) : (struct slice){0};
     while (s.n && *s.p <= ' ') s.p++, s.n--;
     while (s.n && s.p[s.n - 1] <= ' ') s.n--;
     return s;
 }
 /* A claim that is a text or an array of them, one by one. */
 struct several {
-    const struct jansson *j;
     const json_t *v;
     size_t n, i;
 };
-static struct several several(const struct jansson *j, const json_t *v)
+static struct several several(const json_t *v)
 {
-    return (struct several){j, v, json_is_array(v) ? j->array_size(v) : json_is_string(v) ? 1 : 0, 0};
+    return (struct several){v, json_is_array(v) ? json_array_size(v) : json_is_string(v) ? 1 : 0, 0};
 }
 static const json_t *several_next(struct several *s)
 {
     if (s->i == s->n) return NULL;
-    const json_t *v = json_is_array(s->v) ? s->j->array_get(s->v, s->i) : s->v;
+    const json_t *v = json_is_array(s->v) ? json_array_get(s->v, s->i) : s->v;
     s->i++;
     return v;
 }
 
 /* A time in seconds; -1: there is none; -2: it is no time. */
-static double seconds(const struct jansson *j, const json_t *claims, const char *name)
+static double seconds(const json_t *claims, const char *name)
 {
-    const json_t *v = j->object_get(claims, name);
+    const json_t *v = json_object_get(claims, name);
     if (!v) return -1;
-    double s = json_is_number(v) ? j->number_value(v) : -2;
+    double s = json_is_number(v) ? json_number_value(v) : -2;
     return s >= 0 && s <= SECONDS_MAX ? s : -2;
 }
 static const char *wrong_times(const struct jwt_rules *r, const json_t *claims, int64_t now_ms,
                                int64_t *expires_ms)
 {
-    const struct jansson *j = &r->json;
-    double exp = seconds(j, claims, "exp"), iat = seconds(j, claims, "iat"), nbf = seconds(j, claims, "nbf");
+    double exp = seconds(claims, "exp"), iat = seconds(claims, "iat"), nbf = seconds(claims, "nbf");
     if (exp == -2 || iat == -2 || nbf == -2) return "exp, iat or nbf is not a time";
     if (exp == -1) return "it has no exp";
     if (iat == -1 && !r->unsecured) return "it has no iat";
@@ -210,14 +207,14 @@ static bool among(char *const *v, int n, struct slice s)
 }
 static const char *wrong_audience(const struct jwt_rules *r, const json_t *claims)
 {
-    const json_t *v = r->json.object_get(claims, "aud"), *one;
-    struct several s = several(&r->json, v);
+    const json_t *v = json_object_get(claims, "aud"), *one;
+    struct several s = several(v);
     bool named = false;
     if (!v) return r->audiences_n ? "it has no aud" : NULL;
     while ((one = several_next(&s)) != NULL) {
         if (!json_is_string(one)) return "aud is not a string";
-        named |= among(r->audiences, r->audiences_n,
-                       slice_of(r->json.string_value(one), r->json.string_length(one)));
+        named |=
+            among(r->audiences, r->audiences_n, slice_of(json_string_value(one), json_string_length(one)));
     }
     if (named) return NULL;
     return r->wrong_audience ? r->wrong_audience : "its aud is not in sasl.oauthbearer.expected.audience";
@@ -225,19 +222,19 @@ static const char *wrong_audience(const struct jwt_rules *r, const json_t *claim
 /* Signed: each says something, and none twice. Unsecured: all that are asked for are there. */
 static bool scope_there(const struct jwt_rules *r, const json_t *claims, struct slice wanted, int *times)
 {
-    struct several s = several(&r->json, r->json.object_get(claims, r->scope_claim));
+    struct several s = several(json_object_get(claims, r->scope_claim));
     const json_t *one;
-    while ((one = several_next(&s)) != NULL) *times += slice_eq(text_of(&r->json, one), wanted);
+    while ((one = several_next(&s)) != NULL) *times += slice_eq(text_of(one), wanted);
     return *times > 0;
 }
 static const char *wrong_scopes(const struct jwt_rules *r, const json_t *claims)
 {
-    struct several s = several(&r->json, r->json.object_get(claims, r->scope_claim));
+    struct several s = several(json_object_get(claims, r->scope_claim));
     const json_t *one;
     if (s.n > SCOPES_MAX) return "it has too many scopes";
     while ((one = several_next(&s)) != NULL) {
         int times = 0;
-        struct slice scope = text_of(&r->json, one);
+        struct slice scope = text_of(one);
         if (!scope.n) return "a scope is empty or not a string";
         if (scope_there(r, claims, scope, &times) && times > 1) return "a scope appears twice";
     }
@@ -255,11 +252,9 @@ static const char *missing_scope(const struct jwt_rules *r, const json_t *claims
 static enum jwt_result check_claims(const struct jwt_rules *r, uint64_t signer, const json_t *claims,
                                     int64_t now_ms, struct jwt_bearer *out, struct strbuf *why)
 {
-    const struct jansson *j = &r->json;
     int64_t expires_ms = 0;
-    struct slice name = text_of(j, j->object_get(claims, r->subject_claim));
-    const char *issuer = string_member(j, claims, "iss"),
-               *wrong = wrong_times(r, claims, now_ms, &expires_ms),
+    struct slice name = text_of(json_object_get(claims, r->subject_claim));
+    const char *issuer = string_member(claims, "iss"), *wrong = wrong_times(r, claims, now_ms, &expires_ms),
                *missing = r->unsecured ? missing_scope(r, claims) : NULL;
     if (!wrong && !r->unsecured) {
         if (r->issuer && (!issuer || strcmp(issuer, r->issuer) != 0))
@@ -285,23 +280,23 @@ static enum jwt_result check_parts(const struct openssl *o, const struct jwt_rul
     struct strbuf what;
     strbuf_init(&what);
     uint64_t signer = 0;
-    json_t *header = jansson_read(&r->json, p->header, &what), *claims = NULL;
+    json_t *header = jansson_read(p->header, &what), *claims = NULL;
     enum jwt_result got = json_is_object(header) ? JWT_GOOD : JWT_REFUSED;
-    const char *algorithm = got == JWT_GOOD ? string_member(&r->json, header, "alg") : NULL;
+    const char *algorithm = got == JWT_GOOD ? string_member(header, "alg") : NULL;
     if (got != JWT_GOOD) strbuf_add_cstr(why, "the token has no header");
-    else if (!r->unsecured) got = check_signature(o, &r->json, header, keys, p, &signer, why);
+    else if (!r->unsecured) got = check_signature(o, header, keys, p, &signer, why);
     else if (!algorithm || strcmp(algorithm, "none") != 0 || p->signature.n) {
         strbuf_add_cstr(why, "only unsigned tokens are accepted here");
         got = JWT_REFUSED;
     }
-    if (got == JWT_GOOD) claims = jansson_read(&r->json, p->claims, &what);
+    if (got == JWT_GOOD) claims = jansson_read(p->claims, &what);
     if (got == JWT_GOOD && !json_is_object(claims)) {
         strbuf_add_cstr(why, "the token has no claims");
         got = JWT_REFUSED;
     }
     if (got == JWT_GOOD) got = check_claims(r, signer, claims, now_ms, out, why);
-    jansson_free(&r->json, header);
-    jansson_free(&r->json, claims);
+    json_decref(header);
+    json_decref(claims);
     strbuf_fini(&what);
     return got;
 }

@@ -7,7 +7,6 @@
 
 /* What a listener asks of a token. */
 struct jwt_rules {
-    struct jansson json;
     /* Tokens without a signature are taken, and no others: for development. */
     bool unsecured;
     char *subject_claim, *scope_claim;

@@ -19,19 +19,17 @@ static void try(const struct openssl *o, const struct jwt_rules *r, const struct
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     static struct openssl crypto;
-    static struct jansson json;
     struct strbuf why;
     struct jwks *keys = NULL;
     char sub[] = "sub", scope[] = "scope", a[] = "a";
     char *some[] = {a};
     struct jwt_rules r = {.subject_claim = sub, .scope_claim = scope, .scopes = some, .skew_ms = 30000};
     strbuf_init(&why);
-    if (!json.loadb && (openssl_load(&crypto, &why) || jansson_load(&json, &why))) abort();
-    r.json = json;
+    if (!crypto.HMAC && openssl_load(&crypto, &why)) abort();
     const uint8_t *line = n ? memchr(data, '\n', n) : NULL;
     size_t first = line ? (size_t)(line - data) : n;
     struct slice token = line ? slice_of(line + 1, n - first - 1) : slice_of(data, n);
-    if (jwks_read(&crypto, &json, slice_of(data, first), &keys, &why)) keys = NULL;
+    if (jwks_read(&crypto, slice_of(data, first), &keys, &why)) keys = NULL;
     try(&crypto, &r, keys, token);
     r.unsecured = true;
     try(&crypto, &r, NULL, token);

@@ -191,8 +191,7 @@ static void setup(void)
 {
     struct strbuf why;
     strbuf_init(&why);
-    if (openssl_load(&crypto, &why) || jansson_load(&rules.json, &why) ||
-        (!keys && jwks_read(&crypto, &rules.json, slice_cstr(keys_text), &keys, &why)))
+    if (openssl_load(&crypto, &why) || (!keys && jwks_read(&crypto, slice_cstr(keys_text), &keys, &why)))
         abort();
     rules = (struct jwt_rules){
         .json = rules.json, .subject_claim = subject, .scope_claim = scope, .skew_ms = 30000};
@@ -292,7 +291,7 @@ TEST(key_sets_that_are_none)
         struct strbuf why;
         struct jwks *set = NULL;
         strbuf_init(&why);
-        CHECK_INT(jwks_read(&crypto, &rules.json, slice_cstr(wrong[i]), &set, &why), ERR_INVALID_CONFIG);
+        CHECK_INT(jwks_read(&crypto, slice_cstr(wrong[i]), &set, &why), ERR_INVALID_CONFIG);
         CHECK(why.n > 0 && !set);
         strbuf_fini(&why);
     }
@@ -310,7 +309,7 @@ TEST(an_odd_key_of_a_set_is_passed_over)
     strbuf_init(&text);
     strbuf_printf(&text, "{\"keys\":[{\"kid\":\"old\",\"kty\":\"RSA\",\"n\":\"AQAB\",\"e\":\"AQAB\"},%s",
                   strchr(keys_text, '[') + 1);
-    CHECK_INT(jwks_read(&crypto, &rules.json, strbuf_slice(&text), &set, &why), 0);
+    CHECK_INT(jwks_read(&crypto, strbuf_slice(&text), &set, &why), 0);
     CHECK_INT(set->n, all);
     CHECK(strstr(strbuf_cstr(&why), "the key old is incomplete"));
     jwks_put(set);

@@ -94,16 +94,15 @@ void oauth_token_fini(struct oauth_token *t)
     t->expires_ms = 0;
 }
 
-static double seconds_in(const struct jansson *json, const json_t *object, const char *name)
+static double seconds_in(const json_t *object, const char *name)
 {
-    const json_t *v = json->object_get(object, name);
-    double seconds = json_is_number(v) ? json->number_value(v) : 0;
+    const json_t *v = json_object_get(object, name);
+    double seconds = json_is_number(v) ? json_number_value(v) : 0;
     return seconds > 0 && seconds < LIFE_SECONDS_MAX ? seconds : 0;
 }
 
 /* Takes the token, and its expiry if it is a JSON Web Token. The broker checks the signature. */
-static int token_take(const struct jansson *json, struct slice text, struct oauth_token *out,
-                      struct strbuf *why)
+static int token_take(struct slice text, struct oauth_token *out, struct strbuf *why)
 {
     while (text.n && isspace(text.p[text.n - 1])) text.n--;
     while (text.n && isspace(text.p[0])) text.p++, text.n--;
@@ -114,23 +113,22 @@ static int token_take(const struct jansson *json, struct slice text, struct oaut
     const char *from = strchr(out->text.s, '.'), *to = from ? strchr(from + 1, '.') : NULL;
     struct strbuf payload = {0}, ignored = {0};
     if (to && base64_read(slice_of(from + 1, (size_t)(to - from - 1)), &payload)) {
-        json_t *claims = jansson_read(json, strbuf_slice(&payload), &ignored);
-        if (claims) out->expires_ms = (int64_t)(seconds_in(json, claims, "exp") * 1000);
-        jansson_free(json, claims);
+        json_t *claims = jansson_read(strbuf_slice(&payload), &ignored);
+        if (claims) out->expires_ms = (int64_t)(seconds_in(claims, "exp") * 1000);
+        json_decref(claims);
     }
     strbuf_fini(&payload);
     strbuf_fini(&ignored);
     return 0;
 }
 
-static int token_from_file(struct os *os, const struct jansson *json, const char *url,
-                           struct oauth_token *out, struct strbuf *why)
+static int token_from_file(struct os *os, const char *url, struct oauth_token *out, struct strbuf *why)
 {
     struct strbuf text = {0};
     char *path = percent_file_path(url);
     int rc = path ? os_read_file(os, path, TOKEN_BYTES_MAX, &text) : ERR_NOENT;
     if (rc) strbuf_printf(why, "cannot read the token in %s: %s", url, path ? os_why() : "it names no file");
-    else rc = token_take(json, strbuf_slice(&text), out, why);
+    else rc = token_take(strbuf_slice(&text), out, why);
     wipe(&text);
     free(path);
     return rc;
@@ -180,36 +178,35 @@ static int request_build(struct os *os, const struct setting_source *s, const st
     return rc;
 }
 
-static const char *text_in(const struct jansson *json, const json_t *object, const char *name)
+static const char *text_in(const json_t *object, const char *name)
 {
-    const json_t *v = object ? json->object_get(object, name) : NULL;
-    return json_is_string(v) ? json->string_value(v) : NULL;
+    const json_t *v = object ? json_object_get(object, name) : NULL;
+    return json_is_string(v) ? json_string_value(v) : NULL;
 }
 
 /* rc: the result of the request, whose body may name the cause of a refusal. */
-static int response_read(const struct jansson *json, struct slice body, int rc, int64_t now_ms,
-                         struct oauth_token *out, struct strbuf *why)
+static int response_read(struct slice body, int rc, int64_t now_ms, struct oauth_token *out,
+                         struct strbuf *why)
 {
     struct strbuf ignored = {0}; /* it could quote the token */
-    json_t *root = jansson_read(json, body, &ignored);
-    const char *token = text_in(json, root, "access_token"), *error = text_in(json, root, "error"),
-               *description = text_in(json, root, "error_description");
-    if (!token) token = text_in(json, root, "id_token");
+    json_t *root = jansson_read(body, &ignored);
+    const char *token = text_in(root, "access_token"), *error = text_in(root, "error"),
+               *description = text_in(root, "error_description");
+    if (!token) token = text_in(root, "id_token");
     if (rc && error)
         strbuf_printf(why, " (%.60s%s%.200s)", error, description ? ": " : "",
                       description ? description : "");
     if (rc == 0 && !token) rc = refuse(why, "the token endpoint's response has no access_token");
-    if (rc == 0) rc = token_take(json, slice_cstr(token), out, why);
+    if (rc == 0) rc = token_take(slice_cstr(token), out, why);
     if (rc == 0 && !out->expires_ms)
-        out->expires_ms = now_ms + (int64_t)(seconds_in(json, root, "expires_in") * 1000);
-    jansson_free(json, root);
+        out->expires_ms = now_ms + (int64_t)(seconds_in(root, "expires_in") * 1000);
+    json_decref(root);
     strbuf_fini(&ignored);
     return rc;
 }
 
-static int token_from_server(struct os *os, const struct jansson *json, const struct setting_source *s,
-                             const struct jaas *j, int64_t now_ms, struct oauth_token *out,
-                             struct strbuf *why)
+static int token_from_server(struct os *os, const struct setting_source *s, const struct jaas *j,
+                             int64_t now_ms, struct oauth_token *out, struct strbuf *why)
 {
     struct strbuf form = {0}, header = {0}, trust = {0}, body = {0};
     const char *store = jaas_option(j, "ssl.truststore.location");
@@ -224,7 +221,7 @@ static int token_from_server(struct os *os, const struct jansson *json, const st
                                   .connect_ms = (long)settings_number(s, "sasl.login.connect.timeout.ms", 0),
                                   .read_ms = (long)settings_number(s, "sasl.login.read.timeout.ms", 0)};
         rc = aws_ask(&q, &body, why);
-        rc = response_read(json, strbuf_slice(&body), rc, now_ms, out, why);
+        rc = response_read(strbuf_slice(&body), rc, now_ms, out, why);
     }
     wipe(&form);
     wipe(&header);
@@ -285,14 +282,12 @@ static void token_unsecured(const struct jaas *j, int64_t now_ms, struct oauth_t
 int oauth_token_get(struct os *os, const struct setting_source *s, const struct jaas *j,
                     enum oauth_source source, int64_t now_ms, struct oauth_token *out, struct strbuf *why)
 {
-    struct jansson json;
     struct oauth_token t = {0};
     ASSERT(source != OAUTH_AWS);
-    int rc = source == OAUTH_UNSECURED ? 0 : jansson_load(&json, why);
+    int rc = 0;
     if (source == OAUTH_UNSECURED) token_unsecured(j, now_ms, &t);
-    else if (rc == 0 && source == OAUTH_FILE)
-        rc = token_from_file(os, &json, settings_text(s, ENDPOINT), &t, why);
-    else if (rc == 0) rc = token_from_server(os, &json, s, j, now_ms, &t, why);
+    else if (source == OAUTH_FILE) rc = token_from_file(os, settings_text(s, ENDPOINT), &t, why);
+    else rc = token_from_server(os, s, j, now_ms, &t, why);
     if (rc) oauth_token_fini(&t);
     else *out = t;
     return rc;

@@ -21,58 +21,57 @@ static int file_read(struct os *os, const char *path, struct strbuf *out, struct
     return rc;
 }
 
-static void text_set(const struct jansson *json, json_t *object, const char *name, const char *value)
+static void text_set(json_t *object, const char *name, const char *value)
 {
-    if (value) json->object_set_new(object, name, json->string(value));
+    if (value) json_object_set_new(object, name, json_string(value));
 }
 
 /* The template's members replace those of the settings; the times and the id replace the template's. */
-static int parts_build(struct os *os, const struct jansson *json, const struct setting_source *s,
-                       const char *algorithm, int64_t now_ms, json_t *header, json_t *payload,
-                       struct strbuf *why)
+static int parts_build(struct os *os, const struct setting_source *s, const char *algorithm, int64_t now_ms,
+                       json_t *header, json_t *payload, struct strbuf *why)
 {
     const char *path = settings_text(s, PREFIX "template.file"),
                *unique = settings_text(s, PREFIX "claim.jti.include");
     struct strbuf text = {0};
     json_t *template = NULL;
     int rc = path ? file_read(os, path, &text, why) : 0;
-    if (rc == 0 && path && !(template = jansson_read(json, strbuf_slice(&text), why))) {
+    if (rc == 0 && path && !(template = jansson_read(strbuf_slice(&text), why))) {
         strbuf_printf(why, " in %s", path);
         rc = ERR_INVALID_CONFIG;
     }
-    text_set(json, payload, "aud", settings_text(s, PREFIX "claim.aud"));
-    text_set(json, payload, "iss", settings_text(s, PREFIX "claim.iss"));
-    text_set(json, payload, "sub", settings_text(s, PREFIX "claim.sub"));
+    text_set(payload, "aud", settings_text(s, PREFIX "claim.aud"));
+    text_set(payload, "iss", settings_text(s, PREFIX "claim.iss"));
+    text_set(payload, "sub", settings_text(s, PREFIX "claim.sub"));
     if (template) {
-        json->object_update(header, json->object_get(template, "header"));
-        json->object_update(payload, json->object_get(template, "payload"));
+        json_object_update(header, json_object_get(template, "header"));
+        json_object_update(payload, json_object_get(template, "payload"));
     }
-    text_set(json, header, "alg", algorithm);
-    text_set(json, header, "typ", "JWT");
+    text_set(header, "alg", algorithm);
+    text_set(header, "typ", "JWT");
     int64_t now = now_ms / 1000;
-    json->object_set_new(payload, "iat", json->integer(now));
-    json->object_set_new(payload, "exp",
-                         json->integer(now + (int64_t)settings_number(s, PREFIX "claim.exp.seconds", 300)));
-    json->object_set_new(payload, "nbf",
-                         json->integer(now - (int64_t)settings_number(s, PREFIX "claim.nbf.seconds", 60)));
+    json_object_set_new(payload, "iat", json_integer(now));
+    json_object_set_new(payload, "exp",
+                        json_integer(now + (int64_t)settings_number(s, PREFIX "claim.exp.seconds", 300)));
+    json_object_set_new(payload, "nbf",
+                        json_integer(now - (int64_t)settings_number(s, PREFIX "claim.nbf.seconds", 60)));
     if (unique && strcasecmp(unique, "true") == 0) {
         uint64_t random[2];
         char id[33];
         os_entropy(os, random, sizeof random);
         snprintf(id, sizeof id, "%016llx%016llx", (unsigned long long)random[0],
                  (unsigned long long)random[1]);
-        text_set(json, payload, "jti", id);
+        text_set(payload, "jti", id);
     }
-    jansson_free(json, template);
+    json_decref(template);
     strbuf_fini(&text);
     return rc;
 }
 
-static void part_add(const struct jansson *json, const json_t *part, struct strbuf *out)
+static void part_add(const json_t *part, struct strbuf *out)
 {
-    size_t n = json->dumpb(part, NULL, 0, JSON_COMPACT);
+    size_t n = json_dumpb(part, NULL, 0, JSON_COMPACT);
     char *text = xmalloc(n + 1);
-    aws_token_add(out, slice_of(text, json->dumpb(part, text, n, JSON_COMPACT)));
+    aws_token_add(out, slice_of(text, json_dumpb(part, text, n, JSON_COMPACT)));
     free(text);
 }
 
@@ -147,7 +146,6 @@ int oauth_assertion(struct os *os, const struct setting_source *s, int64_t now_m
 {
     const char *path = settings_text(s, PREFIX "file"), *algorithm = settings_text(s, PREFIX "algorithm");
     bool elliptic = algorithm && strcasecmp(algorithm, "ES256") == 0;
-    struct jansson json;
     size_t from = out->n;
     int rc;
     if (path) {
@@ -157,16 +155,15 @@ int oauth_assertion(struct os *os, const struct setting_source *s, int64_t now_m
         strbuf_fini(&text);
         return rc;
     }
-    if ((rc = jansson_load(&json, why)) != 0) return rc;
-    json_t *header = json.object(), *payload = json.object();
-    rc = parts_build(os, &json, s, elliptic ? "ES256" : "RS256", now_ms, header, payload, why);
+    json_t *header = json_object(), *payload = json_object();
+    rc = parts_build(os, s, elliptic ? "ES256" : "RS256", now_ms, header, payload, why);
     if (rc == 0) {
-        part_add(&json, header, out);
+        part_add(header, out);
         strbuf_add_char(out, '.');
-        part_add(&json, payload, out);
+        part_add(payload, out);
         rc = sign(os, s, elliptic, out, from, why);
     }
-    jansson_free(&json, header);
-    jansson_free(&json, payload);
+    json_decref(header);
+    json_decref(payload);
     return rc;
 }

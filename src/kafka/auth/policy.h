@@ -36,7 +36,7 @@ struct policy;
 /* why: the line, and what is wrong there. A document that would not mean what it says is refused: with a
  * place left to fill in (region, Account-ID), or with an unknown operator. The resources and conditions of
  * statements for other services are not examined. */
-int policy_read(const struct jansson *j, struct slice text, struct policy **out, struct strbuf *why) MUST_USE;
+int policy_read(struct slice text, struct policy **out, struct strbuf *why) MUST_USE;
 /* Any thread may call these two. */
 struct policy *policy_get(struct policy *p);
 void policy_put(struct policy *p);

@@ -6,12 +6,10 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-    static struct jansson json;
     struct strbuf why;
     struct policy *p = NULL;
     strbuf_init(&why);
-    if (!json.loadb && jansson_load(&json, &why)) abort();
-    if (policy_read(&json, slice_of(data, n), &p, &why) == 0) {
+    if (policy_read(slice_of(data, n), &p, &why) == 0) {
         struct policy_ask q = {.action = "ReadData",
                                .type = ACL_TOPIC,
                                .name = slice_cstr("t"),

@@ -46,7 +46,6 @@ void policy_put(struct policy *p)
 }
 
 struct reading {
-    const struct jansson *j;
     struct slice text;
     struct strbuf *why;
     struct policy *policy;
@@ -77,17 +76,17 @@ static int refuse(const struct reading *r, const char *value, const char *fmt, .
 /* A text, or several. */
 static int read_strings(const struct reading *r, const char *name, const json_t *v, struct strings *out)
 {
-    size_t n = json_is_array(v) ? r->j->array_size(v) : 1;
+    size_t n = json_is_array(v) ? json_array_size(v) : 1;
     if (n > STRINGS_MAX) return refuse(r, name, "%s has more than %d entries", name, STRINGS_MAX);
     out->v = xcalloc(n, sizeof *out->v);
     for (size_t i = 0; i < n; i++) {
-        const json_t *e = json_is_array(v) ? r->j->array_get(v, i) : v;
+        const json_t *e = json_is_array(v) ? json_array_get(v, i) : v;
         if (json_is_true(e) || json_is_false(e))
             out->v[out->n++] = xstrdup(json_is_true(e) ? "true" : "false");
-        else if (json_is_string(e)) out->v[out->n++] = xstrdup(r->j->string_value(e));
+        else if (json_is_string(e)) out->v[out->n++] = xstrdup(json_string_value(e));
         else if (json_is_number(e)) {
             char number[32];
-            snprintf(number, sizeof number, "%.17g", r->j->number_value(e));
+            snprintf(number, sizeof number, "%.17g", json_number_value(e));
             out->v[out->n++] = xstrdup(number);
         } else return refuse(r, name, "%s must be a string, or a list of strings", name);
     }
@@ -281,14 +280,14 @@ static int read_condition(const struct reading *r, const char *name, const char 
 }
 static int read_conditions(const struct reading *r, json_t *v, struct statement *s)
 {
-    const struct jansson *j = r->j;
     int rc = json_is_object(v) ? 0 : refuse(r, "Condition", "Condition must be an object");
-    for (void *o = rc ? NULL : j->object_iter(v); o && rc == 0; o = j->object_iter_next(v, o)) {
-        json_t *keys = j->object_iter_value(o);
+    for (void *o = rc ? NULL : json_object_iter(v); o && rc == 0; o = json_object_iter_next(v, o)) {
+        json_t *keys = json_object_iter_value(o);
         if (!json_is_object(keys))
-            return refuse(r, j->object_iter_key(o), "%s must be an object", j->object_iter_key(o));
-        for (void *k = j->object_iter(keys); k && rc == 0; k = j->object_iter_next(keys, k))
-            rc = read_condition(r, j->object_iter_key(o), j->object_iter_key(k), j->object_iter_value(k), s);
+            return refuse(r, json_object_iter_key(o), "%s must be an object", json_object_iter_key(o));
+        for (void *k = json_object_iter(keys); k && rc == 0; k = json_object_iter_next(keys, k))
+            rc = read_condition(r, json_object_iter_key(o), json_object_iter_key(k),
+                                json_object_iter_value(k), s);
     }
     return rc;
 }
@@ -309,15 +308,14 @@ static int read_actions(const struct reading *r, const char *name, const json_t 
 
 static int read_statement(const struct reading *r, json_t *v, struct statement *s)
 {
-    const struct jansson *j = r->j;
     const char *effect = NULL;
     json_t *conditions = NULL;
     bool has_actions = false;
     int rc = json_is_object(v) ? 0 : refuse(r, "Statement", "a statement must be an object");
-    for (void *o = rc ? NULL : j->object_iter(v); o && rc == 0; o = j->object_iter_next(v, o)) {
-        const char *name = j->object_iter_key(o);
-        json_t *value = j->object_iter_value(o);
-        if (strcmp(name, "Effect") == 0 && json_is_string(value)) effect = j->string_value(value);
+    for (void *o = rc ? NULL : json_object_iter(v); o && rc == 0; o = json_object_iter_next(v, o)) {
+        const char *name = json_object_iter_key(o);
+        json_t *value = json_object_iter_value(o);
+        if (strcmp(name, "Effect") == 0 && json_is_string(value)) effect = json_string_value(value);
         else if (strcmp(name, "Action") == 0 || strcmp(name, "NotAction") == 0) {
             if (has_actions) return refuse(r, name, "a statement may have Action or NotAction, not both");
             has_actions = true;
@@ -341,26 +339,26 @@ static int read_statement(const struct reading *r, json_t *v, struct statement *
     return rc == 0 && s->actions && conditions ? read_conditions(r, conditions, s) : rc;
 }
 
-int policy_read(const struct jansson *j, struct slice text, struct policy **out, struct strbuf *why)
+int policy_read(struct slice text, struct policy **out, struct strbuf *why)
 {
     struct policy *p = xcalloc(1, sizeof *p);
-    struct reading r = {j, text, why, p, false};
+    struct reading r = {text, why, p, false};
     p->refs = 1;
     text = text_skip_mark(text);
-    json_t *root = jansson_read(j, text, why), *v = NULL;
+    json_t *root = jansson_read(text, why), *v = NULL;
     int rc = root ? 0 : ERR_INVALID_CONFIG;
-    if (rc == 0 && (!json_is_object(root) || !(v = j->object_get(root, "Statement"))))
+    if (rc == 0 && (!json_is_object(root) || !(v = json_object_get(root, "Statement"))))
         rc = refuse(&r, "", "a policy must be an object with a Statement");
-    const char *version = rc ? NULL : j->string_value(j->object_get(root, "Version"));
+    const char *version = rc ? NULL : json_string_value(json_object_get(root, "Version"));
     r.has_variables = version && strcmp(version, VARIABLES_VERSION) == 0;
-    const char *account = rc ? NULL : j->string_value(j->object_get(root, POLICY_ACCOUNT_MEMBER));
+    const char *account = rc ? NULL : json_string_value(json_object_get(root, POLICY_ACCOUNT_MEMBER));
     if (account) snprintf(p->account, sizeof p->account, "%s", account);
-    size_t n = json_is_array(v) ? j->array_size(v) : v ? 1 : 0;
+    size_t n = json_is_array(v) ? json_array_size(v) : v ? 1 : 0;
     if (rc == 0 && n > STATEMENTS_MAX) rc = refuse(&r, "", "it has more than %d statements", STATEMENTS_MAX);
     if (rc == 0) p->v = xcalloc(n, sizeof *p->v);
     for (size_t i = 0; i < n && rc == 0; i++)
-        rc = read_statement(&r, json_is_array(v) ? j->array_get(v, i) : v, &p->v[p->n++]);
-    jansson_free(j, root);
+        rc = read_statement(&r, json_is_array(v) ? json_array_get(v, i) : v, &p->v[p->n++]);
+    json_decref(root);
     if (rc == 0) *out = p;
     else policy_put(p);
     return rc;

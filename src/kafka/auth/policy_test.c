@@ -7,15 +7,13 @@ TEST_MAIN
 #define REGION "arn:aws:kafka:ap-northeast-1:123456789012:"
 #define CLUSTER REGION "cluster/Tutorial/0d1e-3"
 
-static struct jansson json;
 static struct policy *policy_of(const char *text, char why[300])
 {
     struct policy *p = NULL;
     struct strbuf b;
     strbuf_init(&b);
-    if (!json.loadb && jansson_load(&json, &b)) abort();
     *why = 0;
-    if (policy_read(&json, slice_cstr(text), &p, &b)) snprintf(why, 300, "%s", strbuf_cstr(&b));
+    if (policy_read(slice_cstr(text), &p, &b)) snprintf(why, 300, "%s", strbuf_cstr(&b));
     strbuf_fini(&b);
     return p;
 }

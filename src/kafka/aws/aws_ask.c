@@ -114,10 +114,10 @@ int aws_token_read(struct os *os, const char *path, struct strbuf *out, struct s
 }
 
 /* ---- answers ---- */
-static char *text_of(const struct jansson *j, const json_t *o, const char *name)
+static char *text_of(const json_t *o, const char *name)
 {
-    const json_t *v = j->object_get(o, name);
-    const char *s = json_is_string(v) ? j->string_value(v) : NULL;
+    const json_t *v = json_object_get(o, name);
+    const char *s = json_is_string(v) ? json_string_value(v) : NULL;
     return s && *s ? xstrdup(s) : NULL;
 }
 int64_t aws_expiration(const char *text)
@@ -130,18 +130,16 @@ int64_t aws_expiration(const char *text)
 }
 int aws_read_document(struct slice text, struct aws_key *out, struct strbuf *why)
 {
-    struct jansson j;
-    int rc = jansson_load(&j, why);
-    json_t *root = rc ? NULL : jansson_read(&j, text, why);
+    json_t *root = jansson_read(text, why);
     if (!root) return ERR_INVALID_CONFIG;
-    char *until = text_of(&j, root, "Expiration");
-    *out = (struct aws_key){.id = text_of(&j, root, "AccessKeyId"),
-                            .secret = text_of(&j, root, "SecretAccessKey"),
-                            .token = text_of(&j, root, "Token"),
+    char *until = text_of(root, "Expiration");
+    *out = (struct aws_key){.id = text_of(root, "AccessKeyId"),
+                            .secret = text_of(root, "SecretAccessKey"),
+                            .token = text_of(root, "Token"),
                             .expires_ms = aws_expiration(until)};
-    if (!out->token) out->token = text_of(&j, root, "SessionToken");
+    if (!out->token) out->token = text_of(root, "SessionToken");
     free(until);
-    jansson_free(&j, root);
+    json_decref(root);
     if (out->id && out->secret) return 0;
     strbuf_add_cstr(why, "the response has no AccessKeyId and SecretAccessKey");
     return ERR_INVALID_CONFIG;

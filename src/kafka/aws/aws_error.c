@@ -40,12 +40,11 @@ static bool status_passes(int status)
            (backoff_status_is_transient(status) && status != 501);
 }
 
-static void member_add(const struct jansson *j, const json_t *object, const char *const *names,
-                       struct strbuf *out)
+static void member_add(const json_t *object, const char *const *names, struct strbuf *out)
 {
     for (; *names && !out->n; names++) {
-        const json_t *v = j->object_get(object, *names);
-        if (json_is_string(v)) strbuf_add_cstr(out, j->string_value(v));
+        const json_t *v = json_object_get(object, *names);
+        if (json_is_string(v)) strbuf_add_cstr(out, json_string_value(v));
     }
 }
 
@@ -54,14 +53,13 @@ static void body_read(struct slice body, struct strbuf *code, struct strbuf *mes
     static const char *const codes[] = {"__type", "Code", "code", "error", NULL};
     static const char *const messages[] = {"Message", "message", "error_description", NULL};
     struct strbuf ignored = {0}; /* the status alone still classifies the failure */
-    struct jansson j;
     (void)aws_xml_text(body, "Code", code);
     (void)aws_xml_text(body, "Message", message);
-    if (body.n && body.p[0] == '{' && jansson_load(&j, &ignored) == 0) {
-        json_t *root = jansson_read(&j, body, &ignored);
-        member_add(&j, root, codes, code);
-        member_add(&j, root, messages, message);
-        jansson_free(&j, root);
+    if (body.n && body.p[0] == '{') {
+        json_t *root = jansson_read(body, &ignored);
+        member_add(root, codes, code);
+        member_add(root, messages, message);
+        json_decref(root);
     }
     strbuf_fini(&ignored);
 }

@@ -95,20 +95,18 @@ static int of_role(struct aws_search *s, const char *profile, const char *role, 
 
 static int read_role_credentials(struct strbuf *body, struct aws_key *out, struct strbuf *why)
 {
-    struct jansson j;
-    int rc = jansson_load(&j, why);
-    json_t *root = rc ? NULL : jansson_read(&j, strbuf_slice(body), why);
-    const json_t *c = root ? j.object_get(root, "roleCredentials") : NULL;
-    const json_t *id = c ? j.object_get(c, "accessKeyId") : NULL,
-                 *secret = c ? j.object_get(c, "secretAccessKey") : NULL,
-                 *token = c ? j.object_get(c, "sessionToken") : NULL,
-                 *until = c ? j.object_get(c, "expiration") : NULL;
+    json_t *root = jansson_read(strbuf_slice(body), why);
+    const json_t *c = root ? json_object_get(root, "roleCredentials") : NULL;
+    const json_t *id = c ? json_object_get(c, "accessKeyId") : NULL,
+                 *secret = c ? json_object_get(c, "secretAccessKey") : NULL,
+                 *token = c ? json_object_get(c, "sessionToken") : NULL,
+                 *until = c ? json_object_get(c, "expiration") : NULL;
     if (json_is_string(id) && json_is_string(secret)) {
-        take(out, copy(j.string_value(id)), copy(j.string_value(secret)),
-             json_is_string(token) ? copy(j.string_value(token)) : NULL);
-        out->expires_ms = json_is_integer(until) ? j.integer_value(until) : 0;
+        take(out, copy(json_string_value(id)), copy(json_string_value(secret)),
+             json_is_string(token) ? copy(json_string_value(token)) : NULL);
+        out->expires_ms = json_is_integer(until) ? json_integer_value(until) : 0;
     }
-    jansson_free(&j, root);
+    json_decref(root);
     if (out->id && out->secret) return 0;
     if (!why->n) strbuf_add_cstr(why, "single sign-on returned no key");
     return AWS_PASSING;

@@ -13,7 +13,6 @@
 #define LIFE_S_MAX ((int64_t)366 * 86400)
 
 struct token_file {
-    struct jansson json;
     struct strbuf path;
     json_t *root;
 };
@@ -24,15 +23,15 @@ static void secret_fini(struct strbuf *b)
     strbuf_fini(b);
 }
 
-static const char *member_text(const struct token_file *f, const json_t *object, const char *name)
+static const char *member_text(const json_t *object, const char *name)
 {
-    return f->json.string_value(f->json.object_get(object, name));
+    return json_string_value(json_object_get(object, name));
 }
 
 /* The parser's own message could quote a token. */
-static json_t *document_parse(const struct token_file *f, const struct strbuf *text)
+static json_t *document_parse(const struct strbuf *text)
 {
-    return f->json.loadb(strbuf_cstr(text), text->n, 0, NULL);
+    return json_loadb(strbuf_cstr(text), text->n, 0, NULL);
 }
 
 static int file_read(struct os *os, const char *name, struct token_file *f, struct strbuf *why)
@@ -42,15 +41,15 @@ static int file_read(struct os *os, const char *name, struct token_file *f, stru
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned n = 0;
     const char *home = getenv("HOME");
-    if (openssl_load(&o, why) || jansson_load(&f->json, why)) return ERR_INVALID_CONFIG;
+    if (openssl_load(&o, why)) return ERR_INVALID_CONFIG;
     o.EVP_Digest(name, strlen(name), digest, &n, o.EVP_sha1(), NULL);
     strbuf_printf(&f->path, "%s/.aws/sso/cache/", home ? home : "");
     for (unsigned i = 0; i < n; i++) strbuf_printf(&f->path, "%02x", digest[i]);
     strbuf_add_cstr(&f->path, ".json");
     int rc = aws_token_read(os, f->path.s, &text, why);
-    if (rc == 0) f->root = document_parse(f, &text);
+    if (rc == 0) f->root = document_parse(&text);
     secret_fini(&text);
-    if (rc || member_text(f, f->root, "accessToken")) return rc;
+    if (rc || member_text(f->root, "accessToken")) return rc;
     strbuf_printf(why, "%s has no accessToken", f->path.s);
     return ERR_INVALID_CONFIG;
 }
@@ -58,9 +57,9 @@ static int file_read(struct os *os, const char *name, struct token_file *f, stru
 static void file_write(struct os *os, const struct token_file *f)
 {
     struct strbuf temporary = {0};
-    size_t n = f->json.dumpb(f->root, NULL, 0, 0);
+    size_t n = json_dumpb(f->root, NULL, 0, 0);
     char *text = xmalloc(n);
-    f->json.dumpb(f->root, text, n, 0);
+    json_dumpb(f->root, text, n, 0);
     strbuf_printf(&temporary, "%s.tmp", f->path.s);
     os_make_private(temporary.s);
     if (os_write_file_atomic(os, f->path.s, text, n))
@@ -76,7 +75,7 @@ static bool renewal_build(const struct token_file *f, struct strbuf *out)
     static const char *const names[] = {"clientId", "clientSecret", "refreshToken"};
     strbuf_add_cstr(out, "{\"grantType\":\"refresh_token\"");
     for (size_t i = 0; i < NELEMS(names); i++) {
-        const char *value = member_text(f, f->root, names[i]);
+        const char *value = member_text(f->root, names[i]);
         if (!value) return false;
         strbuf_printf(out, ",\"%s\":", names[i]);
         strbuf_add_json(out, slice_cstr(value));
@@ -87,22 +86,21 @@ static bool renewal_build(const struct token_file *f, struct strbuf *out)
 
 static int renewal_take(struct token_file *f, const struct strbuf *body, struct strbuf *why)
 {
-    const struct jansson *j = &f->json;
-    json_t *response = document_parse(f, body);
-    const char *access = member_text(f, response, "accessToken"),
-               *refresh = member_text(f, response, "refreshToken");
-    int64_t life_s = j->integer_value(j->object_get(response, "expiresIn"));
+    json_t *response = document_parse(body);
+    const char *access = member_text(response, "accessToken"),
+               *refresh = member_text(response, "refreshToken");
+    int64_t life_s = json_integer_value(json_object_get(response, "expiresIn"));
     int rc = access && life_s > 0 ? 0 : AWS_PASSING;
     if (rc == 0) {
         time_t end = (time_t)(os_now_wall_ms() / 1000 + min_i64(life_s, LIFE_S_MAX));
         struct tm tm;
         char date[32];
         strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&end, &tm));
-        j->object_set_new(f->root, "expiresAt", j->string(date));
-        j->object_set_new(f->root, "accessToken", j->string(access));
-        if (refresh) j->object_set_new(f->root, "refreshToken", j->string(refresh));
+        json_object_set_new(f->root, "expiresAt", json_string(date));
+        json_object_set_new(f->root, "accessToken", json_string(access));
+        if (refresh) json_object_set_new(f->root, "refreshToken", json_string(refresh));
     } else strbuf_add_cstr(why, "single sign-on returned no token");
-    jansson_free(j, response);
+    json_decref(response);
     return rc;
 }
 
@@ -110,7 +108,7 @@ static int token_renew_if_due(const struct aws_search *s, const char *region, st
 {
     struct strbuf url = {0}, request = {0}, body = {0}, cause = {0};
     struct aws_search renewal = *s;
-    int64_t expires_ms = aws_expiration(member_text(f, f->root, "expiresAt"));
+    int64_t expires_ms = aws_expiration(member_text(f->root, "expiresAt"));
     int rc = 0;
     renewal.why = &cause;
     if (expires_ms - RENEW_EARLY_MS < os_now_wall_ms() && renewal_build(f, &request)) {
@@ -136,9 +134,9 @@ int aws_sso_token(const struct aws_search *s, const char *name, const char *regi
     struct token_file f = {0};
     int rc = file_read(s->os, name, &f, s->why);
     if (rc == 0) rc = token_renew_if_due(s, region, &f);
-    if (rc == 0) strbuf_add_cstr(out, member_text(&f, f.root, "accessToken"));
+    if (rc == 0) strbuf_add_cstr(out, member_text(f.root, "accessToken"));
     if (rc == ERR_INVALID_CONFIG) strbuf_add_cstr(s->why, "; `aws sso login` writes the token");
-    jansson_free(&f.json, f.root);
+    json_decref(f.root);
     strbuf_fini(&f.path);
     return rc;
 }

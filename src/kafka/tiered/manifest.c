@@ -29,7 +29,6 @@ static const char *const index_names[TIERED_INDEXES_N] = {"offset", "timestamp",
 /* ---- reading ---- */
 /* The first field that is missing or out of range stays in `bad`, and reads as its least value. */
 struct reading {
-    struct jansson j;
     struct tiered_manifest *m;
     const char *bad;
 };
@@ -42,24 +41,24 @@ static void field_refuse(struct reading *r, const char *name)
 static int64_t field_number(struct reading *r, const json_t *object, const char *name, int64_t least,
                             int64_t most)
 {
-    const json_t *v = r->j.object_get(object, name);
-    int64_t n = r->j.integer_value(v);
+    const json_t *v = json_object_get(object, name);
+    int64_t n = json_integer_value(v);
     if (json_is_integer(v) && n >= least && n <= most) return n;
     field_refuse(r, name);
     return least;
 }
 
 /* Returns a null slice if it is not a string. */
-static struct slice field_text(const struct reading *r, const json_t *object, const char *name)
+static struct slice field_text(const json_t *object, const char *name)
 {
-    const json_t *v = r->j.object_get(object, name);
-    return slice_of(r->j.string_value(v), r->j.string_length(v));
+    const json_t *v = json_object_get(object, name);
+    return slice_of(json_string_value(v), json_string_length(v));
 }
 
 static struct uuid field_uuid(struct reading *r, const json_t *object, const char *name)
 {
     struct uuid id = {0};
-    if (uuid_parse(field_text(r, object, name), &id)) field_refuse(r, name);
+    if (uuid_parse(field_text(object, name), &id)) field_refuse(r, name);
     return id;
 }
 
@@ -100,23 +99,23 @@ static bool positions_read(struct tiered_manifest *m, struct slice text)
 static void chunks_read(struct reading *r, const json_t *root)
 {
     struct tiered_manifest *m = r->m;
-    const json_t *index = r->j.object_get(root, "chunkIndex"),
-                 *compression = r->j.object_get(root, "compression");
+    const json_t *index = json_object_get(root, "chunkIndex"),
+                 *compression = json_object_get(root, "compression");
     m->chunk_bytes = field_number(r, index, "originalChunkSize", 1, INT32_MAX);
     m->log_bytes = field_number(r, index, "originalFileSize", 0, INT32_MAX);
     if (!json_is_boolean(compression)) field_refuse(r, "compression");
-    if (!slice_eq_cstr(field_text(r, index, "type"), json_is_true(compression) ? "variable" : "fixed"))
+    if (!slice_eq_cstr(field_text(index, "type"), json_is_true(compression) ? "variable" : "fixed"))
         field_refuse(r, "type");
     if (!json_is_true(compression))
         field_number(r, index, "transformedChunkSize", m->chunk_bytes, m->chunk_bytes);
-    else if (!r->bad && !positions_read(m, field_text(r, index, "transformedChunks")))
+    else if (!r->bad && !positions_read(m, field_text(index, "transformedChunks")))
         field_refuse(r, "transformedChunks");
 }
 
 static void spans_read(struct reading *r, const json_t *indexes)
 {
     for (int i = 0; i < TIERED_INDEXES_N; i++) {
-        const json_t *index = r->j.object_get(indexes, index_names[i]);
+        const json_t *index = json_object_get(indexes, index_names[i]);
         struct tiered_span *span = &r->m->indexes[i];
         *span = (struct tiered_span){0, -1};
         if (i == TIERED_INDEX_TXNS && (!index || json_is_null(index))) continue;
@@ -128,10 +127,10 @@ static void spans_read(struct reading *r, const json_t *indexes)
 static void epochs_read(struct reading *r, json_t *object, struct tiered_event *e)
 {
     size_t n = 0;
-    for (void *at = r->j.object_iter(object); at; at = r->j.object_iter_next(object, at)) n++;
+    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) n++;
     struct tiered_epoch *epochs = arena_zalloc(&r->m->arena, n, sizeof *epochs);
-    for (void *at = r->j.object_iter(object); at; at = r->j.object_iter_next(object, at)) {
-        const char *key = r->j.object_iter_key(at);
+    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
+        const char *key = json_object_iter_key(at);
         int64_t epoch = 0;
         if (!text_i64(slice_cstr(key), &epoch) || epoch < INT32_MIN || epoch > INT32_MAX)
             field_refuse(r, "epoch");
@@ -144,12 +143,12 @@ static void epochs_read(struct reading *r, json_t *object, struct tiered_event *
 /* A broker has the event from the metadata topic, so a segment stays readable without it. */
 static const struct tiered_event *event_read(struct reading r, const json_t *metadata)
 {
-    const json_t *id = r.j.object_get(metadata, "remoteLogSegmentId"),
-                 *owner = r.j.object_get(id, "topicIdPartition"),
-                 *partition = r.j.object_get(owner, "topicPartition");
+    const json_t *id = json_object_get(metadata, "remoteLogSegmentId"),
+                 *owner = json_object_get(id, "topicIdPartition"),
+                 *partition = json_object_get(owner, "topicPartition");
     struct tiered_event *e = arena_zalloc(&r.m->arena, 1, sizeof *e);
     e->kind = TIERED_EVENT_NEW;
-    e->id.topic = arena_slice_dup(&r.m->arena, field_text(&r, partition, "topic"));
+    e->id.topic = arena_slice_dup(&r.m->arena, field_text(partition, "topic"));
     e->id.topic_id = field_uuid(&r, owner, "topicId");
     e->id.partition = (int32_t)field_number(&r, partition, "partition", 0, INT32_MAX);
     e->id.segment = field_uuid(&r, id, "id");
@@ -160,27 +159,27 @@ static const struct tiered_event *event_read(struct reading r, const json_t *met
     e->max_time_ms = field_number(&r, metadata, "maxTimestampMs", INT64_MIN, INT64_MAX);
     e->bytes = (int32_t)r.m->log_bytes;
     e->txn_index_empty = r.m->indexes[TIERED_INDEX_TXNS].bytes <= 0;
-    epochs_read(&r, r.j.object_get(metadata, "segmentLeaderEpochs"), e);
+    epochs_read(&r, json_object_get(metadata, "segmentLeaderEpochs"), e);
     return !r.bad && tiered_event_is_valid(e) ? e : NULL;
 }
 
 static int root_read(struct reading *r, const json_t *root, struct strbuf *why)
 {
-    const json_t *encryption = r->j.object_get(root, "encryption");
-    const json_t *metadata = r->j.object_get(root, "remoteLogSegmentMetadata");
+    const json_t *encryption = json_object_get(root, "encryption");
+    const json_t *metadata = json_object_get(root, "remoteLogSegmentMetadata");
     if (encryption && !json_is_null(encryption)) {
         strbuf_add_cstr(
             why, "the segment is encrypted (rsm.config.encryption.enabled), which moldau does not support");
         return ERR_FORMAT;
     }
-    if (!slice_eq_cstr(field_text(r, root, "version"), "1")) field_refuse(r, "version");
+    if (!slice_eq_cstr(field_text(root, "version"), "1")) field_refuse(r, "version");
     chunks_read(r, root);
-    spans_read(r, r->j.object_get(root, "segmentIndexes"));
+    spans_read(r, json_object_get(root, "segmentIndexes"));
     if (r->bad) {
         strbuf_printf(why, "its field %s is missing or not valid", r->bad);
         return ERR_FORMAT;
     }
-    r->m->has_checksum = slice_eq_cstr(field_text(r, metadata, CHECKSUM_FIELD), CHECKSUM_NAME);
+    r->m->has_checksum = slice_eq_cstr(field_text(metadata, CHECKSUM_FIELD), CHECKSUM_NAME);
     r->m->event = event_read(*r, metadata);
     return 0;
 }
@@ -189,8 +188,7 @@ int tiered_manifest_read(struct slice text, struct tiered_manifest **out, struct
 {
     struct reading r = {0};
     struct strbuf syntax = {0}; /* it quotes the object, so it is not shown */
-    if (jansson_load(&r.j, why)) return ERR_INVALID_CONFIG;
-    json_t *root = jansson_read(&r.j, text, &syntax);
+    json_t *root = jansson_read(text, &syntax);
     strbuf_fini(&syntax);
     if (!root) {
         strbuf_add_cstr(why, "it is not JSON");
@@ -198,7 +196,7 @@ int tiered_manifest_read(struct slice text, struct tiered_manifest **out, struct
     }
     r.m = xcalloc(1, sizeof *r.m);
     int rc = root_read(&r, root, why);
-    jansson_free(&r.j, root);
+    json_decref(root);
     if (rc) tiered_manifest_free(r.m);
     else *out = r.m;
     return rc;

@@ -1,6 +1,7 @@
 #include "console/amazon.h"
 #include "aws/aws_sign.h"
 #include "base/ini.h"
+#include "base/url.h"
 #include "os/blocking.h"
 
 #define KEYS_BYTES_MAX (1 << 20)
@@ -43,8 +44,9 @@ static void key_read(struct ask *a, const char **id, const char **secret)
 /* libcurl can sign, but its versions differ in how they encode a path that holds an ARN. */
 static void request_sign(struct ask *a, const struct amazon_request *r, struct http_request *q)
 {
-    const char *id, *secret, *base = upstream_base(a, r->endpoint), *scheme = strstr(base, "://"),
-                             *host = scheme ? scheme + 3 : base, *query = r->path + strcspn(r->path, "?");
+    const struct slice server = url_split(slice_cstr(upstream_base(a, r->endpoint))).server;
+    const char *id, *secret, *host = arena_strndup(&a->arena, server.p, server.n),
+                             *query = r->path + strcspn(r->path, "?");
     char date[AWS_DATE_BYTES], digest[65];
     struct strbuf login = {0};
     struct openssl crypto;

@@ -1,6 +1,6 @@
 #include "console/command_line.h"
 #include "base/text.h"
-
+#include "base/url.h"
 
 static void word_add(struct command_line *c, struct slice word)
 {
@@ -61,7 +61,7 @@ void command_line_registry(struct command_line *c)
 {
     const char *url = c->ask->cluster->setup->registry, *at = url ? strrchr(url, '@') : NULL;
     if (at)
-        url = arena_printf(&c->ask->arena, "http%s://%s", strncmp(url, "https:", 6) == 0 ? "s" : "", at + 1);
+        url = arena_printf(&c->ask->arena, "http%s://%s", url_has_scheme(url, "https") ? "s" : "", at + 1);
     command_line_option(c, "--registry", url);
 }
 

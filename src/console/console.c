@@ -2,6 +2,7 @@
 #include "console/console_int.h"
 #include "base/logline.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "history/history.h"
 #include "os/exec.h"
 #include "web/foreign.h"
@@ -52,10 +53,11 @@ static int address_read(const struct setup *s, struct arena *a, struct web_confi
 
 static int url_read(const char *url, struct arena *a, const char **host, struct strbuf *why)
 {
-    size_t scheme = strncmp(url, "https://", 8) == 0 ? 8 : strncmp(url, "http://", 7) == 0 ? 7 : 0;
-    *host = arena_strndup(a, url + scheme, strcspn(url + scheme, ":/"));
-    if (!scheme) strbuf_add_cstr(why, "url must begin with https:// or http://");
-    return scheme ? 0 : ERR_INVALID_CONFIG;
+    const struct url u = url_split(slice_cstr(url));
+    *host = arena_strndup(a, u.host.p, u.host.n);
+    if (url_is_web(url)) return 0;
+    strbuf_add_cstr(why, "url must begin with https:// or http://");
+    return ERR_INVALID_CONFIG;
 }
 
 static int pem_read(const char *path, struct arena *a, const char **out, struct strbuf *why)
@@ -98,8 +100,7 @@ static int upstreams_check(const struct setup_cluster *c, struct strbuf *why)
     const char *const urls[][2] = {{"connect", c->connect}, {"services", c->services}, {"msk", c->msk}};
     for (size_t i = 0; i < NELEMS(urls); i++) {
         const char *url = urls[i][1];
-        if (url &&
-            ((strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) || strchr(url, ','))) {
+        if (url && (!url_is_web(url) || strchr(url, ','))) {
             strbuf_printf(why, "%s must be one URL that begins with http:// or https://", urls[i][0]);
             return ERR_INVALID_CONFIG;
         }

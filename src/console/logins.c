@@ -1,6 +1,7 @@
 /* Sessions, and signing in with a password. Sessions live in memory, so a restart ends them all. */
 #include "console/console_int.h"
 #include "base/hash.h"
+#include "base/url.h"
 #include "accounts/password.h"
 #include "base/version.h"
 
@@ -33,7 +34,7 @@ struct slice cookie_get(struct ask *a, const char *ending)
 void cookie_set(struct ask *a, const char *ending, const char *value, int64_t seconds)
 {
     const struct setup *s = a->console->setup;
-    bool https = s->key || (s->url && strncmp(s->url, "https:", 6) == 0);
+    bool https = s->key || (s->url && url_has_scheme(s->url, "https"));
     web_reply_header(a->request, "Set-Cookie",
                      arena_printf(&a->arena, "%s%s=%s; Max-Age=%lld; Path=/; HttpOnly; SameSite=Lax%s",
                                   a->console->cookie, ending, value, (long long)seconds,

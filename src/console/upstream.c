@@ -1,6 +1,7 @@
 #include "console/upstream.h"
 #include "base/percent.h"
 #include "base/text.h"
+#include "base/url.h"
 
 #include <stdlib.h>
 
@@ -23,7 +24,9 @@ static int without_end_slash(const char *url, size_t n)
 
 const char *upstream_base(struct ask *a, const char *url)
 {
-    const char *scheme = strstr(url, "://"), *host = scheme ? scheme + 3 : url, *at = strrchr(host, '@'),
+    const struct url u = url_split(slice_cstr(url));
+    /* A password may contain a slash. */
+    const char *host = (const char *)(u.login.p ? u.login.p : u.server.p), *at = strrchr(host, '@'),
                *rest = at ? at + 1 : host;
     return arena_printf(&a->arena, "%.*s%.*s", (int)(host - url), url,
                         without_end_slash(rest, strcspn(rest, ",")), rest);

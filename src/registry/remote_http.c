@@ -3,6 +3,7 @@
 #include "base/backoff.h"
 #include "base/percent.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "os/blocking.h"
 #include "http/http.h"
 #include "tls/tls.h"
@@ -61,7 +62,7 @@ static int urls_parse(struct remote_http *h, struct slice list, struct strbuf *w
         if (h->urls_n == URLS_MAX) return setting_refuse(why, "a schema registry can have at most 16 URLs");
         while (url.n && url.p[url.n - 1] == '/') url.n--;
         const char *s = h->urls[h->urls_n++] = xstrndup(url.p, url.n);
-        if (strncasecmp(s, "http://", 7) != 0 && strncasecmp(s, "https://", 8) != 0)
+        if (!url_is_web(s))
             return setting_refuse(why, "the schema registry's URL must begin with http:// or https://");
     }
     return h->urls_n ? 0 : setting_refuse(why, "the schema registry's URL is empty");

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/logline.h"
 #include "base/percent.h"
+#include "base/url.h"
 #include "conf/conf_tiers.h"
 #include "os/confine.h"
 #include "os/os.h"
@@ -271,7 +272,7 @@ static void add_tiers(struct reach *r, const struct conf *c)
     struct conf_store store;
     const char *cache = conf_str(c, CONF_MOLDAU_REMOTE_CACHE_DIR);
     conf_store_init(&store, c, &a);
-    char *root = tiers_directory(store.url);
+    char *root = url_directory(store.url);
     if (root) add(r, slice_cstr(root), true)->held = true;
     if (cache && os_mkdir_p(NULL, cache) == 0)
         add(r, slice_cstr(cache), true); /* tiers_open reports a failure */

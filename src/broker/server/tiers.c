@@ -1,6 +1,7 @@
 #include "server/tiers.h"
 #include "base/grow.h"
 #include "base/percent.h"
+#include "base/url.h"
 #include "conf/conf_tiers.h"
 #include "controller/stored.h"
 #include "server/storage.h"
@@ -131,13 +132,6 @@ static int without_store(struct tiers_setup *t, struct os *os, const struct conf
 }
 
 /* ---- the store ---- */
-char *tiers_directory(const char *url)
-{
-    return strncasecmp(url, "file:", 5) == 0 ? percent_file_path(url)
-           : strstr(url, "://")              ? NULL
-                                             : xstrdup(url);
-}
-
 static int place_open(struct tiers_setup *t, struct os *os, const struct conf *c, struct store **out,
                       struct strbuf *why)
 {
@@ -318,8 +312,8 @@ static int store_try(struct tiers_setup *t, struct os *os, const struct conf *c,
     struct store *s = NULL;
     int rc = place_open(t, os, c, &s, &cause);
     const char *url = t->place.store.url;
-    bool in_s3 = strncasecmp(url, "s3://", 5) == 0;
-    char *root = rc ? NULL : tiers_directory(url);
+    bool in_s3 = url_has_scheme(url, "s3");
+    char *root = rc ? NULL : url_directory(url);
     if (root) rc = directory_open(t, os, c, root, n, &cause);
     if (rc == 0) rc = store_probe(t, s, n->id, &cause);
     if (rc == 0) logline(LOG_INFO, "tiers", "remote segments are stored in %s", url);
@@ -386,7 +380,7 @@ static void store_inspect(struct tiers_setup *t, struct os *os, const struct con
                           bool node_is_here, const struct inspection *out)
 {
     struct strbuf why = {0};
-    char *root = tiers_directory(t->place.store.url);
+    char *root = url_directory(t->place.store.url);
     int rc = root ? directory_check(t, os, root, store_id_find(t, os, c, n), n, &why) : 0;
     /* Other errors may come from the rights of whoever runs the check. */
     bool certain = rc == ERR_NOENT || rc == ERR_INVALID_CONFIG || (rc && storage_path_is_blocked(os, root));

@@ -24,7 +24,5 @@ int tiers_open(struct tiers_setup *t, struct os *os, const struct conf *c, struc
  * next start from succeeding. */
 void tiers_record(struct tiers_setup *t, struct os *os, const struct node *n);
 void tiers_fini(struct tiers_setup *t);
-/* Returns the store's path on the heap, or NULL if it is not a directory. */
-char *tiers_directory(const char *url);
 
 #endif

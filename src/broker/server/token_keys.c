@@ -10,6 +10,7 @@
 #include "base/logline.h"
 #include "base/percent.h"
 #include "base/props.h"
+#include "base/url.h"
 #include "broker/broker.h"
 #include "http/http.h"
 #include "server/secure.h"
@@ -209,7 +210,7 @@ static int keys_open(struct os *os, const struct conf *c, const struct net_liste
     if (!r || !r->enabled[SASL_OAUTHBEARER] || !r->tokens || r->tokens->unsecured) return 0;
     const char *url = setting(c, l->name, CONF_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL);
     struct token_keys *k = *out = xcalloc(1, sizeof *k);
-    bool http = strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0;
+    bool http = url_is_web(url);
     k->os = os;
     k->listener = l;
     k->crypto = r->crypto;

@@ -4,6 +4,7 @@
  * twice as many as there are reader threads. A fetch never waits for a download while it has other records
  * to return. */
 #include "tier/cache.h"
+#include "base/url.h"
 #include "tier/tier_int.h"
 
 #define OUTLINES_AHEAD 2
@@ -120,7 +121,7 @@ static int trail_extend(struct tier_part *tp, int64_t offset, int64_t next_offse
  * one. A directory responds at once, and more would only lengthen its disk's queue. */
 static int windows_ahead_max(const struct tiers *t)
 {
-    bool is_s3 = strncasecmp(t->b->node->tiers->store.url, "s3://", strlen("s3://")) == 0;
+    bool is_s3 = url_has_scheme(t->b->node->tiers->store.url, "s3");
     return is_s3 ? 2 * tier_workers_max(&t->workers, TIER_WORK_READ) : DIRECTORY_WINDOWS_AHEAD;
 }
 

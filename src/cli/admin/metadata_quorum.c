@@ -1,6 +1,8 @@
 /* moldau metadata-quorum: what kafka-metadata-quorum.sh of Apache Kafka 4.4 does: tells who votes and who
  * follows in the metadata quorum, and changes its voters. */
 #include "admin/metadata_quorum_int.h"
+#include "base/text.h"
+#include "base/url.h"
 #include "admin/nodes.h"
 #include "options/args.h"
 #include "output/report.h"
@@ -227,21 +229,16 @@ static struct uuid directory_id(const struct properties *props)
 /* NAME://HOST:PORT,... : that of a listener. */
 static bool find_listener(const char *list, struct slice name, struct kp_add_raft_voter_request_listener *out)
 {
-    for (const char *p = list ? list : ""; *p;) {
-        p += strspn(p, ", ");
-        size_t n = strcspn(p, ",");
-        const char *host = strstr(p, "://"), *end = p + n, *colon = end;
-        while (colon > p && *colon != ':') colon--;
-        if (host && host < end && (size_t)(host - p) == name.n &&
-            strncasecmp(p, (const char *)name.p, name.n) == 0) {
-            host += 3;
-            struct slice h = slice_of(host, colon > host ? (size_t)(colon - host) : 0);
-            if (h.n > 1 && h.p[0] == '[') h = slice_of(h.p + 1, h.n - 2);
-            *out = (struct kp_add_raft_voter_request_listener){
-                .name = name, .host = h.n ? h : slice_cstr("localhost"), .port = (uint16_t)atoi(colon + 1)};
-            return true;
-        }
-        p = end;
+    for (struct slice rest = slice_cstr(list), one; text_take_name(&rest, &one);) {
+        const struct url u = url_split(one);
+        if (u.scheme.n != name.n || !name.n || url_port(&u) < 0 ||
+            strncasecmp((const char *)u.scheme.p, (const char *)name.p, name.n) != 0)
+            continue;
+        *out =
+            (struct kp_add_raft_voter_request_listener){.name = name,
+                                                        .host = u.host.n ? u.host : slice_cstr("localhost"),
+                                                        .port = (uint16_t)url_port(&u)};
+        return true;
     }
     return false;
 }

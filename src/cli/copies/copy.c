@@ -9,6 +9,7 @@
  *
  * A topic that was deleted or is no longer selected is named once, and expires with the earlier points. */
 #include "copies/copy_int.h"
+#include "base/url.h"
 #include "os/blocking.h"
 #include "state/mark.h"
 
@@ -624,7 +625,7 @@ int copy_publish(struct copy *c, const char *group)
     struct kp_backup_point_group g = {
         .name = slice_cstr(group), .positions = arena_zalloc(&a, (size_t)c->partitions, sizeof *g.positions)};
     const char *url = store_url(c->writer.store);
-    char *path = strstr(url, "://") ? NULL : os_real_path(url);
+    char *path = url_split(slice_cstr(url)).scheme.p ? NULL : os_real_path(url);
     const char *mark =
         arena_printf(&a, STATE_BACKUP_MARK "%lld %.200s", (long long)c->point.time_ms, path ? path : url);
     free(path);

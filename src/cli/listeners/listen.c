@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "connections/retry.h"
 #include "base/err.h"
+#include "base/url.h"
 #include "connections/serde.h"
 #include "cli/tools.h"
 #include "listen/advice.h"
@@ -380,7 +381,7 @@ int listen_main(int argc, char **argv)
     if (!url && at + 1 >= argc)
         tool_usage_error("a handler is required: put -- and its command after the options, or use --post");
     if (url && at < argc) tool_usage_error("--post and a command cannot be given together");
-    if (url && strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
+    if (url && !url_is_web(url))
         tool_usage_error("--post takes an address that begins with http:// or https://, not '%.*s'",
                          (int)(strchr(url, '@') ? strcspn(url, ":@") : strlen(url)), url);
     struct listener l = {.argv = argv + min_i64(at + 1, argc), .url = url, .quiet = cli_given(o, "quiet")};

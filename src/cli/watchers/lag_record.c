@@ -1,4 +1,5 @@
 #include "watchers/lag_int.h"
+#include "base/url.h"
 #include "admin/share_state.h"
 #include "admin/streams_state.h"
 #include "os/blocking.h"
@@ -98,17 +99,16 @@ int lag_record(const struct cli_option *options, const char *group)
 
 int lag_get_page(const char *where, struct strbuf *out, struct strbuf *why)
 {
-    const char *host = strncmp(where, "http://", 7) == 0 ? where + 7 : where, *path = strchr(host, '/');
-    size_t n = path ? (size_t)(path - host) : strlen(host);
-    char *name = xstrndup(host, n), *colon = strrchr(name, ':');
-    long port = colon ? strtol(colon + 1, NULL, 10) : 80;
+    const struct url u = url_split(slice_cstr(where));
+    char *name = xstrndup(u.host.p, u.host.n);
+    int32_t port = u.port.p ? url_port(&u) : 80;
+    if (u.scheme.p && !url_has_scheme(where, "http")) port = -1;
     struct strbuf ask;
     char buf[16384];
     strbuf_init(&ask);
-    strbuf_printf(&ask, "GET %s HTTP/1.0\r\nHost: %s\r\n\r\n", path ? path : "/metrics", name);
-    if (colon) *colon = 0;
-    int fd = port > 0 && port < 65536 ? os_connect_wait(name, (uint16_t)port, 10000) : ERR_IO,
-        rc = fd < 0 ? fd : 0;
+    strbuf_printf(&ask, "GET %s HTTP/1.0\r\nHost: %.*s\r\n\r\n",
+                  u.rest.n ? (const char *)u.rest.p : "/metrics", (int)u.server.n, (const char *)u.server.p);
+    int fd = port > 0 ? os_connect_wait(name, (uint16_t)port, 10000) : ERR_IO, rc = fd < 0 ? fd : 0;
     if (rc == 0) rc = os_send_wait(fd, ask.s, ask.n, 10000);
     for (ssize_t got = 1; rc == 0 && got && out->n < PAGE_BYTES_MAX;) {
         got = os_recv_some_wait(fd, buf, sizeof buf, 10000);

@@ -1,4 +1,5 @@
 #include "http/http.h"
+#include "base/url.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,20 +26,18 @@ void http_request_fini(struct http_request *q)
 
 bool http_is_direct(const struct http_request *q)
 {
-    const char *scheme_end = strstr(q->url, "://"), *host = scheme_end ? scheme_end + 3 : q->url;
-    const char *at = memrchr(host, '@', strcspn(host, "/?#"));
-    if (at) host = at + 1;
-    size_t n = strcspn(host, ":/?#");
+    const struct slice host = url_split(slice_cstr(q->url)).host;
+    const char *name = (const char *)host.p;
     /* A proxy would take these names to mean itself. */
-    return q->direct || (n == strlen("localhost") && strncasecmp(host, "localhost", n) == 0) ||
-           strncmp(host, "[::1]", 5) == 0 ||
-           (strncmp(host, "127.", 4) == 0 && strspn(host, "0123456789.") == n);
+    return q->direct || (host.n == strlen("localhost") && strncasecmp(name, "localhost", host.n) == 0) ||
+           slice_eq_cstr(host, "::1") ||
+           (strncmp(name, "127.", 4) == 0 && strspn(name, "0123456789.") == host.n);
 }
 
 const char *http_proxy_variable(const struct http_request *q)
 {
     static const char *const names[] = {"http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"};
-    bool tls = strncasecmp(q->url, "https:", 6) == 0;
+    bool tls = url_has_scheme(q->url, "https");
     for (size_t i = 0; i < NELEMS(names) && !http_is_direct(q); i++) {
         const char *value = getenv(names[i]);
         if (value && *value && (i >= 3 || tls == (i > 0))) return names[i];

@@ -11,6 +11,7 @@
  *   http_send -> transfer_perform --wake_fd--> http_client_run -> transfer_end -> done */
 #include "http/http.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "libs/curl.h"
 #include "os/blocking.h"
 #include "os/lookup.h"
@@ -168,7 +169,7 @@ static void upload_set(struct http_transfer *t)
 static void http_set(struct http_transfer *t)
 {
     const struct http_request *q = t->request;
-    bool strict = q->redirects == HTTP_REDIRECTS_STRICT, tls = strncasecmp(q->url, "https:", 6) == 0;
+    bool strict = q->redirects == HTTP_REDIRECTS_STRICT, tls = url_has_scheme(q->url, "https");
     t->headers = lines_add(&t->client->curl, NULL, strbuf_slice(&q->headers));
     /* This sends a large body without asking first. libcurl would sign the header that it then leaves out. */
     if (!q->aws_scope) t->headers = lines_add(&t->client->curl, t->headers, slice_cstr("Expect:"));

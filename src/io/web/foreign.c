@@ -1,4 +1,5 @@
 #include "web/foreign.h"
+#include "base/url.h"
 
 #include <strings.h>
 
@@ -9,8 +10,9 @@ bool foreign_write(const struct web_asked *q)
     if (q->fetch_site && strcmp(q->fetch_site, "none") != 0 && strcmp(q->fetch_site, "same-origin") != 0)
         return true;
     if (q->fetch_site || !q->origin) return false;
-    const char *from = strstr(q->origin, "://"); /* "null": a page that hides where it is from */
-    return !from || !q->host || strcasecmp(from + 3, q->host) != 0;
+    const struct url from = url_split(slice_cstr(q->origin)); /* "null": a page that hides where it is from */
+    return !from.scheme.p || from.login.p || !q->host ||
+           strcasecmp((const char *)from.server.p, q->host) != 0;
 }
 
 /* What stands before the port, without a dot at its end. */

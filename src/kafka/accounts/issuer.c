@@ -2,6 +2,7 @@
 #include "auth/jwks.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "http/http.h"
 
 static const char *member(const json_t *object, const char *name)
@@ -12,8 +13,10 @@ static const char *member(const json_t *object, const char *name)
 
 bool issuer_url_is_safe(const char *url)
 {
-    bool local = strncmp(url, "http://localhost:", 17) == 0 || strncmp(url, "http://127.0.0.1:", 17) == 0;
-    return strncmp(url, "https://", 8) == 0 || (local && !strchr(url, '@'));
+    const struct url u = url_split(slice_cstr(url));
+    bool local =
+        (slice_eq_cstr(u.host, "localhost") || slice_eq_cstr(u.host, "127.0.0.1")) && url_port(&u) >= 0;
+    return url_has_scheme(url, "https") || (url_has_scheme(url, "http") && local && !strchr(url, '@'));
 }
 
 void issuer_add_error(struct strbuf *out, const char *error, const char *description)

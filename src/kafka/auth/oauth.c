@@ -4,6 +4,7 @@
 #include "libs/jansson.h"
 #include "base/base64.h"
 #include "base/percent.h"
+#include "base/url.h"
 #include "tls/tls.h"
 
 #include <ctype.h>
@@ -70,8 +71,7 @@ int oauth_source_find(const struct setting_source *s, const struct jaas *j, enum
                                            "sasl.login.callback.handler.class="
                                            "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler");
     else if (strncmp(url, "file:", 5) == 0) *out = OAUTH_FILE;
-    else if (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
-        return refuse(why, ENDPOINT " must start with file:, http:// or https://");
+    else if (!url_is_web(url)) return refuse(why, ENDPOINT " must start with file:, http:// or https://");
     else if (!has_assertion(s) && by_assertion)
         return refuse(why, "JwtBearerJwtRetriever needs sasl.oauthbearer.assertion.file or "
                            "sasl.oauthbearer.assertion.private.key.file");

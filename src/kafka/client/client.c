@@ -2,6 +2,7 @@
  * in flight; its timer is armed all the while, for its deadline or the end of its rest. */
 #include "client/client_int.h"
 #include "base/text.h"
+#include "base/url.h"
 
 #include <stdlib.h>
 
@@ -178,21 +179,12 @@ void client_replace(struct client *c)
 /* HOST:PORT, [ADDRESS]:PORT, or with PLAINTEXT:// before it, as Kafka's clients take them. */
 static int add_bootstrap(struct client *c, struct slice given, struct strbuf *why)
 {
-    const uint8_t *way = memmem(given.p, given.n, "://", 3);
-    size_t before = way ? (size_t)(way - given.p) + 3 : 0, colon;
-    struct slice server = slice_of(given.p + before, given.n - before);
-    colon = server.n;
-    while (colon && server.p[colon - 1] != ':') colon--;
-    char *end = NULL, digits[8] = "";
-    if (colon && server.n - colon < sizeof digits) memcpy(digits, server.p + colon, server.n - colon);
-    long port = strtol(digits, &end, 10);
-    if (colon < 2 || *end || port < 1 || port > 65535) {
+    const struct url u = url_split(given);
+    if (!u.host.n || u.login.p || u.rest.n || url_port(&u) < 1) {
         strbuf_printf(why, "Invalid url in bootstrap.servers: %.*s", (int)given.n, (const char *)given.p);
         return ERR_INVALID_CONFIG;
     }
-    struct slice host = slice_of(server.p, colon - 1);
-    if (host.n > 1 && host.p[0] == '[') host = slice_of(host.p + 1, host.n - 2);
-    peer_new(c, BOOTSTRAP_NODE, host, (uint16_t)port);
+    peer_new(c, BOOTSTRAP_NODE, u.host, (uint16_t)url_port(&u));
     return 0;
 }
 

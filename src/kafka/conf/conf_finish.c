@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "base/err.h"
 #include "base/ip.h"
+#include "base/url.h"
 #include "conf/conf_guard.h"
 #include "conf/protect.h"
 #include <ctype.h>
@@ -150,15 +151,14 @@ static void map_check(const struct conf *c, struct strbuf *errors)
 static int listener_parse(const struct conf *c, const char *key, struct slice s, struct conf_listener *out,
                           struct strbuf *errors)
 {
-    const uint8_t *sep = s.n ? memmem(s.p, s.n, "://", 3) : NULL;
+    const struct url u = url_split(s);
     struct slice host;
     int32_t port;
-    if (!sep || sep == s.p ||
-        conf_host_port_parse(slice_of(sep + 3, (size_t)(s.p + s.n - sep - 3)), &host, &port)) {
+    if (!u.scheme.n || u.login.p || u.rest.n || conf_host_port_parse(u.server, &host, &port)) {
         strbuf_printf(errors, "%s: \"%.*s\" is not NAME://host:port\n", key, (int)s.n, (const char *)s.p);
         return ERR_FORMAT;
     }
-    char *name = upper(slice_of(s.p, (size_t)(sep - s.p)));
+    char *name = upper(u.scheme);
     bool controller = list_has_name(c, CONF_CONTROLLER_LISTENER_NAMES, name);
     enum conf_security security;
     if (conf_security_of(c, name, controller, &security)) {

@@ -1,5 +1,6 @@
 #include "conf/conf_tiers.h"
 #include "base/err.h"
+#include "base/url.h"
 #include "conf/conf_int.h"
 
 #include <strings.h>
@@ -198,8 +199,8 @@ static void plugin_check(const struct conf *c, enum plugin_id id, struct strbuf 
 /* DescribeConfigs shows these settings. */
 static void login_check(const struct conf *c, enum conf_id id, struct strbuf *errors)
 {
-    const char *url = conf_str(c, id), *host = url ? strstr(url, "://") : NULL;
-    if (host && host[3 + strcspn(host + 3, "@/")] == '@')
+    const struct url u = url_split(slice_cstr(conf_str(c, id)));
+    if (u.scheme.p && u.login.p)
         strbuf_printf(errors, "%s must not contain a login; use moldau.remote.storage.access.key.id\n",
                       conf_def(id)->name);
 }

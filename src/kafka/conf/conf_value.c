@@ -4,6 +4,7 @@
 #include "conf/conf_int.h"
 #include "base/err.h"
 #include "base/text.h"
+#include "base/url.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -104,20 +105,16 @@ int conf_duration_parse(struct slice s, int64_t *out)
 
 int conf_host_port_parse(struct slice s, struct slice *host, int32_t *port)
 {
-    size_t colon = s.n;
-    while (colon && s.p[colon - 1] != ':') colon--;
-    if (!colon) return ERR_FORMAT;
-    int64_t v;
-    struct slice h = slice_of(s.p, colon - 1);
-    if (conf_int_parse(slice_of(s.p + colon, s.n - colon), 0, 65535, &v)) return ERR_FORMAT;
-    if (h.n >= 2 && h.p[0] == '[' && h.p[h.n - 1] == ']') h = slice_of(h.p + 1, h.n - 2);
+    const struct url u = url_split(s);
+    const struct slice h = u.host;
+    if (u.server.n != s.n || url_port(&u) < 0) return ERR_FORMAT;
     for (size_t i = 0; i < h.n; i++) {
         uint8_t c = h.p[i];
         bool fine = (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || strchr("-%._:", c);
         if (!c || !fine) return ERR_FORMAT;
     }
     *host = h;
-    *port = (int32_t)v;
+    *port = url_port(&u);
     return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/props.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "auth/jaas.h"
 #include "rk/iam.h"
 #include "rk/login.h"
@@ -231,16 +232,11 @@ static int servers_translate(const char *list, struct strbuf *out, struct strbuf
 {
     for (const char *next = list; *(list = next + strspn(next, ", "));) {
         next = list + strcspn(list, ", ");
-        const char *scheme = memmem(list, (size_t)(next - list), "://", 3),
-                   *host = scheme ? scheme + 3 : list;
-        const char *path = scheme ? memchr(host, '/', (size_t)(next - host)) : NULL,
-                   *end = path ? path : next;
-        strbuf_printf(out, "%s%.*s", out->n ? "," : "", (int)(end - host), host);
+        const struct url u = url_split(slice_of(list, (size_t)(next - list)));
+        strbuf_printf(out, "%s%.*s", out->n ? "," : "", (int)u.server.n, (const char *)u.server.p);
 
-        const char *colon = memrchr(host, ':', (size_t)(end - host));
-        int64_t port;
-        if (!colon || (colon != strchr(host, ':') && colon[-1] != ']')) continue; /* no port; IPv6 */
-        if (text_i64(slice_of(colon + 1, (size_t)(end - colon - 1)), &port) && port > 0 && port <= UINT16_MAX)
+        bool is_bare_ipv6 = u.host.p == u.server.p && memchr(u.host.p, ':', u.host.n);
+        if (!u.login.p && (u.scheme.p || !u.rest.n) && (!u.port.p || is_bare_ipv6 || url_port(&u) > 0))
             continue;
         strbuf_printf(why, "Invalid url in bootstrap.servers: %.*s", (int)(next - list), list);
         return ERR_INVALID_CONFIG;

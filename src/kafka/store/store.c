@@ -2,6 +2,7 @@
 #include "base/backoff.h"
 #include "base/grow.h"
 #include "base/percent.h"
+#include "base/url.h"
 #include "store/backend.h"
 
 #include <stdlib.h>
@@ -16,7 +17,7 @@
 
 static int url_refuse(const char *url, const char *problem, struct strbuf *why)
 {
-    if (strstr(url, "://") && strchr(url, '@')) url_add_shown(why, url);
+    if (url_split(slice_cstr(url)).scheme.p && strchr(url, '@')) url_add_shown(why, url);
     else strbuf_add_cstr(why, url);
     strbuf_printf(why, ": %s", problem);
     return ERR_INVALID_CONFIG;
@@ -35,7 +36,7 @@ static int backend_open(struct os *os, const struct store_conf *conf, struct sto
         *out = store_memory_share(os, conf->memory);
         return 0;
     }
-    if (strncasecmp(url, "s3://", 5) == 0) {
+    if (url_has_scheme(url, "s3")) {
         if (strchr(url, '@') && url[5 + strcspn(url + 5, ":@/")] != '/')
             return url_refuse(url, "keys do not belong in the URL; set AWS_ACCESS_KEY_ID or AWS_PROFILE",
                               why);
@@ -45,9 +46,7 @@ static int backend_open(struct os *os, const struct store_conf *conf, struct sto
                               why);
         return store_s3_open(os, conf, out, why);
     }
-    char *path = strncasecmp(url, "file:", 5) == 0 ? percent_file_path(url)
-                 : strstr(url, "://")              ? NULL
-                                                   : xstrdup(url);
+    char *path = url_directory(url);
     bool for_s3 = conf->endpoint || conf->region || conf->encryption || conf->kms_key || conf->storage_class;
     int rc = !path || !*path ? url_refuse(url, "a store is a directory, or s3://BUCKET/PREFIX", why)
              : for_s3        ? url_refuse(url, "the settings for S3 do not apply to a directory", why)

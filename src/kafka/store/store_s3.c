@@ -13,6 +13,7 @@
 #include "base/logline.h"
 #include "base/percent.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "http/http.h"
 #include "os/blocking.h"
 #include "store/backend.h"
@@ -449,12 +450,11 @@ static bool md5_is_offered(const struct openssl *o)
 static int address_of_endpoint(struct s3_store *s, const char *endpoint, const char *bucket,
                                struct strbuf *why)
 {
-    s->scheme = strncasecmp(endpoint, "https://", 8) == 0  ? "https"
-                : strncasecmp(endpoint, "http://", 7) == 0 ? "http"
-                                                           : NULL;
-    const char *host = s->scheme ? endpoint + strlen(s->scheme) + 3 : "", *path = strchrnul(host, '/');
-    size_t path_n = strlen(path);
-    if (path == host || strpbrk(host, "@?# ")) {
+    const struct url u = url_split(slice_cstr(endpoint));
+    const char *host = (const char *)u.server.p, *path = (const char *)u.rest.p;
+    size_t path_n = u.rest.n;
+    s->scheme = url_has_scheme(endpoint, "https") ? "https" : "http";
+    if (!url_is_web(endpoint) || !u.server.n || strpbrk(endpoint, "@?# ")) {
         strbuf_add_cstr(why, "the S3 endpoint must have the form https://HOST[:PORT]");
         return ERR_INVALID_CONFIG;
     }

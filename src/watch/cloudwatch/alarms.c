@@ -10,6 +10,7 @@
  * their states are read back. */
 #include "base/grow.h"
 #include "base/logline.h"
+#include "base/url.h"
 #include "cloudwatch/cloudwatch_int.h"
 
 #include <errno.h>
@@ -69,10 +70,6 @@ static struct cloud_alarm *alarm_of(const struct cloudwatch *c, const char *name
 }
 
 /* ---- actions ---- */
-static bool is_url(const char *s)
-{
-    return strncmp(s, "http://", 7) == 0 || strncmp(s, "https://", 8) == 0;
-}
 /* One for each alarm and URL, until the end: what an alarm has said gets there also when it is deleted. */
 static struct post *post_to(struct cloudwatch *c, const char *alarm, const char *url)
 {
@@ -185,13 +182,14 @@ static void act(struct cloud_alarm *a, enum alarm_state from, enum alarm_state t
     json_array_foreach(json_object_get(a->told, actions[to]), i, one)
     {
         const char *where = json_string_value(one);
-        if (is_url(where) && !cloud_target_is_allowed(a->cloudwatch, where)) { /* stored before the limit */
+        if (url_is_web(where) &&
+            !cloud_target_is_allowed(a->cloudwatch, where)) { /* stored before the limit */
             note(a, "Action", LOG_ERROR,
                  "Failed to execute an action: --alarm-targets does not allow its URL.",
                  json_pack("{s:s}", "actionState", "Failed"));
             continue;
         }
-        struct post *p = is_url(where) ? post_to(a->cloudwatch, a->conf.name, where) : NULL;
+        struct post *p = url_is_web(where) ? post_to(a->cloudwatch, a->conf.name, where) : NULL;
         if (p) post_add(p, message(a, alarm_state_name(from)));
     }
 }
@@ -420,7 +418,7 @@ static void check_actions(const struct cloud_alarm *a, struct strbuf *why)
         json_array_foreach(json_object_get(a->told, actions[k]), i, one)
         {
             const char *arn = json_string_value(one);
-            if (!why->n && is_url(arn) && !cloud_target_is_allowed(a->cloudwatch, arn))
+            if (!why->n && url_is_web(arn) && !cloud_target_is_allowed(a->cloudwatch, arn))
                 strbuf_printf(why, "The monitor's --alarm-targets does not allow %s.", arn);
             if (!why->n && p && cloud_action_is_policy(arn) && !p->has_policy(p->arg, arn))
                 strbuf_printf(why, "There is no scaling policy %s.", arn);

@@ -3,6 +3,7 @@
 #include "lag/config.h"
 
 #include "base/topic_name.h"
+#include "base/url.h"
 #include "lag/config_int.h"
 
 #include <stdlib.h>
@@ -532,8 +533,7 @@ static struct lag_template *read_template(struct conf_reader *r, const struct co
 /* A template's own parts may be anything, even the whole of it. */
 static bool is_web_address(const char *url)
 {
-    size_t scheme = strncasecmp(url, "http://", 7) == 0 ? 7 : strncasecmp(url, "https://", 8) == 0 ? 8 : 0;
-    if (strncmp(url, "{{", 2) != 0 && (!scheme || !url[scheme] || strchr("/?#:", url[scheme]))) return false;
+    if (strncmp(url, "{{", 2) != 0 && (!url_is_web(url) || !url_split(slice_cstr(url)).host.n)) return false;
     for (const char *p = url; *p; p++) {
         const char *end = strncmp(p, "{{", 2) == 0 ? strstr(p, "}}") : NULL;
         if (end) p = end + 1;

@@ -1,6 +1,7 @@
 #include "monitor/serve.h"
 #include "base/logline.h"
 #include "base/percent.h"
+#include "base/url.h"
 #include "lag/metrics.h"
 #include "web/foreign.h"
 
@@ -270,17 +271,16 @@ static int listen_one(struct serve *s, const struct lag_conf_http *h, struct str
         {"GET", WEB_LIVE, 0, web_probe, &s->live},
         {"GET", WEB_READY, 0, web_probe, &s->ready},
         {.body_bytes_max = BODY_BYTES_MAX, .answer = asked, .arg = &s->doors[s->webs_n]}};
-    char *end, *text = xstrdup(h->address), *colon = strrchr(text, ':');
-    long port = colon ? strtol(colon + 1, &end, 10) : -1;
-    char *host = *text == '[' && colon && colon[-1] == ']' ? text + 1 : text;
+    const struct url address = url_split(slice_cstr(h->address));
+    char *host = xstrndup(address.host.p, address.host.n);
+    int32_t port = url_port(&address);
     int rc = ERR_INVALID_CONFIG;
     s->doors[s->webs_n] = (struct door){.serve = s, .conf = h};
-    if (!colon || !colon[1] || *end || port < 0 || port > 65535)
+    if (port < 0 || address.server.n != strlen(h->address))
         strbuf_printf(why, "httpserver %s: address must be host:port, such as 127.0.0.1:8000, not %s",
                       h->name, h->address);
     else {
         struct door *d = &s->doors[s->webs_n];
-        colon[host == text ? 0 : -1] = 0;
         struct strbuf names = {0};
         strbuf_add_cstr(&names, s->monitor->host);
         for (int i = 0; i < h->names.n; i++) strbuf_printf(&names, ",%s", h->names.v[i]);
@@ -305,7 +305,7 @@ static int listen_one(struct serve *s, const struct lag_conf_http *h, struct str
                           h->address, h->name);
         strbuf_fini(&names);
     }
-    free(text);
+    free(host);
     return rc;
 }
 

@@ -152,7 +152,7 @@ void strbuf_add_real(struct strbuf *out, double d, bool single)
             break;
     }
     char figures[24];
-    int n = 0, e = atoi(strchr(s, 'e') + 1);
+    int n = 0, e = (int)text_leading_i64(strchr(s, 'e') + 1, 0);
     for (const char *p = s; *p != 'e'; p++)
         if (*p != '.') figures[n++] = *p;
     while (n > 1 && figures[n - 1] == '0') n--;

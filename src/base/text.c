@@ -136,6 +136,24 @@ static bool is_blank(uint8_t c)
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
+int64_t text_i64_or(const char *text, int64_t otherwise)
+{
+    int64_t n;
+    return text_i64(slice_cstr(text), &n) ? n : otherwise;
+}
+
+int64_t text_take_i64(const char **at, int64_t otherwise)
+{
+    const char *start = *at;
+    int64_t n;
+    while (is_blank((uint8_t)*start)) start++;
+    const char *end = start + (*start == '-' || *start == '+');
+    while (*end >= '0' && *end <= '9') end++;
+    if (!text_i64(slice_of(start, (size_t)(end - start)), &n)) return otherwise;
+    *at = end;
+    return n;
+}
+
 bool text_take_name(struct slice *list, struct slice *out)
 {
     while (list->n) {

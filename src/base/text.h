@@ -30,6 +30,16 @@ size_t text_space_bytes(struct slice text);
 /* A whole decimal number: digits, perhaps behind a sign, and nothing else. */
 bool text_i64(struct slice text, int64_t *out) MUST_USE;
 
+/* The same for a text that may be NULL. Returns `otherwise` if it is no such number. */
+int64_t text_i64_or(const char *text, int64_t otherwise);
+/* Takes the whole number that *at begins with, perhaps after white space. Returns `otherwise`, and leaves
+ * *at, if there is none or it is too large. */
+int64_t text_take_i64(const char **at, int64_t otherwise);
+static inline int64_t text_leading_i64(const char *text, int64_t otherwise)
+{
+    return text_take_i64(&text, otherwise);
+}
+
 /* The next name of a list with commas between, without blanks around it; empty ones are passed over. false:
  * there is none. */
 bool text_take_name(struct slice *list, struct slice *out);

@@ -96,6 +96,18 @@ TEST(numbers_are_digits_and_nothing_else)
     for (size_t i = 0; i < NELEMS(bad); i++) CHECK(!text_i64(slice_cstr(bad[i]), &v));
 }
 
+TEST(a_leading_number_is_taken_or_left)
+{
+    const char *at = " -12:9223372036854775808";
+    CHECK_INT(text_take_i64(&at, 7), -12);
+    CHECK_INT(text_take_i64(&at, 7), 7);
+    CHECK_INT(*at++, ':');
+    CHECK_INT(text_take_i64(&at, 7), 7);
+    CHECK_INT(*at, '9');
+    CHECK_INT(text_i64_or("12x", 7), 7);
+    CHECK_INT(text_i64_or(NULL, 7), 7);
+}
+
 TEST(places_and_odd_characters_are_shown)
 {
     static const char text[] = "a\n\xc3\xbc\x1b[2J\xc2\x9bx\xff\x7f";

@@ -1,4 +1,5 @@
 #include "listen/advice.h"
+#include "base/text.h"
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/conf.h"
@@ -183,7 +184,7 @@ int64_t advice_poll_interval_ms(const rd_kafka_conf_t *conf)
 {
     char text[32];
     setting(conf, "max.poll.interval.ms", text, sizeof text);
-    return strtoll(text, NULL, 10);
+    return text_leading_i64(text, 0);
 }
 
 bool advice_give(const struct advice *a)

@@ -1,4 +1,5 @@
 #include "listen/ahead.h"
+#include "base/text.h"
 #include "os/blocking.h"
 
 #include <stdlib.h>
@@ -11,7 +12,7 @@ static int64_t setting(const rd_kafka_conf_t *conf, const char *name)
 {
     char text[32];
     size_t n = sizeof text;
-    return rd_kafka_conf_get(conf, name, text, &n) == RD_KAFKA_CONF_OK ? strtoll(text, NULL, 10) : 0;
+    return rd_kafka_conf_get(conf, name, text, &n) == RD_KAFKA_CONF_OK ? text_leading_i64(text, 0) : 0;
 }
 
 void ahead_init(struct ahead *a, const rd_kafka_conf_t *conf)

@@ -104,9 +104,10 @@ static void keys_restore(json_t *object, const json_t *replaced)
     for (it = json_object_iter(members); it; it = json_object_iter_next(members, it)) {
         const char *old = json_object_iter_key(it);
         strbuf_reset(&key);
-        jsondoc_key_add(&key, *old == KEY_MARK
-                                  ? jsondoc_slice(json_array_get(replaced, strtoul(old + 1, NULL, 10)))
-                                  : slice_cstr(old));
+        jsondoc_key_add(&key,
+                        *old == KEY_MARK
+                            ? jsondoc_slice(json_array_get(replaced, (size_t)text_leading_i64(old + 1, -1)))
+                            : slice_cstr(old));
         json_object_set_nocheck(object, strbuf_cstr(&key), json_object_iter_value(it));
     }
     strbuf_fini(&key);
@@ -260,7 +261,9 @@ static void decimal_print(const char *p, struct strbuf *out)
         if (*p == '.') fraction = true;
         else if (digits.n || *p != '0') strbuf_add_char(&digits, *p);
     }
-    if (*p) scale -= max_i64(INT32_MIN, min_i64(INT32_MAX, strtoll(p + 1, NULL, 10)));
+    if (*p)
+        scale -= max_i64(INT32_MIN,
+                         min_i64(INT32_MAX, text_leading_i64(p + 1, p[1] == '-' ? INT64_MIN : INT64_MAX)));
     if (!digits.n) strbuf_add_char(&digits, '0');
     else if (negative) strbuf_add_char(out, '-');
     int64_t whole = (int64_t)digits.n - scale;

@@ -1,6 +1,7 @@
 /* Timestamps as in RFC 3339, and durations such as "-1.5s". */
 #include "schema/proto.h"
 #include "base/date.h"
+#include "base/text.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -56,8 +57,8 @@ static bool timestamp_parse(const char *p, int64_t *seconds, int32_t *nanos)
 
 static bool duration_parse(const char *p, int64_t *seconds, int32_t *nanos)
 {
-    char *end;
-    *seconds = strtoll(p, &end, 10);
+    const char *end = p;
+    *seconds = text_take_i64(&end, 0);
     bool ok = isdigit((uint8_t)p[*p == '-']) && strcmp(fraction_parse(end, nanos), "s") == 0;
     if (ok && *p == '-') *nanos = -*nanos;
     return ok;

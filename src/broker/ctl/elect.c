@@ -23,6 +23,7 @@
  *
  * Source: KIP-631, KIP-966, and what Apache Kafka 4.4 does. */
 #include "ctl/elect.h"
+#include "base/text.h"
 #include "ctl/brokers.h"
 #include "ctl/feature.h"
 #include "ctl/placement.h"
@@ -70,7 +71,7 @@ int32_t elect_min_isr(const struct image *im, const struct image_topic *t, const
     int64_t least = replicas_n;
     for (int i = 0; i < p->replicas_n && least > 1; i++) {
         struct slice v = setting(im, p->replicas[i], t, "min.insync.replicas");
-        least = min_i64(least, v.n ? max_i64(strtoll((const char *)v.p, NULL, 10), 1) : 1);
+        least = min_i64(least, v.n ? max_i64(text_leading_i64((const char *)v.p, 0), 1) : 1);
     }
     return (int32_t)least;
 }

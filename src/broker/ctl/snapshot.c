@@ -1,4 +1,5 @@
 #include "ctl/snapshot.h"
+#include "base/text.h"
 #include "kp/batch.h"
 #include "kp/snapshot_footer_record.h"
 #include "kp/snapshot_header_record.h"
@@ -106,7 +107,7 @@ bool snapshot_name_parse(const char *name, int64_t *end_offset, int32_t *epoch)
     if (strlen(name) != 42 || strspn(name, "0123456789") != 20 || name[20] != '-' ||
         strspn(name + 21, "0123456789") != 10 || strcmp(name + 31, ".checkpoint") != 0)
         return false;
-    long long a = strtoll(name, NULL, 10), b = strtoll(name + 21, NULL, 10);
+    long long a = text_leading_i64(name, INT64_MAX), b = text_leading_i64(name + 21, INT64_MAX);
     if (a == INT64_MAX || b > INT32_MAX) return false; /* too large for their types */
     *end_offset = a;
     *epoch = (int32_t)b;

@@ -1,5 +1,6 @@
 #include "host/checkpoint.h"
 #include "base/hash.h"
+#include "base/text.h"
 
 #include <stdlib.h>
 
@@ -59,8 +60,7 @@ static bool number(const char *s, size_t digits_max, int64_t *v)
 {
     size_t n = strspn(s, "0123456789");
     if (!n || n > digits_max || s[n]) return false;
-    *v = strtoll(s, NULL, 10);
-    return true;
+    return text_i64(slice_cstr(s), v);
 }
 
 /* "topic partition number" or "topic partition number number", with single blanks. */

@@ -1,6 +1,7 @@
 #include "log/inventory.h"
 #include "base/hash.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "log/log_int.h"
 
 #include <stdio.h>
@@ -28,12 +29,12 @@ static void name_format(const struct log_inventory *x, char name[NAME_BYTES])
 static bool name_parse(const char *name, struct log_inventory *x)
 {
     int64_t *const fields[] = FIELDS_OF(x);
-    char again[NAME_BYTES], *rest;
+    char again[NAME_BYTES];
     if (strncmp(name, LOG_INVENTORY_PREFIX, strlen(LOG_INVENTORY_PREFIX)) != 0) return false;
     const char *at = name + strlen(LOG_INVENTORY_PREFIX);
-    for (size_t i = 0; i < NELEMS(fields); i++, at = rest) {
-        if (*at != '_') return false;
-        *fields[i] = strtoll(at + 1, &rest, 10);
+    for (size_t i = 0; i < NELEMS(fields); i++) {
+        if (*at++ != '_') return false;
+        *fields[i] = text_take_i64(&at, 0);
     }
     name_format(x, again);
     return strcmp(name, again) == 0 && x->start >= 0 && x->start < INT64_MAX;

@@ -1,4 +1,5 @@
 #include "log/reach.h"
+#include "base/text.h"
 #include "log/log_int.h"
 
 #include <stdio.h>
@@ -8,7 +9,7 @@ static int last_segment_cb(void *arg, const char *name, bool is_dir)
 {
     int64_t *base_offset = arg;
     if (!is_dir && strspn(name, "0123456789") == 20 && strcmp(name + 20, ".log") == 0)
-        *base_offset = max_i64(*base_offset, strtoll(name, NULL, 10));
+        *base_offset = max_i64(*base_offset, text_leading_i64(name, INT64_MAX));
     return 0;
 }
 

@@ -22,6 +22,7 @@
 #include "base/i64s.h"
 #include "base/logline.h"
 #include "base/strbuf.h"
+#include "base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -131,7 +132,7 @@ static int list_file(void *arg, const char *name, bool is_dir)
     struct i64s *to = strcmp(name + 20, ".log") == 0        ? &x->logs
                       : strcmp(name + 20, ".txnindex") == 0 ? &x->txns
                                                             : NULL;
-    if (to) i64s_add(to, strtoll(name, NULL, 10));
+    if (to) i64s_add(to, text_leading_i64(name, INT64_MAX));
     return 0;
 }
 
@@ -147,9 +148,8 @@ static int read_epochs(struct log *l)
     char *save, *line = rc == 0 ? strtok_r(b.s ? b.s : (char[]){""}, "\n", &save) : NULL;
     if (line && strcmp(line, "0") == 0 && strtok_r(NULL, "\n", &save))
         while ((line = strtok_r(NULL, "\n", &save)) != NULL) {
-            char *rest;
-            long long epoch = strtoll(line, &rest, 10),
-                      start = *rest == ' ' ? strtoll(rest + 1, NULL, 10) : -1;
+            const char *rest = line;
+            int64_t epoch = text_take_i64(&rest, -1), start = *rest == ' ' ? text_take_i64(&rest, -1) : -1;
             const struct log_epoch *last = l->epochs_n ? &l->epochs[l->epochs_n - 1] : NULL;
             if (epoch < 0 || epoch > INT32_MAX || start < 0 || start == INT64_MAX) break;
             if (last && (epoch <= last->epoch || start < last->start_offset)) break;

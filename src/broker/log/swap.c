@@ -8,6 +8,7 @@
 #include "base/grow.h"
 #include "base/i64s.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "log/listing.h"
 
 #include <stdio.h>
@@ -31,7 +32,7 @@ static int note_file(void *arg, const char *name, bool is_dir)
     struct leftovers *x = arg;
     size_t n = strlen(name);
     if (is_dir || n < 24 || strspn(name, "0123456789") != 20 || name[20] != '.') return 0;
-    int64_t base = strtoll(name, NULL, 10);
+    int64_t base = text_leading_i64(name, INT64_MAX);
     if (strcmp(name + 20, ".log") == 0) i64s_add(&x->bases, base);
     for (size_t i = 0; i < NELEMS(suffixes); i++) {
         size_t k = strlen(suffixes[i]);

@@ -5,6 +5,7 @@
  * 4. A move that waits has an empty directory under its copy's name, from which a start resumes it. */
 #include "part/mover.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "part/dir.h"
 
 #include <stdio.h>
@@ -92,7 +93,7 @@ bool mover_name(const char *name, size_t *topic_n, int32_t *index)
     while (dash > name && dash[-1] >= '0' && dash[-1] <= '9') dash--;
     if (dash == dot || dot - dash > 9 || dash - name < 2 || dash[-1] != '-') return false;
     *topic_n = (size_t)(dash - 1 - name);
-    *index = (int32_t)strtol(dash, NULL, 10);
+    *index = (int32_t)text_leading_i64(dash, 0);
     return true;
 }
 

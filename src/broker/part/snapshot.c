@@ -1,6 +1,7 @@
 #include "part/snapshot.h"
 #include "base/i64s.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "log/inventory.h"
 #include "log/listing.h"
 
@@ -150,14 +151,14 @@ static bool replay(void *arg, const uint8_t *batch, const struct batch_head *h, 
 static int note_file(void *arg, const char *name, bool is_dir)
 {
     if (!is_dir && strspn(name, "0123456789") == 20 && strcmp(name + 20, ".snapshot") == 0)
-        i64s_add(arg, strtoll(name, NULL, 10));
+        i64s_add(arg, text_leading_i64(name, INT64_MAX));
     return 0;
 }
 static int note_segment(void *arg, const char *name, bool is_dir)
 {
     int64_t *first = arg;
     if (!is_dir && strspn(name, "0123456789") == 20 && strcmp(name + 20, ".log") == 0)
-        *first = min_i64(*first, strtoll(name, NULL, 10));
+        *first = min_i64(*first, text_leading_i64(name, INT64_MAX));
     return 0;
 }
 /* Returns the base offset of the first segment, or 0 if there is none. */

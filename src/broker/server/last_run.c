@@ -1,6 +1,7 @@
 /* What one run leaves in the log directories for the next: checkpoints, journals and the mark of a clean
  * stop. A start reads them, and server_close writes them. */
 #include "server/life_int.h"
+#include "base/text.h"
 #include "host/checkpoint_write.h"
 #include "host/unopened.h"
 #include "log/reach.h"
@@ -122,7 +123,7 @@ static int64_t marker_number(struct os *os, const char *path, const char *key)
     strbuf_init(&b);
     int rc = os_read_file(os, path, 4096, &b);
     const char *at = rc == 0 ? strstr(strbuf_cstr(&b), key) : NULL;
-    int64_t n = at ? strtoll(at + strlen(key), NULL, 10) : -1;
+    int64_t n = at ? text_leading_i64(at + strlen(key), -1) : -1;
     strbuf_fini(&b);
     return n;
 }

@@ -1,5 +1,6 @@
 #include "server/storage.h"
 #include "controller/commit_mark.h"
+#include "base/text.h"
 #include "log/journal.h"
 #include "log/old_format.h"
 
@@ -11,9 +12,7 @@
 /* -1: not a number of 0 to 2147483647. */
 static int32_t number(const char *s)
 {
-    size_t n = strspn(s, "0123456789");
-    if (n == 0 || n > 10 || s[n]) return -1;
-    long long v = strtoll(s, NULL, 10);
+    int64_t v = *s == '+' || *s == '-' ? -1 : text_i64_or(s, -1);
     return v > INT32_MAX ? -1 : (int32_t)v;
 }
 

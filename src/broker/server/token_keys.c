@@ -10,6 +10,7 @@
 #include "base/logline.h"
 #include "base/percent.h"
 #include "base/props.h"
+#include "base/text.h"
 #include "base/url.h"
 #include "broker/broker.h"
 #include "http/http.h"
@@ -30,7 +31,7 @@ static const char *setting(const struct conf *c, const char *listener, enum conf
 }
 static int64_t number(const struct conf *c, const char *listener, enum conf_id id)
 {
-    return strtoll(setting(c, listener, id), NULL, 10);
+    return text_leading_i64(setting(c, listener, id), 0);
 }
 static bool is_true(const struct conf *c, const char *listener, enum conf_id id)
 {
@@ -65,7 +66,7 @@ static int unsecured(const struct conf *c, const char *listener, struct jwt_rule
         t->subject_claim = xstrdup(subject && *subject ? subject : "sub");
         t->scope_claim = xstrdup(scope && *scope ? scope : "scope");
         t->scopes_n = words(jaas_option(&j, "unsecuredValidatorRequiredScope"), " ", &t->scopes);
-        t->skew_ms = skew ? strtoll(skew, NULL, 10) : 0;
+        t->skew_ms = skew && *skew ? text_i64_or(skew, -1) : 0;
     }
     if (t->skew_ms < 0 || t->skew_ms > INT32_MAX) {
         strbuf_printf(why,

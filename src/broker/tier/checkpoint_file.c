@@ -3,6 +3,7 @@
  *
  *   tier_checkpoint_consider -> the feed pauses -> some segments in each turn -> it resumes -> pool: write */
 #include "tier/tier_int.h"
+#include "base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,7 +52,7 @@ static int remove_leftover(void *arg, const char *name, bool is_dir)
     char path[4400];
     for (size_t i = 0; i < NELEMS(names) && !is_dir; i++) {
         size_t n = strlen(names[i]);
-        if (strncmp(name, names[i], n) != 0 || strtol(name + n, NULL, 10) < x->from) continue;
+        if (strncmp(name, names[i], n) != 0 || text_leading_i64(name + n, 0) < x->from) continue;
         snprintf(path, sizeof path, "%s/%s", x->dir, name);
         (void)!os_unlink(x->os, path);
     }

@@ -1,4 +1,5 @@
 #include "admin/configs_int.h"
+#include "base/text.h"
 #include "auth/sasl.h"
 #include "kp/alter_user_scram_credentials.h"
 #include "kp/describe_user_scram_credentials.h"
@@ -49,8 +50,8 @@ static int credential(struct admin *a, const struct openssl *o, const char *user
     const char *text = c->value, *password;
     int64_t iterations = ITERATIONS;
     if (strncmp(text, "iterations=", 11) == 0) {
-        char *end;
-        iterations = strtol(text + 11, &end, 10);
+        const char *end = text + 11;
+        iterations = text_take_i64(&end, 0);
         if (iterations == -1) iterations = ITERATIONS;
         if (end == text + 11 || *end != ',') iterations = -1;
         text = *end == ',' ? end + 1 : end;

@@ -111,9 +111,9 @@ int group_topic_arg(struct admin *a, const char *text, struct group_offsets *out
     if (!topic.n || !colon[1])
         tool_usage_error("Invalid topic arg '%s', expected topic name and partitions", text);
     for (const char *p = colon + 1; *p;) {
-        char *end;
-        long part = strtol(p, &end, 10);
-        if (end == p || (*end && *end != ',') || part < 0 || part > INT32_MAX)
+        const char *end = p;
+        int64_t part = text_take_i64(&end, -1);
+        if ((*end && *end != ',') || part < 0 || part > INT32_MAX)
             tool_usage_error("Invalid partition '%.*s' specified in topic arg '%s''", (int)strcspn(p, ","), p,
                              text);
         (void)group_offset_add(a, out, (struct topic_part){topic, (int32_t)part});

@@ -1,5 +1,6 @@
 /* moldau topics: what kafka-topics.sh of Apache Kafka 4.4 does, with its options and its text. */
 #include "base/props.h"
+#include "base/text.h"
 #include "output/report.h"
 #include "rebalance/rebalance.h"
 #include "cli/tools.h"
@@ -679,8 +680,8 @@ static int describe(struct topics *t)
         for (int32_t k = 0; k < c->configs_n; k++) {
             has_override |= c->configs[k].config_source != CONF_SOURCE_DEFAULT;
             if (slice_eq_cstr(c->configs[k].name, "min.insync.replicas"))
-                min_isr = strtoll(arena_strndup(&t->a.c.arena, c->configs[k].value.p, c->configs[k].value.n),
-                                  NULL, 10);
+                min_isr = text_leading_i64(
+                    arena_strndup(&t->a.c.arena, c->configs[k].value.p, c->configs[k].value.n), 0);
         }
         bool whole = !parts_only && (!overrides || has_override);
         json_t *parts = t->json ? json_array() : NULL;

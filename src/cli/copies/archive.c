@@ -15,6 +15,7 @@
 #include "copies/archive_marks.h"
 #include "base/map.h"
 #include "base/percent.h"
+#include "base/text.h"
 #include "base/topic_name.h"
 #include "cli/commands.h"
 #include "connections/store_tool.h"
@@ -206,7 +207,7 @@ static int state_read(struct archive *x)
     struct strbuf text = {0};
     int rc = store_list(x->store, arena_printf(&x->arena, "%s/_state/", x->topic), &l, &x->admin.why);
     for (size_t i = 0; rc == 0 && i < l.n; i++) {
-        int64_t n = strtoll(strrchr(l.v[i].key, '/') + 1, NULL, 10);
+        int64_t n = text_leading_i64(strrchr(l.v[i].key, '/') + 1, INT64_MAX);
         if (n < INT64_MAX / 2 && strcmp(state_key(x, n), l.v[i].key) == 0) x->state = max_i64(x->state, n);
     }
     if (rc == 0 && x->state)

@@ -5,6 +5,7 @@
  *
  * Each topic has a client of its own: a broker answers the requests of a connection one after the other. */
 #include "experiment/acks_topic.h"
+#include "base/text.h"
 #include "client/producer.h"
 #include "client/reader.h"
 #include "kp/metadata.h"
@@ -87,7 +88,7 @@ static void fetched(struct reader *reader)
         for (struct record r; reader_next_record(&b, &r);) {
             char value[16];
             snprintf(value, sizeof value, "%.*s", (int)r.value.n, (const char *)r.value.p);
-            long n = strtol(value, NULL, 10);
+            long n = text_leading_i64(value, -1);
             if (r.offset < t->last && n >= 0 && n < t->sent_n) t->sent[n].there = true;
         }
     t->over = reader->partitions->offset > t->last;

@@ -11,6 +11,7 @@
 #include "experiment/experiment_int.h"
 #include "cli/tools.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "client/caller.h"
 #include "experiment/acks.h"
 #include "experiment/scenarios.h"
@@ -117,17 +118,17 @@ static int run_worker(int argc, char **argv)
     struct os_msg stopped = {.run = stop_worker};
     struct ledger l;
     if (argc != 9) return 2;
-    ledger_init(&l, (int32_t)strtol(argv[2], NULL, 10));
+    ledger_init(&l, (int32_t)text_i64_or(argv[2], 0));
     l.tap = print_entry;
     struct worker_conf c = {.bootstrap = argv[0],
                             .security = tool_security(getenv(CONFIG_VARIABLE)),
                             .topic = argv[1],
                             .group = argv[3],
-                            .reset = (enum consumer_reset)strtol(argv[4], NULL, 10),
-                            .style = (enum worker_style)strtol(argv[5], NULL, 10),
-                            .speed = strtoll(argv[6], NULL, 10),
-                            .epoch_ms = strtoll(argv[7], NULL, 10),
-                            .number = (int)strtol(argv[8], NULL, 10)};
+                            .reset = (enum consumer_reset)text_i64_or(argv[4], 0),
+                            .style = (enum worker_style)text_i64_or(argv[5], 0),
+                            .speed = text_i64_or(argv[6], 0),
+                            .epoch_ms = text_i64_or(argv[7], 0),
+                            .number = (int)text_i64_or(argv[8], 0)};
     os_block_stop_signals();
     alone_init(&w.loop);
     w.worker = worker_new(&w.loop.shard, &c, &l);
@@ -179,8 +180,8 @@ static int64_t now_ms(void *arg)
 static void take_line(struct real_seat *x, const char *line)
 {
     struct ledger_entry e = {.kind = *line};
-    char *at = (char *)(uintptr_t)line + 1;
-    for (int i = 0; i < 5; i++) e.v[i] = strtoll(at, &at, 10);
+    const char *at = line + 1;
+    for (int i = 0; i < 5; i++) e.v[i] = text_take_i64(&at, 0);
     if (e.kind == 'b') {
         x->joined = true;
         x->real->unread = false;

@@ -1,4 +1,5 @@
 #include "experiment/worker.h"
+#include "base/text.h"
 #include "experiment/sharer.h"
 
 #include <stdio.h>
@@ -119,7 +120,7 @@ static int64_t seconds_of(struct slice value)
 {
     char text[16] = "";
     memcpy(text, value.p ? value.p : (const uint8_t *)"", min_size(value.n, sizeof text - 1));
-    return max_i64(strtol(text, NULL, 10), 0);
+    return max_i64(text_leading_i64(text, 0), 0);
 }
 static void polled(void *arg, const struct consumer_record *r, int n)
 {

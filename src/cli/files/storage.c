@@ -8,7 +8,6 @@
 #include "os/os.h"
 #include "server/server.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -26,11 +25,8 @@ void storage_throw_(const char *exception, const char *fmt, ...)
 
 bool storage_parse_int(const char *s, int64_t min, int64_t max, int64_t *out)
 {
-    const char *digits = s + (*s == '+' || *s == '-');
-    if (!*digits || digits[strspn(digits, "0123456789")]) return false;
-    errno = 0;
-    long long v = strtoll(s, NULL, 10);
-    if (errno || v < min || v > max) return false;
+    int64_t v;
+    if (!text_i64(slice_cstr(s), &v) || v < min || v > max) return false;
     *out = v;
     return true;
 }

@@ -2,6 +2,7 @@
  * its directory without one record, for a log that no start gets past. The directory itself is only read. In
  * the copy a NoOpRecord stands where the record was, so every offset stays what it is. */
 #include "files/dump_log.h"
+#include "base/text.h"
 #include "files/storage_int.h"
 #include "kp/no_op_record.h"
 #include "os/os.h"
@@ -230,7 +231,7 @@ static const char *segment_of(const struct metadata_dir *d, int64_t offset)
 {
     const char *found = NULL;
     for (size_t i = 0; i < d->files.n; i++)
-        if (ends_with(d->files.v[i], ".log") && strtoll(d->files.v[i], NULL, 10) <= offset)
+        if (ends_with(d->files.v[i], ".log") && text_leading_i64(d->files.v[i], INT64_MAX) <= offset)
             found = d->files.v[i];
     return found;
 }

@@ -10,6 +10,7 @@
  * over. A worker that ends is started anew, at once if it had answered since it was started, else after a
  * pause. A record of which the worker had not read a single byte when it exited loses no attempt. */
 #include "listeners/listen_int.h"
+#include "base/text.h"
 #include "connections/rk_tool.h"
 #include "os/blocking.h"
 #include "os/child.h"
@@ -239,12 +240,12 @@ static bool answer(struct worker *w, char *line)
     else if (strcmp(word, "retry") == 0) result = LISTEN_RETRY;
     else if (strcmp(word, "dead") == 0) result = LISTEN_DEAD;
     else return false;
-    char *end;
-    long long id = rest ? strtoll(rest, &end, 10) : 0;
+    const char *end = rest;
+    int64_t id = rest ? text_take_i64(&end, 0) : 0;
     if (rest && end != rest && (!*end || *end == ' ' || *end == '\t' || *end == '\r')) {
         for (i = w->open_n - 1; i >= 0 && w->open[i].id != id; i--) {
         }
-        rest = end + strspn(end, " \t");
+        rest += end - rest + (ptrdiff_t)strspn(end, " \t");
     }
     if (i < 0) return false;
     struct task *t = w->open[i].task;

@@ -8,6 +8,7 @@
  *   no connection, --wait-on-status                        -> the record waits, and loses no attempt */
 #include "listeners/listen_int.h"
 #include "base/backoff.h"
+#include "base/text.h"
 #include "connections/rk_tool.h"
 #include "cli/tools.h"
 #include "os/blocking.h"
@@ -229,8 +230,8 @@ static void kill_all(void *state)
 static void statuses_parse(const char *list, bool chosen[STATUS_MAX + 1])
 {
     for (const char *at = list; at;) {
-        char *end;
-        long status = strtol(at, &end, 10);
+        const char *end = at;
+        int64_t status = text_take_i64(&end, 0);
         if (status < 300 || status > STATUS_MAX || (*end && *end != ','))
             tool_usage_error("--wait-on-status takes comma-separated statuses from 300 to %d, not '%s'",
                              STATUS_MAX, list);

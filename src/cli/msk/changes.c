@@ -1,5 +1,6 @@
 /* Changes of clusters, each an operation that one can look at while it goes on. */
 #include "msk/msk_int.h"
+#include "base/text.h"
 #include "msk/nodes.h"
 
 #include <stdio.h>
@@ -247,7 +248,7 @@ void msk_reboot(struct msk *m, const struct msk_call *c, struct msk_reply *out)
         json_array_foreach(asked, i, id)
         {
             const char *text = json_string_value(id);
-            long n = text ? strtol(text, NULL, 10) : 0;
+            long n = text_i64_or(text, 0);
             if (n < 1 || n > (long)json_array_size(json_object_get(k, "nodes")))
                 msk_refuse(out, BAD, "brokerIds", "The cluster has no broker %s.",
                            text ? text : "with that id");

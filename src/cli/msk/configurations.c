@@ -1,6 +1,7 @@
 /* Configurations: settings of brokers by name, in revisions that never change. A revision keeps its text in
  * base64, as it is sent. */
 #include "base/base64.h"
+#include "base/text.h"
 #include "conf/conf.h"
 #include "msk/msk_int.h"
 
@@ -219,7 +220,7 @@ void msk_revision_list(struct msk *m, const struct msk_call *c, struct msk_reply
 void msk_revision_describe(struct msk *m, const struct msk_call *c, struct msk_reply *out)
 {
     const json_t *f = found(m, c, out);
-    json_t *r = revision_of(f, strtol(c->names[1], NULL, 10));
+    json_t *r = revision_of(f, text_i64_or(c->names[1], 0));
     if (f && !r) msk_refuse(out, NOT_FOUND, "revision", "The configuration has no revision %s.", c->names[1]);
     if (!r) return;
     out->body = json_copy(r);

@@ -1,6 +1,7 @@
 /* A cluster's own policy. Brokers know policies of identities, which name no principal: the one of a
  * statement becomes a condition there, and every key of the cluster gets the document. */
 #include "auth/policy.h"
+#include "base/text.h"
 #include "msk/msk_int.h"
 
 #include <stdio.h>
@@ -120,7 +121,7 @@ void msk_put_policy(struct msk *m, const struct msk_call *c, struct msk_reply *o
     strbuf_fini(&why);
     if (!out->error) {
         char next[24];
-        snprintf(next, sizeof next, "%ld", strtol(msk_text(k, "policyVersion"), NULL, 10) + 1);
+        snprintf(next, sizeof next, "%ld", text_i64_or(msk_text(k, "policyVersion"), 0) + 1);
         json_object_set_new(k, "policyVersion", json_string(next));
         json_object_set_new(k, "policy", json_string(text));
         json_object_set_new(k, "policyOfBrokers", json_string(brokers));

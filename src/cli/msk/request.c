@@ -1,6 +1,7 @@
 /* Requests: which one it is, and its parts. */
 #include "msk/msk_int.h"
 #include "base/percent.h"
+#include "base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -179,8 +180,8 @@ void msk_page(struct msk_reply *out, const char *name, json_t *all, long from, l
 static void read_page(const struct msk_call *c, long *from, long *results_max)
 {
     const char *max = msk_parameter(c, "maxResults"), *token = msk_parameter(c, "nextToken");
-    *from = token ? strtol(token, NULL, 10) : 0;
-    *results_max = max ? strtol(max, NULL, 10) : 0;
+    *from = text_i64_or(token, 0);
+    *results_max = text_i64_or(max, 0);
 }
 void msk_list(const struct msk_call *c, struct msk_reply *out, const char *name, json_t *all)
 {

@@ -1,7 +1,7 @@
 #include "options/args.h"
+#include "base/text.h"
 #include "options/cli_int.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -216,11 +216,9 @@ int args_globals(const char *program, const struct arg_command *g, const struct 
 int32_t args_int(const char *program, const struct arg_command *c, const char *name, int32_t otherwise)
 {
     const char *text = args_value(c, name);
-    char *end;
     if (!text) return otherwise;
-    errno = 0;
-    long v = strtol(text, &end, 10);
-    if (end == text || *end || errno || v < INT32_MIN || v > INT32_MAX)
+    int64_t v = text_i64_or(text, INT64_MIN);
+    if (v < INT32_MIN || v > INT32_MAX)
         fail(program, c->usage, "argument %s: could not convert '%s' to Integer (For input string: \"%s\")",
              called(cli_find(c->args, slice_cstr(name))).text, text, text);
     return (int32_t)v;

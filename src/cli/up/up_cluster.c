@@ -8,10 +8,10 @@
  *
  * The files say what the cluster is; nothing else remembers it, so what is changed in them holds. */
 #include "up/up_int.h"
+#include "base/text.h"
 #include "os/blocking.h"
 #include "os/local.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -139,7 +139,7 @@ static uint16_t port_of(const char *listeners, bool controller)
         p += strspn(p, " ");
         if ((strncmp(p, "CONTROLLER:", 11) == 0) != controller) continue;
         while (colon > p && *colon != ':') colon--;
-        return (uint16_t)strtoul(colon + 1, NULL, 10);
+        return (uint16_t)text_leading_i64(colon + 1, 0);
     }
     return 0;
 }

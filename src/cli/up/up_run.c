@@ -11,6 +11,7 @@
  * there for what is new. It asks the cluster nothing: who restarts all nodes (up_ask.c) looks after the
  * order. */
 #include "up/up_services.h"
+#include "base/text.h"
 #include "os/blocking.h"
 #include "os/child.h"
 #include "os/exec.h"
@@ -374,7 +375,7 @@ static void asked(struct supervisor *s, int fd)
         return;
     }
     if (strncmp(m, "restart ", 8) == 0) {
-        restart(s, fd, strtol(m + 8, NULL, 10));
+        restart(s, fd, text_leading_i64(m + 8, 0));
         return;
     }
     if (strcmp(m, "status") == 0) tell_status(s, fd);

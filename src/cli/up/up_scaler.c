@@ -102,7 +102,7 @@ static void port_choose(struct up_scaler *s, bool any)
 {
     struct strbuf text = {0};
     const char *path = path_of(s, "services/port");
-    long port = os_read_file(NULL, path, 16, &text) ? 0 : strtol(strbuf_cstr(&text), NULL, 10);
+    long port = os_read_file(NULL, path, 16, &text) ? 0 : text_leading_i64(strbuf_cstr(&text), 0);
     strbuf_fini(&text);
     if (port > 0 && port <= UINT16_MAX) s->port = (uint16_t)port;
     else s->port = any ? os_free_port() : PORT;

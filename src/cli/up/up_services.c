@@ -5,6 +5,7 @@
  * A service picks its own port, and keeps it when it is restarted. Its failure does not affect the cluster.
  */
 #include "up/up_services.h"
+#include "base/text.h"
 #include "os/blocking.h"
 
 #include <poll.h>
@@ -90,7 +91,7 @@ static void service_read_url(struct up_service *x, const char *log, bool quiet)
     struct strbuf text = {0};
     const char *url = os_read_file(NULL, log, 1 << 20, &text) ? NULL : strstr(strbuf_cstr(&text), URL);
     if (url && strchr(url, '\n')) {
-        x->port = (uint16_t)strtoul(url + strlen(URL), NULL, 10);
+        x->port = (uint16_t)text_leading_i64(url + strlen(URL), 0);
         x->state = SERVICE_READY;
         if (!quiet) printf("%s: " URL "%u\n", x->name, x->port);
     }

@@ -1,6 +1,7 @@
 /* The files that the monitor's configuration asks for, as Burrow writes them: its log, and its process id. */
 #include "watchers/lag_int.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "monitor/monitor.h"
 
 #include <stdio.h>
@@ -45,10 +46,10 @@ int lag_log_begin(const struct lag_config *c, struct strbuf *why)
 static int pid_of(const char *path, struct strbuf *why)
 {
     struct strbuf text = {0};
-    char *end = NULL;
-    long pid = 0;
+    int64_t pid = 0;
     if (os_read_file(NULL, path, PID_BYTES_MAX, &text) == 0 && text.n) {
-        pid = strtol(strbuf_cstr(&text), &end, 10);
+        const char *end = strbuf_cstr(&text);
+        pid = text_take_i64(&end, 0);
         if (pid <= 0 || pid > INT32_MAX || end[strspn(end, "\r\n")]) {
             strbuf_printf(why, "%s does not contain a process id; choose another pidfile", path);
             pid = 0;

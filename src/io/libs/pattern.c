@@ -291,7 +291,7 @@ static size_t item_reach(const char *item, size_t n, size_t rest)
     const char *count = memrchr(item, '{', n);
     if (count && memchr(count, ']', n - (size_t)(count - item))) count = NULL; /* it is within a class */
     bool backreference = n > 1 && *item == '\\' && strchr("123456789gk", item[1]);
-    return backreference ? rest : count ? min_size(strtoul(count + 1, NULL, 10), rest) : 0;
+    return backreference ? rest : count ? min_size((size_t)text_leading_i64(count + 1, 0), rest) : 0;
 }
 
 static int meter_cb(pcre2_callout_block *block, void *arg)

@@ -181,11 +181,12 @@ static void escape_translate(struct translation *t)
 /* Reads {LEAST,MOST}, and returns its length or 0. */
 static size_t range_read(const char *p, size_t *least, size_t *most)
 {
-    char *end;
+    const char *end = p + 1;
     if (p[0] != '{' || !isdigit((uint8_t)p[1])) return 0;
-    *least = strtoul(p + 1, &end, 10);
+    *least = (size_t)text_take_i64(&end, 0);
     if (end[0] != ',' || !isdigit((uint8_t)end[1])) return 0;
-    *most = strtoul(end + 1, &end, 10);
+    *most = (size_t)text_leading_i64(++end, INT64_MAX);
+    end += strspn(end, "0123456789");
     return *end == '}' && *least <= *most ? (size_t)(end - p) + 1 : 0;
 }
 

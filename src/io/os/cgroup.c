@@ -22,10 +22,10 @@ static void file_add(const char *mount, struct slice controllers, struct slice g
 static int64_t group_cpus(const char *mount, struct slice controllers, struct slice group)
 {
     struct strbuf text = {0};
-    char *rest;
     file_add(mount, controllers, group, controllers.n ? "cpu.cfs_quota_us" : "cpu.max", &text);
     if (controllers.n) file_add(mount, controllers, group, "cpu.cfs_period_us", &text);
-    int64_t quota = strtoll(strbuf_cstr(&text), &rest, 10), period = strtoll(rest, NULL, 10);
+    const char *rest = strbuf_cstr(&text);
+    int64_t quota = text_take_i64(&rest, 0), period = text_take_i64(&rest, 0);
     strbuf_fini(&text);
     return quota > 0 && period > 0 ? (quota - 1) / period + 1 : INT_MAX;
 }

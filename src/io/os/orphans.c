@@ -1,4 +1,5 @@
 #include "os/orphans.h"
+#include "base/text.h"
 #include "os/os.h"
 
 #include <dirent.h>
@@ -37,10 +38,10 @@ static int process_open(long pid)
 /* A daemon that a child started has the mark too, but a session of its own. */
 static bool is_orphan(int pid, const char *mark)
 {
-    char *rest;
     if (!mark || *mark != ':') return false;
-    long parent = strtol(mark + 1, &rest, 10);
-    if (*rest != ':' || strtol(rest + 1, NULL, 10) != getsid(pid)) return false;
+    const char *rest = mark + 1;
+    long parent = text_take_i64(&rest, 0);
+    if (*rest != ':' || text_leading_i64(rest + 1, 0) != getsid(pid)) return false;
     int fd = process_open(parent);
     if (fd >= 0) close(fd);
     return fd < 0;
@@ -53,7 +54,7 @@ void os_orphans_find(const char *job, const char *number_prefix, bool leaders, v
 
     struct strbuf environment = {0};
     for (const struct dirent *e; (e = readdir(proc)) != NULL;) {
-        int pid = (int)strtol(e->d_name, NULL, 10);
+        int pid = (int)text_leading_i64(e->d_name, 0);
         char path[40];
         struct stat st;
         snprintf(path, sizeof path, "/proc/%d/environ", pid);
@@ -65,7 +66,7 @@ void os_orphans_find(const char *job, const char *number_prefix, bool leaders, v
 
         const char *number = variable_find(&environment, number_prefix);
         int fd = number && is_orphan(pid, variable_find(&environment, job)) ? process_open(pid) : -1;
-        if (fd >= 0) found(arg, group, fd, strtol(number, NULL, 10));
+        if (fd >= 0) found(arg, group, fd, text_leading_i64(number, 0));
     }
     strbuf_fini(&environment);
     closedir(proc);

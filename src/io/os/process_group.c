@@ -1,5 +1,6 @@
 #include "os/process_group.h"
 #include "base/grow.h"
+#include "base/text.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -76,7 +77,7 @@ static void member_inspect(struct member *x)
     if (!fds) return;
     bool settled = x->input && !x->is_shell; /* a shell's outermost input counts */
     for (const struct dirent *e; (e = readdir(fds)) != NULL;) {
-        int fd = (int)strtol(e->d_name, NULL, 10);
+        int fd = (int)text_leading_i64(e->d_name, 0);
         if (fd <= STDERR_FILENO || fstatat(dirfd(fds), e->d_name, &st, 0)) continue;
         x->has_socket |= S_ISSOCK(st.st_mode);
         if (settled || !S_ISFIFO(st.st_mode) || !pipe_is_input(x, fd)) continue;
@@ -96,7 +97,7 @@ static char member_read(struct member *x, int pid)
         read(fd, line, sizeof line - 1) > 0 ? strrchr(line, ')') : NULL; /* PID (NAME) STATE PARENT */
     close(fd);
     if (!rest || strlen(rest) < 5) return 0;
-    *x = (struct member){.pid = pid, .group = getpgid(pid), .parent = (int)strtol(rest + 4, NULL, 10)};
+    *x = (struct member){.pid = pid, .group = getpgid(pid), .parent = (int)text_leading_i64(rest + 4, 0)};
     (void)sscanf(line, "%*s (%15[^)]", x->name);
     return rest[2];
 }
@@ -122,7 +123,7 @@ static void members_list(struct members *m, struct i64s *groups)
     DIR *proc = opendir("/proc");
     if (!proc) return;
     for (const struct dirent *e; (e = readdir(proc)) != NULL;) {
-        int pid = (int)strtol(e->d_name, NULL, 10), group = pid > 0 ? getpgid(pid) : -1;
+        int pid = (int)text_leading_i64(e->d_name, 0), group = pid > 0 ? getpgid(pid) : -1;
         if (group == pid && !i64s_has(groups, pid) && group_is_job(groups, pid)) i64s_add(groups, pid);
         if (i64s_has(groups, group)) members_add(m, pid);
     }

@@ -15,6 +15,7 @@
  * some that came and went meanwhile, and would keep their places. */
 #include "web/web.h"
 #include "base/list.h"
+#include "base/text.h"
 #include "os/blocking.h"
 #include "os/os.h"
 #include "web/foreign.h"
@@ -330,7 +331,7 @@ static enum MHD_Result request_screen(struct request *q, const char *method)
     if (!q->route) q->route = route_of_rest(q->web);
     if (!q->route) return request_refuse(q, MHD_HTTP_NOT_FOUND, "not found\n");
     const char *length = web_header(&q->pub, MHD_HTTP_HEADER_CONTENT_LENGTH);
-    if (length && strtoull(length, NULL, 10) > q->route->body_bytes_max)
+    if (length && (uint64_t)text_leading_i64(length, INT64_MAX) > q->route->body_bytes_max)
         return request_refuse(q, MHD_HTTP_CONTENT_TOO_LARGE, "request too large\n");
     return MHD_YES;
 }

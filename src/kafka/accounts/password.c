@@ -1,5 +1,6 @@
 #include "accounts/password.h"
 #include "base/base64.h"
+#include "base/text.h"
 #include "os/os.h"
 
 #include <openssl/crypto.h>
@@ -48,9 +49,9 @@ struct recipe {
 
 static bool recipe_read(const char *hash, struct recipe *out)
 {
-    char *salt;
     if (strncmp(hash, PREFIX, strlen(PREFIX)) != 0) return false;
-    long iterations = strtol(hash + strlen(PREFIX), &salt, 10);
+    const char *salt = hash + strlen(PREFIX);
+    int64_t iterations = text_take_i64(&salt, 0);
     const char *key = *salt == '$' ? strchr(++salt, '$') : NULL;
     if (!key || strlen(key + 1) != TOKEN_BYTES || iterations < 1 || iterations > ITERATIONS_MAX) return false;
     *out = (struct recipe){iterations, slice_of(salt, (size_t)(key - salt))};

@@ -1,6 +1,7 @@
 /* A rule is of a form that can be read from left to right; only the patterns in it are regular expressions.
  */
 #include "auth/local_names.h"
+#include "base/text.h"
 #include "libs/pattern.h"
 
 #include <ctype.h>
@@ -38,7 +39,7 @@ static char *before(const char **p, char c)
 static bool format_known(const char *format, int parts)
 {
     for (const char *p = strchr(format, '$'); p; p = strchr(p, '$')) {
-        if (!isdigit((unsigned char)*++p) || strtoul(p, NULL, 10) > (unsigned long)parts) return false;
+        if (!isdigit((unsigned char)*++p) || text_leading_i64(p, INT64_MAX) > parts) return false;
     }
     return true;
 }
@@ -47,9 +48,9 @@ static const char *rule_read(const char *p, struct local_rule *u, struct strbuf 
 {
     static const char form[] =
         "expected DEFAULT or RULE:[PARTS:FORMAT](PATTERN)s/PATTERN/REPLACEMENT/g, optionally with /L or /U";
-    char *end;
+    const char *end = p + 1;
     if (*p != '[' || !isdigit((unsigned char)p[1])) return form;
-    unsigned long parts = strtoul(p + 1, &end, 10);
+    int64_t parts = text_take_i64(&end, 0);
     p = end + 1;
     if (*end != ':' || parts > INT32_MAX || !(u->format = before(&p, ']'))) return form;
     u->parts = (int)parts;
@@ -166,8 +167,8 @@ static enum pattern_result rule_apply(const struct local_names *n, const struct 
     if (u->parts != p->parts) return PATTERN_NO;
     strbuf_init(&base);
     for (const char *f = u->format; *f;) {
-        if (*f == '$') strbuf_add_slice(&base, p->part[strtoul(f + 1, (char **)&f, 10)]);
-        else strbuf_add_char(&base, *f++);
+        if (*f++ == '$') strbuf_add_slice(&base, p->part[text_take_i64(&f, 0)]);
+        else strbuf_add_char(&base, f[-1]);
     }
     struct slice text = strbuf_slice(&base);
     enum pattern_result found = u->whole ? pattern_match(u->whole, text) : PATTERN_YES, replaced = PATTERN_NO;

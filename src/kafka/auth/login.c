@@ -1,4 +1,5 @@
 #include "auth/login.h"
+#include "base/text.h"
 #include "auth/aws_login.h"
 #include "auth/kerberos_client.h"
 #include "auth/sasl_int.h"
@@ -84,11 +85,10 @@ static int scram_proof(struct login_run *l, struct slice in, struct strbuf *out,
     const EVP_MD *md = c->mechanism == SASL_SCRAM_SHA_256 ? o->EVP_sha256() : o->EVP_sha512();
     struct slice nonce = part(in, 'r'), salt64 = part(in, 's'), times = part(in, 'i');
     struct strbuf salt, said;
-    char digits[12] = "";
     uint8_t salted[64], stored[64], server[64], client[64], proof[64];
     unsigned n = c->mechanism == SASL_SCRAM_SHA_256 ? 32 : 64;
-    if (times.n < sizeof digits) memcpy(digits, times.n ? times.p : (const uint8_t *)"", times.n);
-    long iterations = strtol(digits, NULL, 10);
+    int64_t iterations;
+    if (!text_i64(times, &iterations)) iterations = 0;
     strbuf_init(&salt);
     bool well = nonce.n > l->nonce.n && memcmp(nonce.p, l->nonce.s, l->nonce.n) == 0 &&
                 iterations >= ITERATIONS_MIN && iterations <= ITERATIONS_MAX && salt64.n &&

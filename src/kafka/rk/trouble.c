@@ -38,6 +38,6 @@ bool rk_reset_read(const char *facility, const char *text, struct rk_reset *out)
     const char *blank = memrchr(text, ' ', (size_t)(bracket - 1 - text)), *topic = blank ? blank + 1 : text;
     const char *digits = at + strlen(words);
     snprintf(out->topic, sizeof out->topic, "%.*s", (int)(bracket - 1 - topic), topic);
-    out->partition = (int32_t)strtol(bracket + 1, NULL, 10);
+    out->partition = (int32_t)text_leading_i64(bracket + 1, 0);
     return text_i64(slice_of(digits, strspn(digits, "0123456789")), &out->offset);
 }

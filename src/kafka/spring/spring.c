@@ -571,7 +571,7 @@ static void put_field(struct spring_settings *s, const struct known *k, const ch
         else *(int64_t *)at = index;
         return;
     default:
-        *(int64_t *)at = strtoll(value, NULL, 10);
+        *(int64_t *)at = text_leading_i64(value, 0);
     }
 }
 

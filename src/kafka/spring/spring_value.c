@@ -2,7 +2,6 @@
 #include "base/text.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdlib.h>
 
 bool spring_integer(const char *text, int64_t *out)
@@ -29,11 +28,9 @@ struct unit {
 /* Digits, and one of the units or nothing. */
 static bool with_unit(const char *text, const struct unit *units, size_t n, int64_t otherwise, int64_t *out)
 {
-    char *end;
-    if (!isdigit((unsigned char)*text)) return false;
-    errno = 0;
-    long long v = strtoll(text, &end, 10);
-    if (errno) return false;
+    const char *end = text;
+    int64_t v = isdigit((unsigned char)*text) ? text_take_i64(&end, -1) : -1;
+    if (v < 0) return false;
     int64_t times = *end ? 0 : otherwise, per = 1;
     for (size_t i = 0; i < n && *end; i++)
         if (strcasecmp(end, units[i].name) == 0) {
@@ -62,9 +59,8 @@ static bool iso_duration(const char *text, int64_t *out)
             continue;
         }
         if (!isdigit((unsigned char)*p)) return false;
-        char *end;
-        errno = 0;
-        long long v = strtoll(p, &end, 10);
+        const char *end = p;
+        int64_t v = text_take_i64(&end, -1);
         int64_t ms = 0, scale = 100;
         bool fraction = *end == '.';
         for (end += fraction; fraction && isdigit((unsigned char)*end); end++, scale /= 10)
@@ -72,7 +68,7 @@ static bool iso_duration(const char *text, int64_t *out)
         const struct unit *u = time ? NULL : &days;
         while (time && !u && next < NELEMS(times))
             if (toupper((unsigned char)*end) == times[next++].name[0]) u = &times[next - 1];
-        if (errno || !u || toupper((unsigned char)*end) != u->name[0] || (fraction && u->name[0] != 'S') ||
+        if (v < 0 || !u || toupper((unsigned char)*end) != u->name[0] || (fraction && u->name[0] != 'S') ||
             (!time && any) || __builtin_mul_overflow(v, u->times, &part) ||
             __builtin_add_overflow(part, ms, &part) || __builtin_add_overflow(sum, part, &sum))
             return false;

@@ -10,10 +10,10 @@
  * their states are read back. */
 #include "base/grow.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "base/url.h"
 #include "cloudwatch/cloudwatch_int.h"
 
-#include <errno.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -678,12 +678,10 @@ struct history_place {
 static bool read_place(const json_t *in, struct history_place *out)
 {
     const char *token = wire_text(in, "NextToken");
-    char *end;
     if (!token) return true;
-    errno = 0;
-    out->time_ms = strtoll(token, &end, 10);
-    out->n = *end == ':' ? atoi(end + 1) : 0;
-    return out->n > 0 && out->time_ms >= 0 && !errno;
+    out->time_ms = text_take_i64(&token, -1);
+    out->n = *token == ':' ? (int)min_i64(max_i64(text_i64_or(token + 1, 0), 0), INT32_MAX) : 0;
+    return out->n > 0 && out->time_ms >= 0;
 }
 static bool is_rising(const json_t *in)
 {

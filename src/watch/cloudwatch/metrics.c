@@ -1,5 +1,6 @@
 /* The metrics that Amazon MSK has of a group in a topic. Their values come from series.h. */
 #include "cloudwatch/cloudwatch_int.h"
+#include "base/text.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -127,9 +128,8 @@ void list_metrics(struct call *k)
 {
     struct lag_store *s = &k->cloudwatch->monitor->store;
     const char *token = wire_text(k->wire.in, "NextToken");
-    struct listing l = {.in = k->wire.in,
-                        .all = json_array(),
-                        .from = token ? min_i64(max_i64(strtol(token, NULL, 10), 0), INT32_MAX) : 0};
+    struct listing l = {
+        .in = k->wire.in, .all = json_array(), .from = min_i64(max_i64(text_i64_or(token, 0), 0), INT32_MAX)};
     int64_t now = monitor_now_ms(k->cloudwatch->monitor);
     bool room = true;
     for (int i = 0; i < s->clusters_n && room; i++) {
@@ -295,7 +295,7 @@ static json_t *data_page(const json_t *in, const json_t *results)
 {
     const char *token = wire_text(in, "NextToken");
     double most = DATAPOINTS_MAX;
-    size_t from = token ? strtoul(token, NULL, 10) : 0, at = 0, i, k;
+    size_t from = (size_t)max_i64(text_i64_or(token, 0), 0), at = 0, i, k;
     (void)wire_number(in, "MaxDatapoints", &most); /* it has been looked at before */
     size_t to = from + (size_t)most;
     json_t *out = json_pack("{s:[]}", "MetricDataResults"), *one;

@@ -1,4 +1,5 @@
 #include "lag/config_int.h"
+#include "base/text.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -158,7 +159,8 @@ bool conf_host_port(const char *s, bool blank)
     const char *colon = strrchr(s, ':');
     if (!colon || (size_t)(colon - s) >= sizeof host) return false;
     size_t digits = strspn(colon + 1, "0123456789");
-    if (!digits || colon[1 + digits] || digits > 5 || atoi(colon + 1) > 65535) return false;
+    if (!digits || colon[1 + digits] || digits > 5 || (int)text_leading_i64(colon + 1, 0) > 65535)
+        return false;
     snprintf(host, sizeof host, "%.*s", (int)(colon - s), s);
     if (*host == '[') {
         struct in6_addr ip;

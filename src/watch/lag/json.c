@@ -1,4 +1,5 @@
 #include "lag/json.h"
+#include "base/text.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -37,7 +38,7 @@ void lag_json_single(struct strbuf *b, float x)
     int digits = 0;
     do snprintf(text, sizeof text, "%.*e", digits, (double)x);
     while (strtof(text, NULL) != x && ++digits < 9);
-    int exponent = atoi(strchr(text, 'e') + 1);
+    int exponent = (int)text_leading_i64(strchr(text, 'e') + 1, 0);
     if (exponent >= -6 && exponent < 21)
         snprintf(text, sizeof text, "%.*f", digits > exponent ? digits - exponent : 0, (double)x);
     strbuf_add_cstr(b, text);

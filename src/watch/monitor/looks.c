@@ -10,6 +10,7 @@
  */
 #include "base/hash.h"
 #include "base/logline.h"
+#include "base/text.h"
 #include "lag/outlook.h"
 #include "kp/describe_configs.h"
 #include "monitor/tail.h"
@@ -208,8 +209,8 @@ static void retention_told(struct client_call *call, int rc)
             char text[64];
             struct slice v = r->configs[k].value;
             snprintf(text, sizeof text, "%.*s", (int)min_size(v.n, sizeof text - 1), (const char *)v.p);
-            if (slice_eq_cstr(r->configs[k].name, "retention.ms")) ms = strtoll(text, NULL, 10);
-            if (slice_eq_cstr(r->configs[k].name, "retention.bytes")) bytes = strtoll(text, NULL, 10);
+            if (slice_eq_cstr(r->configs[k].name, "retention.ms")) ms = text_leading_i64(text, -1);
+            if (slice_eq_cstr(r->configs[k].name, "retention.bytes")) bytes = text_leading_i64(text, -1);
             if (slice_eq_cstr(r->configs[k].name, "cleanup.policy")) deletes = strstr(text, "delete");
         }
         bool refused = r->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;

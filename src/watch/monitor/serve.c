@@ -1,11 +1,11 @@
 #include "monitor/serve.h"
 #include "base/logline.h"
 #include "base/percent.h"
+#include "base/text.h"
 #include "base/url.h"
 #include "lag/metrics.h"
 #include "web/foreign.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #define BODY_BYTES_MAX 65536
@@ -34,13 +34,7 @@ static void history_refuse(struct web_request *r, int status, const char *why)
 static bool number(const struct web_request *r, const char *name, int64_t *out)
 {
     const char *text = web_query(r, name);
-    char *end;
-    if (!text || !*text) return true;
-    errno = 0;
-    int64_t x = strtoll(text, &end, 10);
-    if (*end || errno) return false;
-    *out = x;
-    return true;
+    return !text || !*text || text_i64(slice_cstr(text), out);
 }
 /* Unix seconds, or so long ago if it is below 0. */
 static int64_t moment(int64_t x, int64_t now_s)

@@ -6,11 +6,13 @@
 #include "base/ini.h"
 #include "base/percent.h"
 #include "base/props.h"
+#include "libs/jansson.h"
 
 #include <stdlib.h>
 
 #define EXPIRES_MAX_S 900
 #define CLAIM_BYTES_MAX 1024 /* of a region or user agent */
+#define JSON_BYTES_MAX 65536 /* it is parsed before the login; a session token has a few thousand bytes */
 #define VERSION "2020_10_22"
 
 static const char *const names[AWS_FIELDS_N] = {
@@ -56,68 +58,21 @@ static struct strbuf *field(struct aws_request *q, struct slice name, bool *twic
 }
 
 /* ---- JSON ---- */
-static void skip_blanks(struct slice *in)
-{
-    while (in->n && (*in->p == ' ' || *in->p == '\t' || *in->p == '\n' || *in->p == '\r')) in->p++, in->n--;
-}
-static bool eat(struct slice *in, char c)
-{
-    skip_blanks(in);
-    if (!in->n || *in->p != c) return false;
-    in->p++, in->n--;
-    return true;
-}
-static bool json_string(struct slice *in, struct strbuf *out)
-{
-    static const char from[] = "\"\\/bfnrt", to[] = "\"\\/\b\f\n\r\t";
-    if (!eat(in, '"')) return false;
-    while (in->n) {
-        uint8_t c = *in->p++;
-        in->n--;
-        if (c == '"') return true;
-        if (c < 0x20) return false;
-        if (c != '\\') {
-            strbuf_add_char(out, (char)c);
-            continue;
-        }
-        if (!in->n) return false;
-        const char *at = strchr(from, *in->p);
-        if (*in->p && at) {
-            strbuf_add_char(out, to[at - from]);
-            in->p++, in->n--;
-            continue;
-        }
-        /* Nothing that is signed has more than ASCII in it. */
-        if (in->n < 5 || memcmp(in->p, "u00", 3) != 0 || hex_digit(in->p[3]) < 0 || hex_digit(in->p[4]) < 0)
-            return false;
-        int code = hex_digit(in->p[3]) * 16 + hex_digit(in->p[4]);
-        if (code == 0 || code > 127) return false;
-        strbuf_add_char(out, (char)code);
-        in->p += 5, in->n -= 5;
-    }
-    return false;
-}
 bool aws_read_json(struct slice in, struct aws_request *q)
 {
-    struct strbuf name, other;
-    bool well = eat(&in, '{'), twice = false;
-    strbuf_init(&name);
-    strbuf_init(&other);
-    while (well) {
-        strbuf_reset(&name);
-        strbuf_reset(&other);
-        well = json_string(&in, &name) && eat(&in, ':');
-        struct strbuf *to = well ? field(q, strbuf_slice(&name), &twice) : NULL;
-        well = well && !twice && json_string(&in, to ? to : &other);
-        if (well && !eat(&in, ',')) {
-            well = eat(&in, '}');
-            break;
-        }
+    struct strbuf ignored = {0};
+    json_t *root = in.n <= JSON_BYTES_MAX ? jansson_read(in, &ignored) : NULL, *value;
+    const char *name;
+    bool well = json_is_object(root), twice = false;
+    json_object_foreach(root, name, value)
+    {
+        struct strbuf *to = field(q, slice_cstr(name), &twice);
+        well &= json_is_string(value);
+        if (well && to) strbuf_add(to, json_string_value(value), json_string_length(value));
     }
-    skip_blanks(&in);
-    strbuf_fini(&name);
-    strbuf_fini(&other);
-    return well && in.n == 0;
+    json_decref(root);
+    strbuf_fini(&ignored);
+    return well && !twice;
 }
 
 void aws_write_json(const struct aws_request *q, struct strbuf *out)

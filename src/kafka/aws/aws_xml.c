@@ -1,46 +1,77 @@
 #include "aws/aws_xml.h"
-#include "base/text.h"
 
-#include <stdio.h>
-#include <stdlib.h>
+#include <expat.h>
+#include <limits.h>
 
-bool aws_xml_skip(struct slice *xml, const char *open, const char *name, struct slice *before)
+struct walk {
+    XML_Parser parser;
+    aws_xml_cb *cb;
+    void *arg;
+    int depth;
+    struct strbuf text;
+};
+
+static void element_begin_cb(void *arg, const char *name, const char **attributes)
 {
-    char tag[64];
-    size_t n = (size_t)snprintf(tag, sizeof tag, "%s%s>", open, name);
-    const uint8_t *at = xml->n ? memmem(xml->p, xml->n, tag, n) : NULL;
-    if (!at) return false;
-    *before = slice_of(xml->p, (size_t)(at - xml->p));
-    *xml = slice_of(at + n, xml->n - before->n - n);
-    return true;
+    struct walk *w = arg;
+    (void)name, (void)attributes;
+    w->depth++;
+    strbuf_reset(&w->text);
 }
 
-bool aws_xml_take(struct slice *xml, const char *name, struct slice *inner)
+static void element_end_cb(void *arg, const char *name)
 {
-    return aws_xml_skip(xml, "<", name, inner) && aws_xml_skip(xml, "</", name, inner);
+    struct walk *w = arg;
+    w->cb(w->arg, &(struct aws_xml_element){name, --w->depth, strbuf_slice(&w->text)});
+    strbuf_reset(&w->text);
 }
 
-static void entity_add(struct slice name, struct strbuf *out)
+static void text_cb(void *arg, const char *text, int n)
 {
-    static const char *const names[][2] = {
-        {"amp", "&"}, {"lt", "<"}, {"gt", ">"}, {"quot", "\""}, {"apos", "'"}};
-    char digits[12] = "";
-    for (size_t i = 0; i < NELEMS(names); i++)
-        if (slice_eq_cstr(name, names[i][0])) strbuf_add_cstr(out, names[i][1]);
-    if (name.n < 2 || name.n >= sizeof digits || name.p[0] != '#') return;
-    memcpy(digits, name.p + 1, name.n - 1);
-    unsigned long c = *digits == 'x' ? strtoul(digits + 1, NULL, 16) : strtoul(digits, NULL, 10);
-    if (c > 0 && c <= 0x10ffff) utf8_add(out, (uint32_t)c);
+    strbuf_add(&((struct walk *)arg)->text, text, (size_t)n);
+}
+
+static void doctype_cb(void *arg, const char *name, const char *system_id, const char *public_id,
+                       int has_subset)
+{
+    (void)name, (void)system_id, (void)public_id, (void)has_subset;
+    XML_StopParser(((struct walk *)arg)->parser, XML_FALSE);
+}
+
+bool aws_xml_walk(struct slice xml, aws_xml_cb *cb, void *arg)
+{
+    struct walk w = {.parser = XML_ParserCreate(NULL), .cb = cb, .arg = arg};
+    if (!w.parser) return false;
+    XML_SetUserData(w.parser, &w);
+    XML_SetElementHandler(w.parser, element_begin_cb, element_end_cb);
+    XML_SetCharacterDataHandler(w.parser, text_cb);
+    XML_SetStartDoctypeDeclHandler(w.parser, doctype_cb);
+
+    bool well = xml.n && xml.n <= INT_MAX &&
+                XML_Parse(w.parser, (const char *)xml.p, (int)xml.n, XML_TRUE) == XML_STATUS_OK;
+    XML_ParserFree(w.parser);
+    strbuf_fini(&w.text);
+    return well;
+}
+
+struct search {
+    const char *name;
+    struct strbuf *out;
+    bool found;
+};
+
+static void search_cb(void *arg, const struct aws_xml_element *e)
+{
+    struct search *s = arg;
+    if (s->found || strcmp(e->name, s->name) != 0) return;
+    s->found = true;
+    strbuf_add_slice(s->out, e->text);
 }
 
 bool aws_xml_text(struct slice xml, const char *name, struct strbuf *out)
 {
-    struct slice text;
+    struct search s = {.name = name, .out = out};
     strbuf_reset(out);
-    if (!aws_xml_take(&xml, name, &text)) return false;
-    while (text.n) {
-        strbuf_add_slice(out, text_take_until(&text, '&'));
-        entity_add(text_take_until(&text, ';'), out);
-    }
-    return true;
+    (void)!aws_xml_walk(xml, search_cb, &s);
+    return s.found;
 }

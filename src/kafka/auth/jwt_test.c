@@ -194,7 +194,7 @@ static void setup(void)
     if (openssl_load(&crypto, &why) || (!keys && jwks_read(&crypto, slice_cstr(keys_text), &keys, &why)))
         abort();
     rules = (struct jwt_rules){
-        .json = rules.json, .subject_claim = subject, .scope_claim = scope, .skew_ms = 30000};
+        .subject_claim = subject, .scope_claim = scope, .skew_ms = 30000};
     strbuf_fini(&why);
 }
 static enum jwt_result check(const char *token, const char *name)

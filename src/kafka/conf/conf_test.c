@@ -122,7 +122,7 @@ TEST(properties_syntax_follows_java)
     CHECK_STR(conf_extra(&f.c, "z"), "=:x");
     CHECK(conf_extra(&f.c, "#x") == NULL);
     CHECK_INT(load(&f, "q=\\u00g1\n"), ERR_INVALID_CONFIG);
-    CHECK(strstr(strbuf_cstr(&f.errors), "the setting q") != NULL);
+    CHECK(strstr(strbuf_cstr(&f.errors), "line 1: four hexadecimal digits") != NULL);
     teardown(&f);
 }
 

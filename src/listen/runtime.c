@@ -8,81 +8,22 @@
  * 1. Nothing is committed beyond a record that is not done: offsets come from the core only.
  * 2. A rebalance that takes partitions away is answered when nothing of them runs any more and what is done
  * is committed, in librdkafka's callback: a commit after it may belong to another generation. */
-#include "listen/runtime.h"
-#include "listen/ahead.h"
-#include "listen/outage.h"
+#include "listen/runtime_int.h"
 #include "listen/own_letters.h"
 #include "listen/subscription.h"
-#include "base/err.h"
 #include "base/grow.h"
-#include "base/hash.h"
 #include "base/text.h"
 #include "os/blocking.h"
 #include "rk/close.h"
-#include "rk/commit.h"
 #include "rk/conf.h"
 #include "rk/trouble.h"
-#include "os/child.h"
-
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #define FULL_MS 100           /* a partition may be full so long before it is paused */
 #define POLL_MESSAGES 256     /* a step: handlers' ends are looked at between */
-#define LETTERS_STOP_MS 10000 /* a stop waits so long for dead letters; their records are then redelivered   \
-                               */
 #define CLOSE_FLUSH_MS 5000
-#define COMMIT_LOOK_MS 20
-#define COMMIT_WAIT_MS 10000
-#define COMMIT_STOP_MS 3000 /* at the end; what is not committed comes again */
 #define CLIENT_WAIT_MS 100  /* librdkafka's own timers, where no event tells of them */
-/* A partition's end is committed within this time, even if otherwise only a count of records is. */
-#define END_COMMIT_MS_MAX 5000
 
-struct place {
-    char *topic;
-    int32_t partition;
-    bool held, leaving, drained;
-    bool full;       /* the core wants no more of it just now */
-    bool stuck;      /* and has not for some time */
-    int64_t full_ms; /* since when it is full */
-    bool paused;     /* by the caller */
-    bool seeking;    /* once it is drained, to seek_to */
-    int64_t seek_to;
-    bool progressed; /* a record was finished while the commit was under way */
-};
-struct runtime {
-    struct listen_effect *due; /* of the outermost step and those within it */
-    int due_n, due_cap;
-    struct runtime_options o;
-    rd_kafka_t *consumer, *producer;
-    rd_kafka_queue_t *queue, *reports, *commits;
-    struct listen core;
-    struct ahead ahead;
-    struct outages outages, failures; /* of the cluster, and of handlers */
-    struct place *places;             /* by the core's number of a partition */
-    int places_n, places_cap;
-    int full_n;    /* places that are full and not stuck: nothing is polled meanwhile */
-    int leaving_n; /* partitions that leave and have something running */
-    int seeking_n;
-    int fed_n;
-    uint32_t fed_serial;
-    int event;
-    int64_t commit_due_ms;  /* -1: not armed */
-    int64_t letters_due_ms; /* see LETTERS_STOP_MS */
-    int64_t deadline_ms;
-    int64_t done_n, since_commit;
-    int64_t away_ms; /* no other word of brokers that are away before */
-    uint64_t seed;
-    bool stopping, closed, more, paused, logged_own_letters;
-    bool unanswered; /* the last commit: librdkafka may wait for it for ever */
-    bool left;       /* the consumer would not close, and stays until the process ends */
-    char *fatal;
-};
-
-static void say(struct runtime *r, const char *level, const char *fmt, ...) PRINTF_LIKE(3, 4);
-static void say(struct runtime *r, const char *level, const char *fmt, ...)
+void runtime_say(struct runtime *r, const char *level, const char *fmt, ...)
 {
     char text[600];
     va_list ap;
@@ -93,13 +34,13 @@ static void say(struct runtime *r, const char *level, const char *fmt, ...)
 }
 
 /* Returns true if a lasting fault is to be logged now. */
-static bool is_news(struct runtime *r, const char *reason)
+bool runtime_is_news(struct runtime *r, const char *reason)
 {
     return outage_note(&r->outages, reason, 0, os_now_mono_ms());
 }
 
-static void tell(struct runtime *r, enum runtime_event event, const rd_kafka_topic_partition_list_t *parts,
-                 const char *why)
+void runtime_tell(struct runtime *r, enum runtime_event event, const rd_kafka_topic_partition_list_t *parts,
+                  const char *why)
 {
     if (r->o.event) r->o.event(r->o.arg, event, parts, why);
 }
@@ -110,7 +51,7 @@ static void fatal(struct runtime *r, const char *why)
 }
 
 /* ---- partitions by number ---- */
-static int32_t place_of(struct runtime *r, const char *topic, int32_t partition)
+int32_t runtime_place_of(struct runtime *r, const char *topic, int32_t partition)
 {
     for (int i = 0; i < r->places_n; i++)
         if (r->places[i].partition == partition && strcmp(r->places[i].topic, topic) == 0) return i;
@@ -120,7 +61,6 @@ static int32_t place_of(struct runtime *r, const char *topic, int32_t partition)
 }
 
 /* ---- the core ---- */
-static void step(struct runtime *r, struct listen_event *ev);
 
 static void update_stopped(struct runtime *r, int32_t place)
 {
@@ -185,8 +125,6 @@ static void task_free(struct task *t)
     free(t);
 }
 
-static void send_dead_letter(struct runtime *r, struct task *t);
-
 static void apply(struct runtime *r, const struct listen_effect *x)
 {
     struct task *t = x->cookie;
@@ -199,7 +137,7 @@ static void apply(struct runtime *r, const struct listen_effect *x)
         break;
     case LISTEN_BURY:
         t->record = x->record;
-        send_dead_letter(r, t);
+        runtime_send_dead_letter(r, t);
         break;
     case LISTEN_FORGET:
         if (r->commit_due_ms < 0) r->commit_due_ms = os_now_mono_ms() + r->o.commit_ms;
@@ -222,7 +160,7 @@ static void apply(struct runtime *r, const struct listen_effect *x)
     }
 }
 
-static void step(struct runtime *r, struct listen_event *ev)
+void runtime_core_step(struct runtime *r, struct listen_event *ev)
 {
     struct listen_effects e;
     uint64_t random = hash_u64(++r->seed);
@@ -237,7 +175,8 @@ static void step(struct runtime *r, struct listen_event *ev)
         r->due[r->due_n++] = e.v[i];
     }
     listen_effects_fini(&e);
-    /* An effect may lead to another step, as each duplicate of a backlog does. Its effects come after these.
+    /* An effect may lead to another step, as each duplicate of a backlog does. Its effects come
+     * after these.
      */
     if (nested) return;
     for (int i = 0; i < r->due_n; i++) {
@@ -255,8 +194,8 @@ static void failure_log(struct runtime *r, struct task *t)
                       hash_bytes((uint64_t)t->view.partition, t->view.topic, strlen(t->view.topic));
     text_add_printable(&shown, strbuf_slice(&t->why));
     if (t->own_fault || outage_note(&r->failures, strbuf_cstr(&shown), record, os_now_mono_ms()))
-        say(r, "WARN", "%s-%d at offset %lld, attempt %d: %s", t->view.topic, t->view.partition,
-            (long long)t->view.offset, t->attempt, strbuf_cstr(&shown));
+        runtime_say(r, "WARN", "%s-%d at offset %lld, attempt %d: %s", t->view.topic, t->view.partition,
+                    (long long)t->view.offset, t->attempt, strbuf_cstr(&shown));
     strbuf_fini(&shown);
 }
 
@@ -264,7 +203,7 @@ static void failures_sum_up(struct runtime *r, int64_t now_ms)
 {
     const char *reason;
     for (int64_t n; (n = outage_take_hidden(&r->failures, now_ms, &reason)) > 0;)
-        say(r, "WARN", "%lld more attempt%s failed: %s", (long long)n, n == 1 ? "" : "s", reason);
+        runtime_say(r, "WARN", "%lld more attempt%s failed: %s", (long long)n, n == 1 ? "" : "s", reason);
 }
 
 bool task_is_last_attempt(const struct task *t)
@@ -286,180 +225,7 @@ void task_done(struct task *t, enum listen_result result, const char *why)
     if (over) r->o.given_up(r->o.arg, t);
     if (result == LISTEN_OK) t->fate = TASK_HANDLED;
     else if (over && !r->o.listen.dead_letters) t->fate = TASK_GIVEN_UP;
-    step(r, &ev);
-}
-
-/* ---- dead letters ---- */
-static void header_int(rd_kafka_headers_t *h, const char *name, uint64_t v, size_t n)
-{
-    uint8_t b[8];
-    store_be64(b, v);
-    rd_kafka_header_add(h, name, -1, b + 8 - n, (ssize_t)n);
-}
-
-/* Spring's names; numbers as Java's ByteBuffer writes them. */
-static rd_kafka_headers_t *dead_headers(const struct moldau_record *m, const char *group, const char *why)
-{
-    rd_kafka_headers_t *h = m->headers_n ? message_headers_of(m) : rd_kafka_headers_new(12);
-    rd_kafka_header_add(h, "kafka_dlt-original-topic", -1, m->topic, -1);
-    header_int(h, "kafka_dlt-original-partition", (uint32_t)m->partition, 4);
-    header_int(h, "kafka_dlt-original-offset", (uint64_t)m->offset, 8);
-    header_int(h, "kafka_dlt-original-timestamp", (uint64_t)m->timestamp_ms, 8);
-    rd_kafka_header_add(h, "kafka_dlt-original-timestamp-type", -1,
-                        m->timestamp_type == MOLDAU_TIMESTAMP_LOG_APPEND ? "LogAppendTime" : "CreateTime",
-                        -1);
-    rd_kafka_header_add(h, OWN_LETTERS_GROUP_HEADER, -1, group, -1);
-    rd_kafka_header_add(h, "kafka_dlt-exception-fqcn", -1, "moldau.listen.HandlerFailed", -1);
-    rd_kafka_header_add(h, "kafka_dlt-exception-message", -1, why, -1);
-    return h;
-}
-
-rd_kafka_headers_t *runtime_dead_headers(const rd_kafka_message_t *m, const char *group, const char *why)
-{
-    struct task t = {.message = m};
-    task_view(&t);
-    rd_kafka_headers_t *h = dead_headers(&t.view, group, why);
-    message_headers_fini(&t.headers);
-    return h;
-}
-
-static void sent(struct runtime *r, struct task *t, bool ok)
-{
-    struct listen_event ev = {.type = LISTEN_SENT, .record = t->record, .ok = ok};
-    if (ok) t->fate = TASK_GIVEN_UP;
-    if (t->record) step(r, &ev);
-}
-
-static rd_kafka_resp_err_t produce(struct runtime *r, struct task *t, const char *topic, int32_t partition)
-{
-    const struct moldau_record *m = &t->view;
-    if (!t->too_large && (int64_t)m->value_n > rk_queue_bytes(r->producer))
-        return RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
-    rd_kafka_headers_t *h = dead_headers(m, r->o.group, strbuf_cstr(&t->why));
-    if (own_letters_need_topic_header(topic)) rd_kafka_header_add(h, OWN_LETTERS_TOPIC_HEADER, -1, topic, -1);
-    if (t->stderr_line.n) rd_kafka_header_add(h, "moldau_dlt-stderr", -1, t->stderr_line.s, -1);
-    if (t->too_large) header_int(h, RUNTIME_TOO_LARGE_HEADER, m->value_n, 8);
-    rd_kafka_resp_err_t err = rd_kafka_producev(
-        r->producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(partition),
-        RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_KEY(m->key, m->key_n),
-        RD_KAFKA_V_VALUE(t->too_large ? NULL : (void *)m->value, t->too_large ? 0 : m->value_n),
-        RD_KAFKA_V_HEADERS(h), RD_KAFKA_V_OPAQUE(t), RD_KAFKA_V_END);
-    if (err) rd_kafka_headers_destroy(h);
-    return err;
-}
-
-/* To the same partition where the topic has it, as Spring does. */
-static void send_dead_letter(struct runtime *r, struct task *t)
-{
-    struct strbuf topic;
-    strbuf_init(&topic);
-    task_view(t);
-    r->letters_due_ms = os_now_mono_ms() + LETTERS_STOP_MS;
-    if (r->o.dead_topic) strbuf_add_cstr(&topic, r->o.dead_topic);
-    else strbuf_printf(&topic, "%s%s", t->view.topic, r->o.dead_suffix);
-    rd_kafka_resp_err_t err = produce(r, t, strbuf_cstr(&topic), t->view.partition);
-    if (err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION)
-        err = produce(r, t, strbuf_cstr(&topic), RD_KAFKA_PARTITION_UA);
-    if (err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && !t->too_large) {
-        t->too_large = true; /* where it lies is said; it can be read there */
-        err = produce(r, t, strbuf_cstr(&topic), RD_KAFKA_PARTITION_UA);
-    }
-    if (err && is_news(r, rd_kafka_err2str(err)))
-        say(r, "ERROR", "the dead letter for %s cannot be sent: %s; retrying", strbuf_cstr(&topic),
-            rd_kafka_err2str(err));
-    if (err) sent(r, t, false);
-    strbuf_fini(&topic);
-}
-
-static void delivered(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
-{
-    struct runtime *r = opaque;
-    (void)rk;
-    if (m->err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && m->partition != RD_KAFKA_PARTITION_UA &&
-        produce(r, m->_private, rd_kafka_topic_name(m->rkt), RD_KAFKA_PARTITION_UA) == 0)
-        return;
-    if (m->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && !((struct task *)m->_private)->too_large) {
-        ((struct task *)m->_private)->too_large = true;
-        if (produce(r, m->_private, rd_kafka_topic_name(m->rkt), m->partition) == 0) return;
-    }
-    if (m->err && is_news(r, rd_kafka_err2str(m->err)))
-        say(r, "ERROR", "a dead letter for %s was not accepted: %s; retrying", rd_kafka_topic_name(m->rkt),
-            rd_kafka_err2str(m->err));
-    sent(r, m->_private, m->err == 0);
-}
-
-/* ---- commits ---- */
-struct commit {
-    struct runtime *r;
-    rd_kafka_topic_partition_list_t *list;
-    bool leaving; /* those that leave only */
-};
-
-static void add_commit(void *arg, int32_t place)
-{
-    struct commit *c = arg;
-    struct place *p = &c->r->places[place];
-    int64_t offset = listen_commit_offset(&c->r->core, place);
-    if (offset < 0 || (c->leaving && !p->leaving)) return;
-    rd_kafka_topic_partition_t *to = rd_kafka_topic_partition_list_add(c->list, p->topic, p->partition);
-    struct strbuf text;
-    strbuf_init(&text);
-    to->offset = offset;
-    p->progressed = false;
-    listen_commit_metadata(&c->r->core, place, STAMP_REST_BYTES_MAX, &text);
-    if (text.n) {
-        to->metadata_size = text.n;
-        to->metadata = malloc(text.n); /* librdkafka frees it */
-        if (to->metadata) memcpy(to->metadata, text.s, text.n);
-        else to->metadata_size = 0;
-    }
-    strbuf_fini(&text);
-}
-
-/* Handlers end meanwhile. Without a coordinator librdkafka may keep it for ever, and nothing else would be
- * seen: a stop, either. An answer that comes too late belongs to nobody. */
-static rd_kafka_resp_err_t commit_wait(struct runtime *r, const rd_kafka_topic_partition_list_t *list)
-{
-    rd_kafka_event_t *ev;
-    int64_t end = os_now_mono_ms() + (r->stopping ? COMMIT_STOP_MS : COMMIT_WAIT_MS);
-    rd_kafka_resp_err_t err = rd_kafka_commit_queue(r->consumer, list, r->commits, NULL, NULL);
-    if (err) return err;
-    while (!(ev = rd_kafka_queue_poll(r->commits, COMMIT_LOOK_MS))) {
-        r->o.wait(r->o.arg, 0);
-        if (os_now_mono_ms() < end) continue;
-        rd_kafka_queue_destroy(r->commits);
-        r->commits = rd_kafka_queue_new(r->consumer);
-        r->unanswered = true;
-        return RD_KAFKA_RESP_ERR__TIMED_OUT;
-    }
-    r->unanswered = false;
-    err = rk_commit_result(ev);
-    rd_kafka_event_destroy(ev);
-    return err;
-}
-
-static void commit(struct runtime *r, bool leaving)
-{
-    struct commit c = {r, rd_kafka_topic_partition_list_new(8), leaving};
-    if (r->consumer) listen_each_partition(&r->core, add_commit, &c);
-    if (!leaving) { /* else the others' commit stays due */
-        r->commit_due_ms = -1;
-        r->since_commit = 0;
-    }
-    if (c.list->cnt) tracker_stamp(r->o.tracker, c.list);
-    rd_kafka_resp_err_t err = c.list->cnt ? commit_wait(r, c.list) : 0;
-    if (err) {
-        if (is_news(r, rd_kafka_err2name(err))) say(r, "WARN", "commit failed: %s", rd_kafka_err2str(err));
-        tracker_commit_failed(r->o.tracker, err);
-        tell(r, RUNTIME_COMMIT_FAILED, c.list, rd_kafka_err2str(err));
-        if (!leaving) r->commit_due_ms = os_now_mono_ms() + min_i64(r->o.commit_ms, END_COMMIT_MS_MAX);
-    }
-    if (!err && c.list->cnt) tell(r, RUNTIME_COMMITTED, c.list, NULL);
-    for (int i = 0; !err && i < c.list->cnt; i++) {
-        int32_t place = place_of(r, c.list->elems[i].topic, c.list->elems[i].partition);
-        if (!r->places[place].progressed) listen_committed(&r->core, place, c.list->elems[i].offset);
-    }
-    rd_kafka_topic_partition_list_destroy(c.list);
+    runtime_core_step(r, &ev);
 }
 
 /* ---- rebalances ---- */
@@ -472,13 +238,13 @@ static void runtime_log_cb(void *arg, const char *level, const char *text)
 static void runtime_positioned_cb(void *arg, const struct tracker_position *at)
 {
     struct runtime *r = arg;
-    int32_t place = place_of(r, at->topic, at->partition);
-    step(r, &(struct listen_event){.type = LISTEN_LOST, .partition = place});
-    step(r, &(struct listen_event){.type = LISTEN_ASSIGNED,
-                                   .partition = place,
-                                   .offset = at->offset,
-                                   .done = at->metadata,
-                                   .uncommitted = at->uncommitted});
+    int32_t place = runtime_place_of(r, at->topic, at->partition);
+    runtime_core_step(r, &(struct listen_event){.type = LISTEN_LOST, .partition = place});
+    runtime_core_step(r, &(struct listen_event){.type = LISTEN_ASSIGNED,
+                                                .partition = place,
+                                                .offset = at->offset,
+                                                .done = at->metadata,
+                                                .uncommitted = at->uncommitted});
     set_full(r, place, false);
     r->places[place].drained = r->places[place].seeking;
     if (at->uncommitted) r->commit_due_ms = 0;
@@ -487,23 +253,24 @@ static void runtime_positioned_cb(void *arg, const struct tracker_position *at)
 static int64_t runtime_unfinished_cb(void *arg, const char *topic, int32_t partition)
 {
     struct runtime *r = arg;
-    return listen_unfinished(&r->core, place_of(r, topic, partition));
+    return listen_unfinished(&r->core, runtime_place_of(r, topic, partition));
 }
 
 static void assign(struct runtime *r, rd_kafka_topic_partition_list_t *parts)
 {
     for (int i = 0; i < parts->cnt; i++) {
-        int32_t place = place_of(r, parts->elems[i].topic, parts->elems[i].partition);
+        int32_t place = runtime_place_of(r, parts->elems[i].topic, parts->elems[i].partition);
         if (r->places[place].held) continue;
         r->places[place].held = true;
-        step(r, &(struct listen_event){.type = LISTEN_ASSIGNED, .partition = place, .offset = -1});
+        runtime_core_step(r,
+                          &(struct listen_event){.type = LISTEN_ASSIGNED, .partition = place, .offset = -1});
     }
     tracker_assign(r->o.tracker, parts);
     for (int i = 0; i < parts->cnt; i++)
-        say(r, "INFO", "assigned %s-%d", parts->elems[i].topic, parts->elems[i].partition);
-    tell(r, RUNTIME_ASSIGNED, parts, NULL);
+        runtime_say(r, "INFO", "assigned %s-%d", parts->elems[i].topic, parts->elems[i].partition);
+    runtime_tell(r, RUNTIME_ASSIGNED, parts, NULL);
     for (int i = 0; i < parts->cnt; i++)
-        update_stopped(r, place_of(r, parts->elems[i].topic, parts->elems[i].partition));
+        update_stopped(r, runtime_place_of(r, parts->elems[i].topic, parts->elems[i].partition));
 }
 
 static void drop(struct runtime *r, int32_t place)
@@ -513,7 +280,7 @@ static void drop(struct runtime *r, int32_t place)
     if (p->seeking) r->seeking_n--;
     p->held = p->leaving = p->drained = p->seeking = false;
     set_full(r, place, false);
-    step(r, &ev);
+    runtime_core_step(r, &ev);
 }
 
 static void give_back(struct runtime *r, rd_kafka_topic_partition_list_t *parts)
@@ -521,7 +288,7 @@ static void give_back(struct runtime *r, rd_kafka_topic_partition_list_t *parts)
     r->leaving_n = 0;
     tracker_unassign(r->o.tracker, parts);
     for (int i = 0; i < parts->cnt; i++)
-        drop(r, place_of(r, parts->elems[i].topic, parts->elems[i].partition));
+        drop(r, runtime_place_of(r, parts->elems[i].topic, parts->elems[i].partition));
 }
 
 #define DRAIN_WAIT_MS 100
@@ -530,24 +297,24 @@ static void give_back(struct runtime *r, rd_kafka_topic_partition_list_t *parts)
 static void revoke(struct runtime *r, rd_kafka_topic_partition_list_t *parts, bool lost)
 {
     for (int i = 0; i < parts->cnt; i++) {
-        int32_t place = place_of(r, parts->elems[i].topic, parts->elems[i].partition);
+        int32_t place = runtime_place_of(r, parts->elems[i].topic, parts->elems[i].partition);
         struct listen_event ev = {.type = LISTEN_REVOKED, .partition = place};
         if (!r->places[place].held) continue;
-        say(r, lost ? "WARN" : "INFO", "%s %s-%d", lost ? "lost" : "revoked", parts->elems[i].topic,
-            parts->elems[i].partition);
+        runtime_say(r, lost ? "WARN" : "INFO", "%s %s-%d", lost ? "lost" : "revoked", parts->elems[i].topic,
+                    parts->elems[i].partition);
         if (lost) continue; /* somebody else may have it: what is done is not ours to commit */
         r->places[place].leaving = true;
         r->places[place].drained = false; /* a seek may have waited for that */
         r->leaving_n++;
-        step(r, &ev);
+        runtime_core_step(r, &ev);
     }
     while (r->leaving_n > 0) {
         r->o.wait(r->o.arg, DRAIN_WAIT_MS);
         if (r->producer) rd_kafka_poll(r->producer, 0);
     }
-    tell(r, lost ? RUNTIME_LOST : RUNTIME_REVOKED_BEFORE_COMMIT, parts, NULL);
-    if (!lost && !(r->closed && r->unanswered)) commit(r, true);
-    if (!lost) tell(r, RUNTIME_REVOKED_AFTER_COMMIT, parts, NULL);
+    runtime_tell(r, lost ? RUNTIME_LOST : RUNTIME_REVOKED_BEFORE_COMMIT, parts, NULL);
+    if (!lost && !(r->closed && r->unanswered)) runtime_commit(r, true);
+    if (!lost) runtime_tell(r, RUNTIME_REVOKED_AFTER_COMMIT, parts, NULL);
     give_back(r, parts);
 }
 
@@ -558,7 +325,7 @@ static void rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
     struct strbuf why = {0};
     bool given = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
     if (given && !parts->cnt && subscription_is_too_wide(rk, TOPICS_ASK_MS, &why))
-        say(r, "ERROR", "%s", why.s);
+        runtime_say(r, "ERROR", "%s", why.s);
     strbuf_fini(&why);
     if (given) assign(r, parts);
     else revoke(r, parts, rd_kafka_assignment_lost(rk));
@@ -586,14 +353,15 @@ static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
     else if (runtime_away(err)) { /* librdkafka tells each attempt */
         if (os_now_mono_ms() < r->away_ms) return;
         r->away_ms = os_now_mono_ms() + RUNTIME_AWAY_MS;
-        say(r, "WARN", "%s; retrying", reason);
-    } else if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && is_news(r, reason)) say(r, "WARN", "%s", reason);
+        runtime_say(r, "WARN", "%s; retrying", reason);
+    } else if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && runtime_is_news(r, reason))
+        runtime_say(r, "WARN", "%s", reason);
 }
 
 /* ---- seeks ---- */
 void runtime_seek(struct runtime *r, const char *topic, int32_t partition, int64_t offset)
 {
-    int32_t place = place_of(r, topic, partition);
+    int32_t place = runtime_place_of(r, topic, partition);
     struct place *p = &r->places[place];
     struct listen_event ev = {.type = LISTEN_REVOKED, .partition = place};
     if (!p->held) return;
@@ -603,7 +371,7 @@ void runtime_seek(struct runtime *r, const char *topic, int32_t partition, int64
     p->drained = false;
     r->seeking_n++;
     update_stopped(r, place);
-    step(r, &ev);
+    runtime_core_step(r, &ev);
 }
 
 /* Nothing of it runs any more: what is done is committed, then it begins anew. */
@@ -612,9 +380,9 @@ static void finish_seek(struct runtime *r, int32_t place)
     struct place *p = &r->places[place];
     struct listen_event gone = {.type = LISTEN_LOST, .partition = place},
                         again = {.type = LISTEN_ASSIGNED, .partition = place, .offset = -1};
-    commit(r, false);
-    step(r, &gone);
-    step(r, &again);
+    runtime_commit(r, false);
+    runtime_core_step(r, &gone);
+    runtime_core_step(r, &again);
     tracker_seek(r->o.tracker, p->topic, p->partition, p->seek_to);
     p->seeking = p->drained = false;
     r->seeking_n--;
@@ -630,13 +398,13 @@ static void finish_seeks(struct runtime *r)
 
 bool runtime_holds(struct runtime *r, const char *topic, int32_t partition)
 {
-    int32_t place = place_of(r, topic, partition); /* which may move them */
+    int32_t place = runtime_place_of(r, topic, partition); /* which may move them */
     return r->places[place].held;
 }
 
 void runtime_pause(struct runtime *r, const char *topic, int32_t partition, bool paused)
 {
-    int32_t place = place_of(r, topic, partition);
+    int32_t place = runtime_place_of(r, topic, partition);
     r->places[place].paused = paused;
     update_stopped(r, place);
 }
@@ -644,8 +412,8 @@ void runtime_pause(struct runtime *r, const char *topic, int32_t partition, bool
 /* ---- polling ---- */
 static void take_end(struct runtime *r, const rd_kafka_message_t *m)
 {
-    int32_t place = place_of(r, rd_kafka_topic_name(m->rkt), m->partition);
-    step(r, &(struct listen_event){.type = LISTEN_END, .partition = place, .offset = m->offset});
+    int32_t place = runtime_place_of(r, rd_kafka_topic_name(m->rkt), m->partition);
+    runtime_core_step(r, &(struct listen_event){.type = LISTEN_END, .partition = place, .offset = m->offset});
     if (r->commit_due_ms < 0 && listen_commit_offset(&r->core, place) == m->offset)
         r->commit_due_ms = os_now_mono_ms() + min_i64(r->o.commit_ms, END_COMMIT_MS_MAX);
 }
@@ -665,7 +433,7 @@ static bool skips_own_letter(struct runtime *r, const rd_kafka_message_t *m)
     struct task t = {.message = m};
     task_view(&t);
     bool skips = own_letters_include(&own, &t.view);
-    if (skips && !r->logged_own_letters) say(r, "WARN", OWN_LETTERS_NOTICE, t.view.topic);
+    if (skips && !r->logged_own_letters) runtime_say(r, "WARN", OWN_LETTERS_NOTICE, t.view.topic);
     r->logged_own_letters |= skips;
     message_headers_fini(&t.headers);
     return skips;
@@ -680,7 +448,8 @@ static void take(struct runtime *r, rd_kafka_message_t *m)
     if (m->err) {
         if (m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) take_end(r, m);
         else if (rk_ends_consumer(m->err)) fatal(r, rd_kafka_message_errstr(m));
-        else if (is_news(r, rd_kafka_message_errstr(m))) say(r, "WARN", "%s", rd_kafka_message_errstr(m));
+        else if (runtime_is_news(r, rd_kafka_message_errstr(m)))
+            runtime_say(r, "WARN", "%s", rd_kafka_message_errstr(m));
         rd_kafka_message_destroy(m);
         return;
     }
@@ -689,17 +458,17 @@ static void take(struct runtime *r, rd_kafka_message_t *m)
     t->runtime = r;
     strbuf_init(&t->why);
     struct listen_event ev = {.type = LISTEN_RECORD,
-                              .partition = place_of(r, rd_kafka_topic_name(m->rkt), m->partition),
+                              .partition = runtime_place_of(r, rd_kafka_topic_name(m->rkt), m->partition),
                               .offset = m->offset,
                               .key = m->key ? slice_of(m->key, m->key_len) : (struct slice){0},
                               .cookie = t};
-    step(r, &ev);
+    runtime_core_step(r, &ev);
 }
 
 static void tick(struct runtime *r)
 {
     struct listen_event ev = {.type = LISTEN_TICK};
-    if (r->deadline_ms <= os_now_mono_ms()) step(r, &ev);
+    if (r->deadline_ms <= os_now_mono_ms()) runtime_core_step(r, &ev);
 }
 
 static void wake(struct runtime *r)
@@ -743,7 +512,7 @@ void runtime_step(struct runtime *r)
     if (r->producer && r->stopping && os_now_mono_ms() > r->letters_due_ms)
         rd_kafka_purge(r->producer, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
     if (r->producer) rd_kafka_poll(r->producer, 0);
-    if (r->commit_due_ms >= 0 && r->commit_due_ms <= os_now_mono_ms()) commit(r, false);
+    if (r->commit_due_ms >= 0 && r->commit_due_ms <= os_now_mono_ms()) runtime_commit(r, false);
 }
 
 int64_t runtime_wait_ms(const struct runtime *r)
@@ -775,13 +544,13 @@ void runtime_feed(struct runtime *r, struct task *t)
     t->runtime = r;
     t->place = (int32_t)(r->fed_serial++ & INT32_MAX);
     r->fed_n++;
-    step(r, &(struct listen_event){.type = LISTEN_ASSIGNED, .partition = t->place});
-    step(r, &(struct listen_event){.type = LISTEN_RECORD, .partition = t->place, .cookie = t});
+    runtime_core_step(r, &(struct listen_event){.type = LISTEN_ASSIGNED, .partition = t->place});
+    runtime_core_step(r, &(struct listen_event){.type = LISTEN_RECORD, .partition = t->place, .cookie = t});
 }
 
 void runtime_withdraw(struct task *t)
 {
-    step(t->runtime, &(struct listen_event){.type = LISTEN_LOST, .partition = t->place});
+    runtime_core_step(t->runtime, &(struct listen_event){.type = LISTEN_LOST, .partition = t->place});
 }
 
 void runtime_abandon(struct task *t, const char *why)
@@ -790,7 +559,7 @@ void runtime_abandon(struct task *t, const char *why)
     t->record = NULL; /* the core does not hear of it */
     strbuf_printf(&t->why, "%s%s", t->why.n ? "; " : "", why);
     r->o.given_up(r->o.arg, t);
-    if (r->producer) send_dead_letter(r, t);
+    if (r->producer) runtime_send_dead_letter(r, t);
     else t->fate = TASK_GIVEN_UP;
 }
 
@@ -831,7 +600,7 @@ int runtime_new(const struct runtime_options *o, struct runtime **out, struct st
         r->consumer = client_new(r, RD_KAFKA_CONSUMER, o->consumer, why);
     }
     if (o->producer) {
-        rd_kafka_conf_set_dr_msg_cb(o->producer, delivered);
+        rd_kafka_conf_set_dr_msg_cb(o->producer, runtime_delivered_cb);
         /* A topic's size limit applies to a batch, and its error is reported for every record in it. */
         (void)rd_kafka_conf_set(o->producer, "batch.num.messages", "1", NULL, 0);
         r->producer = client_new(r, RD_KAFKA_PRODUCER, o->producer, why);
@@ -887,20 +656,21 @@ void runtime_stop(struct runtime *r)
     struct listen_event ev = {.type = LISTEN_STOP};
     if (r->stopping) return;
     r->stopping = true;
-    step(r, &ev);
+    runtime_core_step(r, &ev);
 }
 
 static void close_consumer(struct runtime *r)
 {
     r->left = !rk_consumer_close(r->consumer, r->unanswered ? COMMIT_STOP_MS : COMMIT_WAIT_MS);
-    if (r->left) say(r, "WARN", "could not leave the group in time; it goes on after session.timeout.ms");
+    if (r->left)
+        runtime_say(r, "WARN", "could not leave the group in time; it goes on after session.timeout.ms");
 }
 
 bool runtime_stopped(struct runtime *r)
 {
     if (r->closed) return true;
     if (!r->stopping || listen_busy(&r->core)) return false;
-    commit(r, false);
+    runtime_commit(r, false);
     failures_sum_up(r, os_now_mono_ms() + OUTAGE_QUIET_MS);
     r->closed = true;
     /* The close hands back what is assigned: it is committed, and nothing runs. */
@@ -922,7 +692,7 @@ int64_t runtime_done_n(const struct runtime *r)
 static void free_held(void *arg, int32_t place)
 {
     struct listen_event ev = {.type = LISTEN_LOST, .partition = place};
-    step(arg, &ev);
+    runtime_core_step(arg, &ev);
 }
 
 void runtime_free(struct runtime *r)

@@ -1,5 +1,5 @@
 /* Private to src/broker/net: accept.c lets connections in on loop 0, identity.c finds out whose they are,
- * and net.c has them. */
+ * and net.c has them. input.c reads them, and output.c writes them. */
 #ifndef MOLDAU_NET_INT_H
 #define MOLDAU_NET_INT_H
 
@@ -40,5 +40,30 @@ void conn_leave_strangers(struct conn *c);
 bool conn_login_fits(struct conn *c, uint32_t frame_bytes);
 /* Continues the TLS handshake, and closes c if it fails. */
 void conn_handshake(struct conn *c);
+
+#define KEY_PRODUCE 0
+
+/* ---- net.c ---- */
+bool key_has_secrets(int16_t key);
+void net_wipe(const void *p, size_t n);
+struct req *req_new(struct net *n);
+void req_hold(struct req *r, size_t bytes);
+void req_free(struct req *r);
+void conn_touch(struct conn *c);
+void req_ran(struct req *r);
+
+/* ---- input.c ---- */
+bool key_is_append(int16_t key);
+void net_trim_bufs(struct timer *t, struct shard *s);
+int64_t conn_clock(const struct conn *c);
+void conn_owes(struct conn *c, int64_t since_ns);
+void conn_input(struct conn *c);
+void conn_resume(struct conn *c, bool read);
+void conn_unmute(struct timer *t, struct shard *s);
+void conn_left(struct conn *c);
+void net_read_parked(struct net *n);
+
+/* ---- output.c ---- */
+void conn_flush(struct conn *c);
 
 #endif

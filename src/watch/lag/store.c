@@ -61,7 +61,7 @@ void lag_store_init(struct lag_store *s, const struct lag_store_config *config)
     map_init(&s->names);
 }
 
-static struct lag_cluster *cluster_at(const struct lag_store *s, int cluster)
+struct lag_cluster *lag_cluster_at(const struct lag_store *s, int cluster)
 {
     ASSERT(cluster >= 0 && cluster < s->clusters_n);
     return &s->clusters[cluster];
@@ -69,7 +69,7 @@ static struct lag_cluster *cluster_at(const struct lag_store *s, int cluster)
 
 static enum lag_gap first_gap(const struct lag_store *s, int cluster)
 {
-    return cluster_at(s, cluster)->watched ? LAG_GAP_PENDING : LAG_GAP_NONE;
+    return lag_cluster_at(s, cluster)->watched ? LAG_GAP_PENDING : LAG_GAP_NONE;
 }
 
 int lag_store_cluster(const struct lag_store *s, struct slice name)
@@ -103,14 +103,14 @@ int lag_store_add_cluster(struct lag_store *s, const char *name)
 
 /* ---- topics ---- */
 
-static struct lag_topic *topic_find(const struct lag_store *s, int cluster, struct slice name)
+struct lag_topic *lag_topic_find(const struct lag_store *s, int cluster, struct slice name)
 {
-    return map_get(&cluster_at(s, cluster)->topics, name_hash(s, name), &name, has_name);
+    return map_get(&lag_cluster_at(s, cluster)->topics, name_hash(s, name), &name, has_name);
 }
 
 const struct lag_topic *lag_store_topic(const struct lag_store *s, int cluster, struct slice name)
 {
-    return topic_find(s, cluster, name);
+    return lag_topic_find(s, cluster, name);
 }
 
 static void topic_grow(const struct lag_store *s, struct lag_topic *t, int32_t partitions_n)
@@ -142,8 +142,8 @@ static void topic_free(struct lag_store *s, struct lag_topic *t)
 static struct lag_topic *topic_make(struct lag_store *s, int cluster, struct slice topic, int32_t partition,
                                     int32_t partitions_n)
 {
-    struct lag_cluster *c = cluster_at(s, cluster);
-    if (!c->refreshing || !has_name(c->refreshing, &topic)) c->refreshing = topic_find(s, cluster, topic);
+    struct lag_cluster *c = lag_cluster_at(s, cluster);
+    if (!c->refreshing || !has_name(c->refreshing, &topic)) c->refreshing = lag_topic_find(s, cluster, topic);
     struct lag_topic *t = c->refreshing;
     if (partition < 0 || partition >= (t && t->partitions_n > partitions_n ? t->partitions_n : partitions_n))
         return NULL;
@@ -196,7 +196,7 @@ void lag_prefetch_commits(const struct lag_group_topic *t)
 
 /* ---- groups ---- */
 
-static void unread_drop(struct lag_store *s, struct lag_partition *p)
+void lag_unread_drop(struct lag_store *s, struct lag_partition *p)
 {
     s->unread_n -= p->unread != NULL;
     free(p->unread);
@@ -208,14 +208,14 @@ void lag_partition_clear(struct lag_store *s, struct lag_partition *p)
     p->commits_n = p->polled_n = 0;
     p->measured = p->fetched = false;
     p->next = -1;
-    unread_drop(s, p);
+    lag_unread_drop(s, p);
 }
 
 static void group_topic_fini(struct lag_store *s, struct lag_group_topic *t)
 {
     for (int32_t i = 0; i < t->partitions_n; i++) {
         free(t->partitions[i].commits);
-        unread_drop(s, &t->partitions[i]);
+        lag_unread_drop(s, &t->partitions[i]);
         lag_name_drop(s, t->partitions[i].owner);
         lag_name_drop(s, t->partitions[i].client);
     }
@@ -235,13 +235,13 @@ static void group_free(struct lag_store *s, struct lag_group *g)
 
 struct lag_group *lag_group_find(const struct lag_store *s, int cluster, struct slice name)
 {
-    return map_get(&cluster_at(s, cluster)->groups, name_hash(s, name), &name, has_name);
+    return map_get(&lag_cluster_at(s, cluster)->groups, name_hash(s, name), &name, has_name);
 }
 
 static void group_delete(struct lag_store *s, int cluster, struct lag_group *g)
 {
     struct slice name = lag_name_slice(g->name);
-    map_del(&cluster_at(s, cluster)->groups, g->name->hash, &name, has_name);
+    map_del(&lag_cluster_at(s, cluster)->groups, g->name->hash, &name, has_name);
     group_free(s, g);
 }
 
@@ -264,9 +264,9 @@ struct lag_group *lag_group_make(struct lag_store *s, int cluster, struct slice 
     g = xcalloc(1, sizeof *g);
     g->name = lag_name_get(s, name);
     g->source = -1;
-    g->loading = cluster_at(s, cluster)->watched;
+    g->loading = lag_cluster_at(s, cluster)->watched;
     g->gap = g->gap_worst = g->reply = first_gap(s, cluster);
-    map_put(&cluster_at(s, cluster)->groups, g->name->hash, g);
+    map_put(&lag_cluster_at(s, cluster)->groups, g->name->hash, g);
     s->groups_n++;
     return g;
 }
@@ -365,7 +365,7 @@ static uint64_t forgotten_hash(const struct lag_store *s, struct slice group, st
 
 bool lag_store_is_forgotten(const struct lag_store *s, int cluster, struct slice group, struct slice topic)
 {
-    const struct map *all = &cluster_at(s, cluster)->forgotten;
+    const struct map *all = &lag_cluster_at(s, cluster)->forgotten;
     const struct slice key[] = {group, topic};
     return all->n && map_get(all, forgotten_hash(s, group, topic), key, forgotten_is);
 }
@@ -379,7 +379,7 @@ static void forgotten_free(struct lag_store *s, struct forgotten *f)
 
 static void forgotten_drop(struct lag_store *s, int cluster, struct slice group, struct slice topic)
 {
-    struct map *all = &cluster_at(s, cluster)->forgotten;
+    struct map *all = &lag_cluster_at(s, cluster)->forgotten;
     const struct slice key[] = {group, topic};
     struct forgotten *f = all->n ? map_del(all, forgotten_hash(s, group, topic), key, forgotten_is) : NULL;
     if (f) forgotten_free(s, f);
@@ -394,7 +394,7 @@ void lag_store_forget(struct lag_store *s, int cluster, struct slice group, stru
         if ((topic.p && !slice_eq(topic, name)) || lag_store_is_forgotten(s, cluster, group, name)) continue;
         struct forgotten *f = xmalloc(sizeof *f);
         *f = (struct forgotten){lag_name_get(s, group), lag_name_get(s, name)};
-        map_put(&cluster_at(s, cluster)->forgotten, forgotten_hash(s, group, name), f);
+        map_put(&lag_cluster_at(s, cluster)->forgotten, forgotten_hash(s, group, name), f);
     }
     if (e) e->gap = e->reply = first_gap(s, cluster);
     lag_store_delete_group(s, cluster, group, topic);
@@ -426,7 +426,7 @@ enum lag_taken lag_store_commit(struct lag_store *s, int cluster, const struct l
 {
     if (e->time_ms < expiry(s, now_ms)) return LAG_OLD;
     if (!wanted(s, e->group)) return LAG_UNWANTED;
-    const struct lag_topic *t = topic_find(s, cluster, e->topic);
+    const struct lag_topic *t = lag_topic_find(s, cluster, e->topic);
     struct lag_log_ends ends = lag_topic_ends(s, t, e->partition);
     if (!ends.n) return LAG_NO_LOG_END;
     struct lag_group *g = lag_group_make(s, cluster, e->group);
@@ -453,7 +453,7 @@ enum lag_taken lag_store_commit(struct lag_store *s, int cluster, const struct l
 void lag_store_restore(struct lag_store *s, int cluster, struct slice group, struct slice topic,
                        int32_t partition, const struct lag_commit *commits, int n)
 {
-    struct lag_log_ends ends = lag_topic_ends(s, topic_find(s, cluster, topic), partition);
+    struct lag_log_ends ends = lag_topic_ends(s, lag_topic_find(s, cluster, topic), partition);
     struct lag_group *g = lag_group_find(s, cluster, group);
     const struct lag_group_topic *t = g ? lag_group_topic(g, topic) : NULL;
     if (!n || !ends.n || commits[n - 1].offset > ends.v[ends.n - 1] || !t || partition >= t->partitions_n ||
@@ -466,7 +466,7 @@ enum lag_taken lag_store_owner(struct lag_store *s, int cluster, struct slice gr
                                int32_t partition, struct slice host, struct slice client_id, int64_t now_ms)
 {
     if (!wanted(s, group)) return LAG_UNWANTED;
-    const struct lag_topic *t = topic_find(s, cluster, topic);
+    const struct lag_topic *t = lag_topic_find(s, cluster, topic);
     bool known = lag_topic_ends(s, t, partition).n > 0;
     if (!known && !s->config.burrow) return LAG_NO_LOG_END;
     struct lag_group *g = lag_group_make(s, cluster, group);
@@ -527,7 +527,7 @@ void lag_store_delete_partition(struct lag_store *s, int cluster, struct slice g
 
 void lag_store_delete_topic(struct lag_store *s, int cluster, struct slice topic)
 {
-    struct lag_cluster *c = cluster_at(s, cluster);
+    struct lag_cluster *c = lag_cluster_at(s, cluster);
     MAP_FOREACH(it, struct lag_group, g, &c->groups)
     lag_group_drop_topic(s, g, topic);
     struct lag_topic *t = map_del(&c->topics, name_hash(s, topic), &topic, has_name);
@@ -538,7 +538,7 @@ void lag_store_delete_topic(struct lag_store *s, int cluster, struct slice topic
 void lag_store_log_start(struct lag_store *s, int cluster, struct slice topic, int32_t partition,
                          int64_t offset)
 {
-    struct lag_topic *t = topic_find(s, cluster, topic);
+    struct lag_topic *t = lag_topic_find(s, cluster, topic);
     if (!t || partition < 0 || partition >= t->partitions_n) return;
     if (!t->starts) {
         t->starts = xmalloc((size_t)t->partitions_n * sizeof *t->starts);
@@ -550,160 +550,11 @@ void lag_store_log_start(struct lag_store *s, int cluster, struct slice topic, i
 void lag_store_retention(struct lag_store *s, int cluster, struct slice topic, int64_t retention_ms,
                          bool unlimited, bool sized)
 {
-    struct lag_topic *t = topic_find(s, cluster, topic);
+    struct lag_topic *t = lag_topic_find(s, cluster, topic);
     if (!t) return;
     t->retention_ms = retention_ms;
     t->unlimited = unlimited;
     t->sized = sized;
-}
-
-/* Unread records are followed once they are a minute old; where it is not known how old they are, at once,
- * unless that is so everywhere, as after a start. The same goes for the last few before a log end that does
- * not move: they may be nothing but the markers of transactions. */
-#define UNREAD_OLD_MS 60000
-#define UNREAD_NEW_MAX 2000
-#define UNREAD_FEW 10
-#define UNREAD_HOLD_MS 300000 /* long enough for the history's minute and for a scrape of the metrics */
-
-int64_t lag_unread_time(const struct lag_topic *t, const struct lag_partition *p, int32_t partition,
-                        int64_t offset, int64_t end, int64_t now_ms, bool *at_least)
-{
-    const struct unread *u = p->unread;
-    int64_t from, from_ms, time_ms = pace_time(&t->pace, partition, offset, end, now_ms, at_least);
-    if (!u || u->time_ms < 0 || u->looked_at > offset) return time_ms;
-    if (u->looked_at == offset) {
-        *at_least = false;
-        return u->time_ms;
-    }
-    if (!*at_least || !pace_begin(&t->pace, partition, &from, &from_ms)) return time_ms;
-    /* It lies between the record that was looked at and the first log end that is known. */
-    *at_least = false;
-    double part = (double)(offset - u->looked_at) / (double)(from - u->looked_at);
-    return min_i64(u->time_ms + (int64_t)(part * (double)max_i64(from_ms - u->time_ms, 0)), now_ms);
-}
-
-/* Returns the offset to forecast for: the log start if only markers have expired since `offset`. If just
- * the log's last offset has expired, and nobody has fetched it, it is presumed to be a marker. */
-static int64_t unread_first(const struct lag_store *s, struct unread *u, int64_t offset, int64_t start,
-                            int64_t end)
-{
-    if (u->looked_at != offset && start == end && offset == end - 1 && u->fate == UNREAD_SAFE &&
-        !s->config.burrow) {
-        u->looked_at = offset;
-        u->time_ms = -1;
-        u->markers_end = end;
-        u->presumed = true;
-    }
-    return u->looked_at == offset && offset < start && start <= u->markers_end ? start : offset;
-}
-
-/* Returns true while a loss that the group has skipped is still to be reported. */
-static bool loss_hold(const struct lag_store *s, struct unread *u, int64_t offset, int64_t start,
-                      int64_t now_ms)
-{
-    if (!u->held_ms && unread_has_skipped(u, offset, start, now_ms)) {
-        bool seen = u->fate == UNREAD_LOST;
-        int64_t notice_ms = s->config.notice_ms;
-        u->held_ms =
-            (seen ? u->lost_since_ms : now_ms) + notice_ms + (seen && u->sudden && notice_ms ? notice_ms : UNREAD_HOLD_MS);
-    }
-    if (now_ms >= u->held_ms) u->held_ms = 0;
-    return u->held_ms != 0;
-}
-
-static void progress_measure(const struct lag_partition *p, struct unread_now *n)
-{
-    if (p->commits_n < 2) return;
-    const struct lag_commit *first = p->commits, *last = first + p->commits_n - 1;
-    double read = (double)lag_behind(last->offset, first->offset);
-    double span_ms = (double)last->time_ms - (double)first->time_ms;
-    n->stride = read / (p->commits_n - 1);
-    n->rate = span_ms > 0 ? read / span_ms : 0;
-}
-
-static void partition_refreshed(struct lag_store *s, const struct lag_topic *t, struct lag_partition *p,
-                                int32_t at, int64_t now_ms)
-{
-    struct lag_log_ends ends = lag_topic_ends(s, t, at);
-    int64_t end = ends.n ? ends.v[ends.n - 1] : 0;
-    int64_t offset = p->commits_n ? p->commits[p->commits_n - 1].offset : end;
-    bool at_least = false, looked = p->unread && p->unread->looked_at == offset;
-    int64_t time_ms = lag_unread_time(t, p, at, offset, end, now_ms, &at_least);
-    bool rests = ends.n > 1 && ends.v[ends.n - 2] == end && end - offset <= UNREAD_FEW;
-    bool old = now_ms - time_ms > UNREAD_OLD_MS ||
-               ((at_least || rests) && (p->unread || s->unread_n < UNREAD_NEW_MAX));
-    int64_t start = lag_topic_start(t, at);
-    /* Without the leader, the log start is too old to tell whether an endangered group has escaped. */
-    if (p->unread && p->unread->fate != UNREAD_SAFE && lag_topic_gap(t, at)) return;
-    bool held = p->unread && loss_hold(s, p->unread, offset, start, now_ms);
-    if (!held && (offset >= end || (!old && !looked))) {
-        unread_drop(s, p);
-        return;
-    }
-    if (!p->unread) {
-        p->unread = xmalloc(sizeof *p->unread);
-        unread_init(p->unread);
-        s->unread_n++;
-    }
-
-    struct unread *u = p->unread;
-    int64_t first = unread_first(s, u, offset, start, end);
-    if (first != offset) time_ms = lag_unread_time(t, p, at, first, end, now_ms, &at_least);
-    struct unread_now n = {.now_ms = now_ms,
-                           .offset = first,
-                           .time_ms = at_least ? -1 : time_ms,
-                           .start = start,
-                           .retention_ms = t->retention_ms,
-                           .unlimited = t->unlimited};
-    progress_measure(p, &n);
-    unread_step(u, &n);
-    bool only_markers = u->looked_at == offset && u->markers_end >= end;
-    if (held || only_markers) {
-        u->fate = held ? UNREAD_LOST : UNREAD_SAFE;
-        u->lost_ms = INT64_MAX;
-    }
-}
-
-void lag_store_refreshed(struct lag_store *s, int cluster, int64_t now_ms)
-{
-    struct lag_cluster *c = cluster_at(s, cluster);
-    int64_t *newest = NULL;
-    MAP_FOREACH(it, struct lag_topic, t, &c->topics)
-    {
-        newest = xrealloc(newest, (size_t)t->partitions_n * sizeof *newest + 1);
-        for (int32_t i = 0; i < t->partitions_n; i++) {
-            struct lag_log_ends ends = lag_topic_ends(s, t, i);
-            newest[i] = ends.n ? ends.v[ends.n - 1] : -1;
-        }
-        pace_take(&t->pace, now_ms, newest, t->partitions_n);
-    }
-    free(newest);
-    c->at_risk = false;
-    MAP_FOREACH(at, struct lag_group, g, &c->groups)
-    for (int i = 0; i < g->topics_n; i++) {
-        const struct lag_topic *t = topic_find(s, cluster, lag_name_slice(g->topics[i].name));
-        lag_prefetch_commits(&g->topics[i]);
-        for (int32_t k = 0; t && k < g->topics[i].partitions_n; k++) {
-            struct lag_partition *p = &g->topics[i].partitions[k];
-            partition_refreshed(s, t, p, k, now_ms);
-            c->at_risk |= p->unread && p->unread->fate == UNREAD_AT_RISK;
-        }
-    }
-}
-
-void lag_store_looked(struct lag_store *s, int cluster, struct slice group, struct slice topic,
-                      int32_t partition, int64_t offset, int64_t time_ms, int64_t markers_end, int64_t now_ms)
-{
-    struct lag_group *g = lag_group_find(s, cluster, group);
-    const struct lag_group_topic *t = g ? lag_group_topic(g, topic) : NULL;
-    if (!t || partition < 0 || partition >= t->partitions_n) return;
-    const struct lag_partition *p = &t->partitions[partition];
-    if (!p->unread || !p->commits_n || p->commits[p->commits_n - 1].offset != offset) return;
-    p->unread->looked_at = offset;
-    p->unread->time_ms = time_ms;
-    p->unread->markers_end = markers_end;
-    p->unread->look_ms = now_ms;
-    p->unread->presumed = false;
 }
 
 void lag_store_delete_group(struct lag_store *s, int cluster, struct slice group, struct slice topic)
@@ -738,7 +589,7 @@ const struct lag_group *lag_store_group(struct lag_store *s, int cluster, struct
 struct lag_expected *lag_store_expected(const struct lag_store *s, int cluster, enum lag_kind kind,
                                         struct slice name)
 {
-    const struct map *all = &cluster_at(s, cluster)->expected[kind];
+    const struct map *all = &lag_cluster_at(s, cluster)->expected[kind];
     return all->n ? map_get(all, name_hash(s, name), &name, has_name) : NULL;
 }
 
@@ -749,7 +600,7 @@ void lag_store_expect(struct lag_store *s, int cluster, enum lag_kind kind, stru
         e = xcalloc(1, sizeof *e);
         e->name = lag_name_get(s, name);
         e->gap = e->reply = first_gap(s, cluster);
-        map_put(&cluster_at(s, cluster)->expected[kind], e->name->hash, e);
+        map_put(&lag_cluster_at(s, cluster)->expected[kind], e->name->hash, e);
     }
     e->refs++;
 }
@@ -764,7 +615,7 @@ void lag_store_unexpect(struct lag_store *s, int cluster, enum lag_kind kind, st
 {
     struct lag_expected *e = lag_store_expected(s, cluster, kind, name);
     if (--e->refs) return;
-    map_del(&cluster_at(s, cluster)->expected[kind], e->name->hash, &name, has_name);
+    map_del(&lag_cluster_at(s, cluster)->expected[kind], e->name->hash, &name, has_name);
     expected_free(s, e);
 }
 
@@ -790,17 +641,17 @@ static void *sorted(const struct map *m, const struct slice *topic, int *n)
 
 struct lag_topic **lag_store_topics(const struct lag_store *s, int cluster, int *n)
 {
-    return sorted(&cluster_at(s, cluster)->topics, NULL, n);
+    return sorted(&lag_cluster_at(s, cluster)->topics, NULL, n);
 }
 
 struct lag_group **lag_store_groups(const struct lag_store *s, int cluster, int *n)
 {
-    return sorted(&cluster_at(s, cluster)->groups, NULL, n);
+    return sorted(&lag_cluster_at(s, cluster)->groups, NULL, n);
 }
 
 struct lag_group **lag_store_readers(const struct lag_store *s, int cluster, struct slice topic, int *n)
 {
-    return sorted(&cluster_at(s, cluster)->groups, &topic, n);
+    return sorted(&lag_cluster_at(s, cluster)->groups, &topic, n);
 }
 
 /* ---- all of it ---- */

@@ -27,4 +27,9 @@ bool lag_store_is_forgotten(const struct lag_store *s, int cluster, struct slice
 /* Removes its commits and its lag, but not its owner. */
 void lag_partition_clear(struct lag_store *s, struct lag_partition *p);
 
+/* ---- store.c ---- */
+struct lag_cluster *lag_cluster_at(const struct lag_store *s, int cluster);
+struct lag_topic *lag_topic_find(const struct lag_store *s, int cluster, struct slice name);
+void lag_unread_drop(struct lag_store *s, struct lag_partition *p);
+
 #endif

@@ -4,9 +4,12 @@
 #include "cli/tools.h"
 #include "conf/conf.h"
 #include "conf/conf_env.h"
+#include "os/os.h"
 
 #include <stdio.h>
 #include <unistd.h>
+
+#define FILE_BYTES_MAX (16 << 20)
 
 static void lines_complain(const char *level, struct strbuf *lines)
 {
@@ -25,6 +28,21 @@ static int settings_from_env(struct strbuf *out)
     lines_complain("warning: ", &warnings);
     lines_complain("", &errors);
     return code;
+}
+
+static int settings_from_file(const char *path, struct strbuf *out)
+{
+    struct strbuf file = {0}, why = {0};
+    int rc = os_read_file(NULL, path, FILE_BYTES_MAX, &file);
+    if (rc)
+        fprintf(stderr, "moldau: cannot read %s: %s\n", path,
+                rc == ERR_FORMAT ? "it is too large" : os_why());
+    else if ((rc = conf_print_file(strbuf_slice(&file), out, &why)) != 0)
+        fprintf(stderr, "moldau: %s:%s\n", path, strbuf_cstr(&why));
+    if (rc) strbuf_reset(out);
+    strbuf_fini(&file);
+    strbuf_fini(&why);
+    return rc != 0;
 }
 
 static void settings_report(json_t *rows)
@@ -49,6 +67,8 @@ int settings_main(int argc, char **argv)
 {
     struct cli_option options[] = {
         USAGE_FLAG("from-env", "instead, print the KAFKA_ environment variables as a properties file"),
+        USAGE_VALUE("from-file", "instead, print this properties file with one NAME=VALUE on each line",
+                    .excludes = "from-env"),
         REPORT_OPTION,
         {0}};
     struct strbuf b;
@@ -56,9 +76,11 @@ int settings_main(int argc, char **argv)
               NULL);
     strbuf_init(&b);
     int code = 0;
-    json_t *rows = report_begin(cli_value(options, "output"), !cli_given(options, "from-env"));
+    json_t *rows = report_begin(cli_value(options, "output"),
+                                !cli_given(options, "from-env") && !cli_given(options, "from-file"));
     if (rows) settings_report(rows);
     else if (cli_given(options, "from-env")) code = settings_from_env(&b);
+    else if (cli_given(options, "from-file")) code = settings_from_file(cli_value(options, "from-file"), &b);
     else conf_print_reference(&b);
     fwrite(strbuf_cstr(&b), 1, b.n, stdout);
     strbuf_fini(&b);

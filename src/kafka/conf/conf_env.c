@@ -81,12 +81,18 @@ static void env_warn(const char *variable, const char *prefix, struct slice name
     strbuf_add_char(warnings, '\n');
 }
 
-static void env_add_escaped(struct strbuf *out, const char *p)
+/* Escapes backslashes, control characters and those of `also`. */
+static void escaped_add(struct strbuf *out, struct slice text, const char *also)
 {
-    for (; *p; p++) {
-        if (*p == '\\' || (unsigned char)*p < ' ') strbuf_printf(out, "\\u%04x", (unsigned)*p);
-        else strbuf_add_char(out, *p);
+    for (const uint8_t *p = text.p; p < text.p + text.n; p++) {
+        if (*p == '\\' || *p < ' ' || strchr(also, *p)) strbuf_printf(out, "\\u%04x", *p);
+        else strbuf_add_char(out, (char)*p);
     }
+}
+
+static void env_add_escaped(struct strbuf *out, const char *text)
+{
+    escaped_add(out, slice_cstr(text), "");
 }
 
 /* The other images paste a value into a properties file, so their users write that format's escapes. Here a
@@ -152,6 +158,24 @@ static void env_add(const char *entry, const char *prefix, struct strbuf *out, s
     strbuf_fini(&variable);
     strbuf_fini(&name);
     strbuf_fini(&why);
+}
+
+int conf_print_file(struct slice file, struct strbuf *out, struct strbuf *why)
+{
+    struct props p;
+    int rc;
+    props_init(&p, file);
+    while ((rc = props_next(&p)) > 0) {
+        escaped_add(out, strbuf_slice(&p.name), " =:#!");
+        strbuf_add_char(out, '=');
+        size_t blanks = strspn(strbuf_cstr(&p.value), " ");
+        escaped_add(out, slice_of(strbuf_cstr(&p.value), blanks), " ");
+        escaped_add(out, slice_of(strbuf_cstr(&p.value) + blanks, p.value.n - blanks), "");
+        strbuf_add_char(out, '\n');
+    }
+    if (rc) strbuf_printf(why, "%d: %s", p.line, p.problem);
+    props_fini(&p);
+    return rc;
 }
 
 void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings, struct strbuf *errors)

@@ -9,5 +9,8 @@
 void conf_print_env(char *const *env, struct strbuf *out, struct strbuf *warnings, struct strbuf *errors);
 /* Appends the variable for a setting whose name has no underscores or dashes. */
 void conf_env_spell(struct strbuf *out, const char *prefix, const char *name);
+/* Prints a properties file as lines of NAME=VALUE in UTF-8, without comments, so that a script can search
+ * them. Returns ERR_FORMAT with "LINE: sentence" in why. */
+int conf_print_file(struct slice file, struct strbuf *out, struct strbuf *why) MUST_USE;
 
 #endif

@@ -1,4 +1,4 @@
-/* What the sources of a partition share: part.c, sync.c, fault.c. */
+/* What the sources of a partition share. */
 #ifndef MOLDAU_PART_INT_H
 #define MOLDAU_PART_INT_H
 
@@ -103,5 +103,7 @@ void part_keep_fences(struct part *p, const struct log *old);
 /* The log no longer has the range in which it was damaged. */
 void part_forget_damage(struct part *p);
 void commit_free(struct commit *c);
+
+#define CACHE_TRIM_MS 2000
 
 #endif

@@ -59,7 +59,7 @@ CFLAGS_coverage := -O0 --coverage -fprofile-update=atomic -DMOLDAU_VERIFY
 CFLAGS_tsan := -Og -g1 $(if $(findstring clang,$(CC)),,-Wno-maybe-uninitialized) -fsanitize=thread -DMOLDAU_VERIFY
 CFLAGS_fuzz := -O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
 # An include names a room ("os/os.h"), not the place that the room is in.
-PLACES := -Isrc $(addprefix -Isrc/,io kafka broker watch console cli)
+PLACES := -Isrc $(addprefix -Isrc/,io kafka broker/core broker/node watch console cli)
 OWN_CFLAGS = -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE $(PLACES) -Iinclude -I$(B)/gen -pthread
 # Plain char is unsigned on Arm. The simulator and the fuzzers check the code with a signed one.
 OWN_CFLAGS += $(if $(filter x86_64,$(MACHINE)),,-fsigned-char)
@@ -90,7 +90,7 @@ OWN_LDFLAGS += $(if $(filter asan tsan verify,$(V)),$(if $(shell command -v ld.g
 ifeq ($(V),fuzz)
 override CC := clang
 # No fuzz target links these rooms: clang only checks them for warnings.
-UNFUZZED := $(patsubst %,src/%/%,$(addprefix broker/,api access controller coord limits membership net queue quota raft replica) $(addprefix watch/,history monitor scale) \
+UNFUZZED := $(patsubst %,src/%/%,$(addprefix broker/core/,net quota raft) $(addprefix broker/node/,api access controller coord limits membership queue replica) $(addprefix watch/,history monitor scale) \
 	$(addprefix cli/,admin browse copies experiment help listeners perf up watchers))
 UNFUZZED += src/listen/%
 # Optimizing the instrumented codecs takes longer than fuzzing them.

@@ -1,6 +1,7 @@
-// Prints what Apache Kafka's KafkaConfig makes of many spellings of every setting, for src/broker/server/spellings_test.c.
-// The first line has the settings that each spelling is added to. Each other line has a name, a meaning, and the texts that
-// Kafka accepts with that meaning. Every field ends with a bar. NAME>OTHER stands for the effect on a topic's setting OTHER.
+// Prints what Apache Kafka's KafkaConfig makes of many spellings of every setting, for
+// src/broker/node/server/spellings_test.c. The first line has the settings that each spelling is added to.
+// Each other line has a name, a meaning, and the texts that Kafka accepts with that meaning. Every field ends
+// with a bar. NAME>OTHER stands for the effect on a topic's setting OTHER.
 import java.util.*;
 import java.util.function.*;
 import kafka.server.KafkaConfig;

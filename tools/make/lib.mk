@@ -4,7 +4,7 @@ LIB_SO := libmoldau-listen.so.0
 BROKER_SO := libmoldau.so.0
 LISTEN_C := $(filter-out $(TEST_C) $(FUZZ_C),$(wildcard src/listen/*.c))
 LISTEN_O := $(LISTEN_C:%.c=$(B)/o/%.o) $(ALL_A)
-BROKER_O := $(B)/o/src/broker/server/embedded.o $(SERVER_A)
+BROKER_O := $(B)/o/src/broker/node/server/embedded.o $(SERVER_A)
 BROKER_LIBS := -lzstd -llz4 -lz -lsnappy -ljansson -lpcre2-8 -lexpat
 
 $(B)/lib/$(LIB_SO) $(B)/lib/libmoldau-listen.a: $(LISTEN_O)

@@ -1,0 +1,1024 @@
+/* The leaders of mirrored partitions fetch from the source, as read_uncommitted consumers.
+ *
+ *   unrouted --lookup (Metadata)--> the pull of its source leader: Fetch -> part_import
+ *       ^                               |   \-> diverging epoch -> part_import_truncate
+ *       +--------- any error -----------+    \-> out of range -> ListOffsets -> Fetch at the source's start
+ *
+ * A copy holds no pointer to its partition, and no position: the log's end is where it goes on.
+ *
+ * Invariants
+ * 1. A response counts only if the log ends as it did when the request was made.
+ * 2. Requests carry the source's leader epoch, which is at least the log's last. So a replaced leader or a
+ *    follower never decides a truncation.
+ * 3. Nothing is fetched from a topic whose id is not the one that the import began with.
+ * 4. One epoch and offset never get two different records, or the followers here could not notice. A source
+ *    that loses records and goes on in the same epoch stops the copy. The last batch is compared again after
+ *    each broken connection to find that out.
+ * 5. The log has all that the source had at current.time_ms. A new leader takes that time from the metadata.
+ * 6. A batch is appended only after its producer id has been reserved.
+ * 7. Except in a failback, records that the source has lost are dropped only after they were saved. */
+#include "mirror/mirror_int.h"
+#include "base/hash.h"
+#include "client/connection.h"
+#include "client/reader.h"
+#include "host/checkpoint_write.h"
+#include "mirror/dropped.h"
+#include "part/import.h"
+#include "part/remote.h"
+#include "replica/align.h"
+#include "state/mark.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define WAIT_MS 500
+#define FETCH_BYTES (8 << 20)
+#define FETCH_BYTES_MIN (16 << 10)
+#define PARTITION_BYTES (2 << 20)
+#define KEPT_BYTES 65536            /* a smaller response gives its memory back */
+#define UNCOMMITTED_BYTES (8 << 20) /* a leader runs about twice this far ahead of its followers */
+#define BUSY_MS 10
+#define BACKOFF_MS 500
+#define LOOKUP_SOON_MS 100
+#define LOOKUP_MS 5000 /* a leader that was cut off from its cluster answers every fetch with nothing */
+#define FRESH_MS 2000  /* a response that shows no lag is believed for so long */
+#define FETCH_WITH_IDS 13
+#define COMMITS_MAX 10000
+#define DROPPED_MINUTES_MAX 10 /* of records that a copy drops to follow its source */
+
+struct copy_key {
+    struct uuid topic_id;
+    int32_t index;
+};
+/* The source's log ended at or before this offset at this time of the wall clock. Time 0 means not known. */
+struct time_mark {
+    int64_t offset, time_ms;
+};
+struct copy {
+    struct copy_key key;
+    struct uuid source_id;
+    struct list link;  /* pull.copies or link.unrouted */
+    struct pull *pull; /* NULL: unrouted */
+    int slot;          /* in the pull's request under way; -1: it is not in it */
+    bool kept;         /* by the reconciliation under way */
+    int32_t source_epoch;
+    int64_t asked_end; /* of the log, when the request was made */
+    int32_t asked_epoch;
+    bool wants_start;  /* the source has refused the log's end */
+    int64_t resume_at; /* the source's start offset, if that lies beyond the log's end; otherwise -1 */
+    bool rechecks;     /* the next fetch is for the log's last batch (invariant 4) */
+    bool doubted;      /* a fetch by name has disagreed with the log, and the topic's id was checked since */
+    int64_t rests_until_ms;
+    int64_t mark_offset, unmarked_bytes; /* a recent end of the log, and what was appended since */
+    int64_t source_end;                  /* its high watermark; -1: not known */
+    int64_t heard_ms, caught_up_ms;      /* monotonic; -1: never */
+    int64_t source_start;
+    int64_t agreed_below; /* the source last accepted the log's end in the epoch before this one */
+    struct time_mark current, pending; /* pending becomes current when the high watermark reaches it */
+    bool filling;                      /* it began empty, and has neither paused nor caught up since */
+    bool has_holes;
+    bool interrupted; /* by a pause or a failed request, since the source last accepted the log's end */
+    bool epochless;   /* the source does not know the last batch's leader epoch, as before Kafka 0.11 */
+    int64_t missed;   /* see missed_of */
+    bool gone, fatal; /* the source's topic no longer exists; nothing more may be copied */
+    char *problem;
+    struct dropped *dropped;
+};
+
+/* The requests to one broker of the source. */
+struct pull {
+    struct list in_link;
+    struct link *link;
+    struct list copies;
+    struct reader reader;
+    struct arena names;
+    int64_t asked_wall_ms;
+    struct timer again;
+};
+
+static void pull_ask(struct pull *f);
+
+static int64_t now_ms(const struct link *l)
+{
+    return os_mono_ms(l->b->shard->os);
+}
+
+/* ---- copies ---- */
+static uint64_t copy_hash(struct copy_key k)
+{
+    return hash_bytes((uint64_t)k.index, k.topic_id.b, sizeof k.topic_id.b);
+}
+
+static bool copy_eq(const void *value, const void *key)
+{
+    const struct copy_key *a = &((const struct copy *)value)->key, *b = key;
+    return a->index == b->index && uuid_eq(a->topic_id, b->topic_id);
+}
+
+static struct copy *copy_find(const struct link *l, struct uuid topic_id, int32_t index)
+{
+    const struct copy_key k = {topic_id, index};
+    return map_get(&l->copies, copy_hash(k), &k, copy_eq);
+}
+
+/* Returns NULL if this shard no longer imports into the partition. */
+static struct part *copy_part(const struct link *l, const struct copy *c)
+{
+    struct part *p = parts_find(&l->b->parts, c->key.topic_id, c->key.index);
+    return p && part_leads(p) && p->cfg.importing ? p : NULL;
+}
+
+static PRINTF_LIKE(3, 4) void copy_fail(struct link *l, struct copy *c, const char *fmt, ...)
+{
+    const struct part *p = copy_part(l, c);
+    struct strbuf text = {0};
+    va_list ap;
+    va_start(ap, fmt);
+    strbuf_vprintf(&text, fmt, ap);
+    va_end(ap);
+    if (p && (!c->problem || c->fatal))
+        logline(LOG_WARN, log_directory(p->log), "mirror %s does not copy it: %s", l->name,
+                strbuf_cstr(&text));
+    free(c->problem);
+    c->problem = text.s;
+    c->rests_until_ms = now_ms(l) + BACKOFF_MS;
+}
+
+static void lookup_after(struct link *l, int64_t ms)
+{
+    int64_t due_ms = now_ms(l) + ms;
+    if (timer_armed(&l->lookup_timer) && l->lookup_due_ms <= due_ms) return;
+    l->lookup_due_ms = due_ms;
+    timer_set_ms(l->b->shard, &l->lookup_timer, ms);
+}
+
+static void copy_detach(struct copy *c)
+{
+    if (c->pull && c->slot >= 0) c->pull->reader.partitions[c->slot].arg = NULL;
+    c->slot = -1;
+    c->pull = NULL;
+    list_remove(&c->link);
+}
+
+static void copy_unroute(struct link *l, struct copy *c)
+{
+    copy_detach(c);
+    list_push_back(&l->unrouted, &c->link);
+    lookup_after(l, c->problem ? BACKOFF_MS : LOOKUP_SOON_MS);
+}
+
+static bool has_records(const struct part *p)
+{
+    return log_start_offset(p->log) < log_end_offset(p->log);
+}
+
+/* The metadata has the losses under earlier leaders, and the coordinator adds this one's. */
+static int64_t missed_of(const struct link *l, const struct copy *c)
+{
+    return max_i64(c->missed, import_missed(&l->b->image, c->key.topic_id, c->key.index));
+}
+
+static void copy_new(struct link *l, const struct part *p, const struct import *x)
+{
+    struct copy *c = xcalloc(1, sizeof *c);
+    int64_t end = log_end_offset(p->log);
+    *c = (struct copy){.key = {p->topic_id, p->index},
+                       .source_id = x->source_id,
+                       .slot = -1,
+                       .resume_at = -1,
+                       .rechecks = has_records(p),
+                       .source_end = -1,
+                       .heard_ms = -1,
+                       .caught_up_ms = -1,
+                       .current = {end, import_current_ms(&l->b->image, p->topic_id, p->index, end)}};
+    map_put(&l->copies, copy_hash(c->key), c);
+    list_push_back(&l->unrouted, &c->link);
+    lookup_after(l, 0);
+}
+
+static void copy_free(struct copy *c)
+{
+    copy_detach(c);
+    dropped_free(c->dropped);
+    free(c->problem);
+    free(c);
+}
+
+/* ---- responses ---- */
+static bool commit_eq(const void *value, const void *key)
+{
+    return ((const struct seen_commit *)value)->producer_id == *(const int64_t *)key;
+}
+
+static void commits_clear(struct link *l)
+{
+    MAP_FOREACH(it, struct seen_commit, x, &l->commits) free(x);
+    map_fini(&l->commits);
+    map_init(&l->commits);
+}
+
+/* A failover compares these with the transactions that are open in other partitions. */
+static void note_commit(struct link *l, const struct reader_batch *b)
+{
+    int type;
+    int32_t coordinator_epoch;
+    int64_t id = b->head.producer_id;
+    if (batch_control(b->bytes.p, &b->head, &type, &coordinator_epoch) || type != CONTROL_COMMIT) return;
+    uint64_t hash = hash_u64((uint64_t)id ^ l->b->hash_seed);
+    struct seen_commit *x = map_get(&l->commits, hash, &id, commit_eq);
+    if (!x && l->commits.n >= COMMITS_MAX) commits_clear(l);
+    if (!x) map_put(&l->commits, hash, x = xcalloc(1, sizeof *x));
+    if (x->time_ms <= b->head.max_time_ms)
+        *x = (struct seen_commit){id, b->head.max_time_ms, b->head.producer_epoch};
+}
+
+struct fetched {
+    struct slice batches;
+    int64_t first_offset; /* INT64_MAX without batches */
+    int64_t hole;         /* the first offset that compaction has removed, or -1 */
+    int64_t producers_end;
+    int32_t last_epoch;
+};
+
+static struct fetched take_batches(struct link *l, struct reader_partition *rp)
+{
+    struct fetched x = {.first_offset = INT64_MAX, .hole = -1};
+    struct reader_batch b;
+    for (int64_t next = rp->offset; reader_next_batch(rp, &b); next = rp->offset) {
+        if (!x.batches.p) x.batches.p = b.bytes.p;
+        x.first_offset = min_i64(x.first_offset, b.head.base_offset);
+        x.batches.n = (size_t)(b.bytes.p - x.batches.p) + b.bytes.n;
+        if (x.hole < 0 &&
+            (b.head.base_offset > next || b.head.count <= b.head.last_offset - b.head.base_offset))
+            x.hole = next;
+        x.producers_end = import_producers_end(x.producers_end, b.head.producer_id);
+        x.last_epoch = b.head.leader_epoch;
+        if (b.head.attributes & BATCH_CONTROL) note_commit(l, &b);
+    }
+    return x;
+}
+
+static void reservation_done(struct change *x)
+{
+    struct link *l = x->arg;
+    if (x->rc)
+        logline(LOG_WARN, "mirror", "%s cannot reserve producer ids: %s; retrying", l->name, err_text(x->rc));
+    else l->producer_floor = import_producer_floor(x->imports.producers_end);
+    change_fini(x);
+    free(x);
+    l->reserving = NULL;
+    if (l->dead) mirrors_changed(l->b);
+}
+
+/* Returns whether the ids are reserved, and otherwise asks for that (invariant 6). */
+static bool producers_reserve(struct link *l, int64_t producers_end)
+{
+    if (producers_end > l->producer_floor)
+        l->producer_floor = max_i64(l->producer_floor, imports_producer_floor(&l->b->image));
+    if (producers_end <= l->producer_floor) return true;
+    if (l->reserving) return false;
+    l->reserving = xcalloc(1, sizeof *l->reserving);
+    *l->reserving = (struct change){.imports = {.owner = slice_cstr(l->name), .producers_end = producers_end},
+                                    .done = reservation_done,
+                                    .arg = l};
+    change_submit(l->b, l->reserving);
+    return false;
+}
+
+static void marks_settle(struct copy *c, const struct part *p)
+{
+    if (!c->pending.time_ms || p->high_watermark < c->pending.offset) return;
+    c->current = c->pending;
+    c->pending.time_ms = 0;
+}
+
+/* The source drops a tombstone delete.retention.ms after compacting it. A copy that was away for longer may
+ * hold the deleted value for ever. */
+static bool misses_tombstones(struct link *l, struct copy *c, const struct part *p, int64_t hole)
+{
+    int64_t wall_ms = os_wall_ms(l->b->shard->os);
+    if (!has_records(p) || c->resume_at >= 0) { /* nothing stays that a tombstone could delete */
+        c->current = (struct time_mark){max_i64(log_end_offset(p->log), c->resume_at), wall_ms};
+        c->pending.time_ms = 0;
+        c->filling = true;
+        return false;
+    }
+    marks_settle(c, p);
+    if (hole < 0) return false;
+    c->has_holes |= !c->filling;
+    /* Without some grace, a topic with a tiny delete.retention.ms could never be copied. */
+    return p->cfg.cleanup_compact &&
+           wall_ms - c->current.time_ms - (c->filling ? WAIT_MS : 0) > p->cfg.delete_retention_ms;
+}
+
+static void note_progress(struct link *l, struct copy *c, const struct part *p, int64_t bytes)
+{
+    if (c->problem) logline(LOG_INFO, log_directory(p->log), "mirror %s copies it again", l->name);
+    free(c->problem);
+    c->problem = NULL;
+    c->doubted = c->interrupted = false;
+    c->heard_ms = now_ms(l);
+    c->unmarked_bytes += bytes;
+    l->copied_bytes += bytes;
+    bool caught_up = log_end_offset(p->log) >= c->source_end;
+    if (caught_up) c->caught_up_ms = c->heard_ms;
+    c->filling &= !caught_up;
+    c->agreed_below = (int64_t)c->source_epoch + 1;
+    if (!c->pending.time_ms) c->pending = (struct time_mark){c->source_end, c->pull->asked_wall_ms};
+    marks_settle(c, p);
+    if (log_end_offset(p->log) >= c->resume_at) c->resume_at = -1;
+}
+
+static void note_refusal(struct link *l, struct copy *c, const struct part *p, int rc, const char *why)
+{
+    if (p->cut_offset >= 0) broker_ask_checkpoints(l->b);
+    /* The coordinator is about to raise the leader epoch. */
+    if (rc == ERR_BUSY || rc == ERR_UNKNOWN_LEADER_EPOCH) c->rests_until_ms = now_ms(l) + BUSY_MS;
+    else if (rc == ERR_KAFKA_STORAGE_ERROR && part_fenced(p))
+        copy_fail(l, c, "it cannot be written here (%s)", part_fenced(p));
+    else copy_fail(l, c, "%s", *why ? why : err_text(rc));
+}
+
+/* Asserts the invariants before a response changes the log. It compares only what this broker has put into
+ * the request, because the source may send anything. */
+static void copy_check(const struct copy *c, const struct part *p, const struct reader_partition *rp)
+{
+    ASSERT(log_end_offset(p->log) == c->asked_end);   /* 1 */
+    ASSERT(log_last_epoch(p->log) == c->asked_epoch); /* 1 */
+    ASSERT(rp->leader_epoch == c->source_epoch);      /* 2 */
+    ASSERT(uuid_eq(rp->topic_id, c->source_id));      /* 3 */
+    ASSERT(c->pull);                                  /* 3: a replaced topic is unrouted */
+}
+
+/* The log ended at `end` before a truncation whose result is rc. */
+static void note_truncation(struct link *l, struct copy *c, struct part *p, int64_t end, int rc)
+{
+    if (rc == ERR_FORMAT) copy_fail(l, c, "the source's leader epochs contradict the copy's");
+    else if (rc == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        copy_fail(l, c,
+                  "the source has lost records that are only in tiered storage here. Delete the topic here "
+                  "to copy it anew, and then enable tiering again");
+    else if (rc) note_refusal(l, c, p, rc == ERR_BUSY ? rc : part_failed(p, rc, "truncating"), "");
+    if (rc) return;
+    logline(LOG_WARN, log_directory(p->log), "the source of mirror %s does not have offsets %lld to %lld",
+            l->name, (long long)log_end_offset(p->log), (long long)end - 1);
+    c->mark_offset = c->unmarked_bytes = 0;
+    c->current.offset = min_i64(c->current.offset, log_end_offset(p->log));
+    c->pending.time_ms = 0;
+    c->source_end = -1;
+}
+
+/* Returns true in a failback, until the source has first agreed with the log. */
+static bool fails_back(const struct link *l, const struct copy *c, const struct part *p)
+{
+    const struct import x = import_of(&l->b->image, p->topic_id);
+    return x.shared_below > 0 && log_last_epoch(p->log) < x.shared_below && !c->agreed_below &&
+           c->current.time_ms <= x.began_ms;
+}
+
+static int64_t take_records(struct link *l, struct copy *c, struct part *p, struct reader_partition *rp)
+{
+    int64_t from = rp->offset, end = log_end_offset(p->log);
+    bool begun = end > 0 || c->caught_up_ms >= 0; /* a new copy may begin at any offset */
+    copy_check(c, p, rp);
+    ASSERT(!c->rechecks); /* 4 */
+    ASSERT(from >= end);  /* 4 */
+    const struct fetched got = take_batches(l, rp);
+    struct part_import x = {.from_offset = from, .batches = got.batches};
+    c->source_start = rp->log_start_offset;
+    c->source_end = rp->high_watermark;
+    /* A source that has deleted all of these offsets cannot say where the logs diverge. The records here are
+     * about to go too, and must neither overlap its first batch nor leave a transaction open. */
+    if (rp->log_start_offset >= end && fails_back(l, c, p)) {
+        int64_t cut = min_i64(got.first_offset, producers_first_unstable(&p->producers));
+        if (cut < end) {
+            note_truncation(l, c, p, end, part_import_truncate(p, cut));
+            return 0;
+        }
+    }
+    if (misses_tombstones(l, c, p, got.hole)) {
+        c->fatal = true;
+        copy_fail(
+            l, c,
+            "the copy fell behind for longer than delete.retention.ms, and the source has compacted offset "
+            "%lld meanwhile, so deletions may be missing. %s the topic here to copy it anew",
+            (long long)got.hole,
+            c->filling ? "Raise delete.retention.ms at the source above the time that the whole copy takes, "
+                         "and delete"
+                       : "Delete");
+        return 0;
+    }
+    if (rp->malformed && !x.batches.n) {
+        copy_fail(l, c, "the source's data at offset %lld is damaged", (long long)from);
+        return 0;
+    }
+    if (!producers_reserve(l, got.producers_end)) {
+        c->rests_until_ms = now_ms(l) + LOOKUP_SOON_MS;
+        return 0;
+    }
+    /* A start offset beyond the log's end may lie within a batch that has yet to come. */
+    bool starts = x.batches.n || rp->log_start_offset <= end || rp->log_start_offset == rp->high_watermark;
+    if (starts) x.start_offset = min_i64(rp->log_start_offset, from);
+    else x.from_offset = 0;
+    int rc = x.batches.n || x.start_offset > log_start_offset(p->log) ? part_import(p, &x) : 0;
+    if (x.batches.n) c->epochless = got.last_epoch < 0;
+    if (begun && from > end && log_start_offset(p->log) > end) {
+        c->missed = min_i64(missed_of(l, c), end) + (from - end);
+        logline(LOG_WARN, log_directory(p->log),
+                "the source of mirror %s deleted offsets %lld to %lld before they were copied", l->name,
+                (long long)end, (long long)from - 1);
+    }
+    if (rc) note_refusal(l, c, p, rc, x.why);
+    else note_progress(l, c, p, (int64_t)x.batches.n);
+    return (int64_t)x.batches.n;
+}
+
+static void stop_rewritten(struct link *l, struct copy *c, int64_t end)
+{
+    c->fatal = true;
+    copy_fail(l, c,
+              "the source has lost the record at offset %lld without a new leader epoch. Delete the topic "
+              "here to copy "
+              "it anew",
+              (long long)end - 1);
+}
+
+/* Returns PART_PENDING if the batch must be read from tiered storage first. */
+static int head_read(struct part *p, int64_t offset, struct batch_head *h)
+{
+    const struct part_read read = {.offset = offset, .isolation = PART_READ_REPLICA, .at_least_one = true};
+    struct log_range range;
+    uint8_t bytes[BATCH_HEAD_BYTES];
+    part_read_begin(p, true);
+    int rc = part_read(p, &read, &range);
+    if (rc == 0 && (!range.seg || log_pread(range.seg, "log", range.seg->fd, bytes, sizeof bytes,
+                                            range.pos) != sizeof bytes))
+        rc = ERR_IO;
+    part_read_end(p, rc);
+    if (range.seg) log_seg_put(range.seg);
+    if (rc == PART_PENDING) return rc;
+    return rc || batch_head_parse(slice_of(bytes, sizeof bytes), h) == ERR_FORMAT ? ERR_IO : 0;
+}
+
+static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, struct reader_partition *rp)
+{
+    struct reader_batch there;
+    struct batch_head here;
+    if (!reader_next_batch(rp, &there)) { /* the response was full, or the next fetch will show more */
+        c->epochless = false;
+        c->rechecks = !rp->malformed && rp->high_watermark >= c->asked_end && !p->cfg.cleanup_compact;
+        return 0;
+    }
+    int rc = head_read(p, log_end_offset(p->log) - 1, &here);
+    if (rc) {
+        if (rc != PART_PENDING) copy_fail(l, c, "its last batch cannot be read here");
+        return 0;
+    }
+    const struct batch_head *h = &there.head;
+    c->epochless = h->leader_epoch < 0;
+    c->rechecks = false;
+    struct mark last = mark_of_batch(&here);
+    last.epoch = h->leader_epoch;
+    if (mark_batch_is_cleaned(&here)) last.crc = 0;
+    /* After a new epoch, the next fetch tells where the logs diverge. */
+    bool comparable = (c->epochless || h->leader_epoch == here.leader_epoch) && here.count;
+    if (comparable && mark_compare_batch(&last, h) == MARK_LOST) stop_rewritten(l, c, c->asked_end);
+    return h->bytes;
+}
+
+static void stop_last_copy(struct link *l, struct copy *c, const char *loss)
+{
+    c->fatal = true;
+    copy_fail(l, c,
+              "the source has lost %s, so this may be their last copy. Keep them with --failover, or delete "
+              "the topic here to copy it anew",
+              loss);
+}
+
+/* A source whose disk was put back from a snapshot begins a new leader epoch, as after an unclean election.
+ * Returns true if the copy must not be truncated, or not yet. */
+static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, int64_t offset)
+{
+    struct batch_head first, last;
+    char loss[120];
+    int rc = part_settle(p);
+    if (rc == 0) rc = head_read(p, offset, &first);
+    if (rc == 0) rc = head_read(p, log_end_offset(p->log) - 1, &last);
+    if (rc == PART_PENDING) c->rests_until_ms = now_ms(l) + BACKOFF_MS;
+    else if (rc) copy_fail(l, c, "the records that the source has lost cannot be read here, so they stay");
+    if (rc) return true;
+    if (first.max_time_ms < 0 || last.max_time_ms <= first.max_time_ms ||
+        last.max_time_ms - first.max_time_ms <= DROPPED_MINUTES_MAX * 60000)
+        return false;
+
+    snprintf(loss, sizeof loss, "over %d minutes of partition %d, from offset %lld on", DROPPED_MINUTES_MAX,
+             p->index, (long long)offset);
+    stop_last_copy(l, c, loss);
+    return true;
+}
+
+static bool tail_is_saved(struct link *l, struct copy *c, struct part *p, int64_t offset)
+{
+    int rc = dropped_save(&c->dropped, p, offset, &l->b->mirrors->saving);
+    c->fatal |= rc == ERR_IO;
+    if (rc == ERR_BUSY) c->rests_until_ms = now_ms(l) + BUSY_MS;
+    else if (rc)
+        copy_fail(l, c, "the records that the source has lost cannot be set aside (%s), so they stay",
+                  dropped_why(c->dropped));
+    return rc == 0;
+}
+
+/* Follows a source that has lost the copy's records from this offset on (invariant 7). */
+static void take_loss(struct link *l, struct copy *c, struct part *p, int64_t offset)
+{
+    int64_t end = log_end_offset(p->log);
+    if (keeps_long_loss(l, c, p, offset)) return;
+    if (!part_is_remote(p, offset) && !tail_is_saved(l, c, p, offset)) return;
+    int rc = part_import_truncate(p, offset);
+    note_truncation(l, c, p, end, rc);
+    if (rc) return;
+
+    logline(LOG_WARN, log_directory(p->log), "those records are now in %s", dropped_directory(c->dropped));
+    part_note_dropped(p, offset, end);
+    dropped_free(c->dropped);
+    c->dropped = NULL;
+}
+
+/* A source that has none of the copy's records has probably lost a disk. */
+static bool erases_copy(const struct part *p, int64_t offset)
+{
+    return offset >= 0 && offset <= log_start_offset(p->log);
+}
+
+static void take_divergence(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
+{
+    char loss[120];
+    int32_t own;
+    int64_t end = log_end_offset(p->log),
+            shared = align_shared_end(p, rp->diverging_epoch, rp->diverging_offset, &own);
+    copy_check(c, p, rp);
+    if (rp->diverging_epoch == c->source_epoch) stop_rewritten(l, c, end); /* 4 */
+    /* An empty log keeps the epoch of its deleted records, which the source need not have seen. */
+    else if (!has_records(p) && rp->diverging_offset == end) c->epochless = true;
+    /* Nothing would be lost, or a failback is meant to drop what the source never received. */
+    else if (!has_records(p) || fails_back(l, c, p))
+        note_truncation(l, c, p, end, part_import_truncate(p, shared));
+    else if (erases_copy(p, rp->diverging_offset) || erases_copy(p, shared)) {
+        snprintf(loss, sizeof loss, "all records of partition %d", p->index);
+        stop_last_copy(l, c, loss);
+    } else if (shared < 0 || shared >= end) note_truncation(l, c, p, end, ERR_FORMAT);
+    else take_loss(l, c, p, shared);
+}
+
+static void take_start(struct link *l, struct copy *c, const struct part *p, int64_t start)
+{
+    c->wants_start = false;
+    c->resume_at = align_restarts(p, start) ? start : -1;
+    /* Batches without an epoch got epoch 0 here, which such a source refuses. The last batch will tell. */
+    if (c->resume_at < 0 && log_last_epoch(p->log) == 0) c->epochless = c->rechecks = true;
+    if (c->resume_at < 0)
+        copy_fail(l, c, "the source refuses offset %lld, where the copy ends",
+                  (long long)log_end_offset(p->log));
+}
+
+/* Returns the bytes that have arrived. */
+static int64_t copy_take(struct pull *f, struct copy *c, struct reader_partition *rp)
+{
+    struct link *l = f->link;
+    struct part *p = copy_part(l, c);
+    bool fetched = f->reader.call.key == KP_API_FETCH;
+    enum align_step step = align_step(rp->error, rp->diverging_epoch);
+    bool disagrees = fetched && (step == ALIGN_SEEK || step == ALIGN_TRUNCATE);
+    if (!p || l->paused || !rp->received || log_faulted(p->log)) return 0;
+    if (log_end_offset(p->log) != c->asked_end || log_last_epoch(p->log) != c->asked_epoch) return 0; /* 1 */
+    if (disagrees && f->reader.call.version < FETCH_WITH_IDS && !c->doubted) {                        /* 3 */
+        c->doubted = true;
+        copy_unroute(l, c);
+    } else if (disagrees && step == ALIGN_SEEK) {
+        c->wants_start = !c->rechecks;
+        c->rechecks = c->epochless = false;
+    } else if (disagrees) take_divergence(l, c, p, rp);
+    else if (rp->error) {
+        if (step != ALIGN_RETRY) copy_fail(l, c, "the source answers: %s", kafka_error_text(rp->error));
+        copy_unroute(l, c);
+    } else if (fetched) return c->rechecks ? take_recheck(l, c, p, rp) : take_records(l, c, p, rp);
+    else take_start(l, c, p, rp->offset);
+    return 0;
+}
+
+/* ---- requests ---- */
+static bool is_lagging(const struct link *l, const struct copy *c)
+{
+    const struct part *p = copy_part(l, c);
+    return p && c->pull && log_end_offset(p->log) < c->source_end;
+}
+
+/* This shard's part of the throttle, in bytes a second. */
+static double throttle_share(const struct link *l)
+{
+    int64_t here = 0;
+    MAP_FOREACH(it, struct copy, c, &l->copies) here += is_lagging(l, c);
+    here = max_i64(here, 1);
+    return (double)l->throttle * (double)here / (double)max_i64(l->lagging, here);
+}
+
+static void pull_answered(struct reader *r)
+{
+    struct pull *f = CONTAINER_OF(r, struct pull, reader);
+    struct link *l = f->link;
+    int64_t bytes = 0;
+    for (int i = 0; i < r->partitions_n; i++) {
+        struct copy *c = r->partitions[i].arg;
+        if (!c) continue;
+        c->slot = -1;
+        c->interrupted |= r->rc || r->error;
+        if (session_is_lost(r->error) && ((const struct kp_fetch_request *)r->call.req)->session_epoch > 0) {
+            c->rechecks = true; /* the source may have restarted */
+            continue;
+        }
+        if (r->rc || r->error) {
+            copy_fail(l, c, "broker %d of the source: %s", r->conf.node,
+                      r->rc ? r->why : kafka_error_text(r->error));
+            c->rechecks = true;
+            copy_unroute(l, c);
+            continue;
+        }
+        int64_t got = copy_take(f, c, &r->partitions[i]);
+        bytes += got;
+        if (!got) continue;
+        list_remove(&c->link); /* the others come first in the next request */
+        list_push_back(&f->copies, &c->link);
+    }
+    if (l->throttle && bytes)
+        l->paid_ns = max_i64(l->paid_ns, os_mono_ns(l->b->shard->os)) +
+                     (int64_t)((double)bytes * 1e9 / (throttle_share(l) + 1));
+    if (bytes < KEPT_BYTES) client_call_forget(&r->call);
+    pull_ask(f);
+}
+
+/* The followers must keep up, or they would leave the in-sync replicas. */
+static bool runs_ahead(struct copy *c, const struct part *p)
+{
+    if (c->unmarked_bytes < UNCOMMITTED_BYTES) return false;
+    if (p->high_watermark < min_i64(c->mark_offset, log_end_offset(p->log))) return true;
+    c->mark_offset = log_end_offset(p->log);
+    c->unmarked_bytes = 0;
+    return false;
+}
+
+static void pull_add(struct pull *f, struct copy *c, const struct part *p)
+{
+    bool resumes = c->resume_at > log_end_offset(p->log);
+    ASSERT(c->pull == f);
+    ASSERT(c->slot < 0); /* 1: one request at a time */
+    ASSERT(!c->fatal);   /* 4 */
+    c->rechecks &= !resumes && has_records(p);
+    c->slot = f->reader.partitions_n;
+    c->asked_end = log_end_offset(p->log);
+    c->asked_epoch = log_last_epoch(p->log);
+    struct reader_partition *rp = reader_add(&f->reader, arena_slice_dup(&f->names, slice_cstr(p->topic)),
+                                             p->index, resumes ? c->resume_at : c->asked_end - c->rechecks);
+    rp->topic_id = c->source_id;
+    rp->arg = c;
+    rp->leader_epoch = c->source_epoch;
+    rp->last_epoch = resumes || c->source_epoch < 0 ? -1 : c->asked_epoch;
+    if (c->epochless) rp->last_epoch = -1;
+}
+
+/* Without a leader epoch, the source cannot tell where an emptied log has diverged. So a failback copies such
+ * a log anew. Returns whether it must try again. */
+static bool blank_restart(struct link *l, struct copy *c, struct part *p)
+{
+    int64_t end = log_end_offset(p->log);
+    if (!end || !align_is_blank(p) || !fails_back(l, c, p)) return false;
+    int rc = part_import_truncate(p, 0);
+    note_truncation(l, c, p, end, rc);
+    return rc != 0;
+}
+
+/* Adds the copies that are due, and that want the source's start offset or else records. Returns when the
+ * next of the others is due. */
+static int64_t pull_gather(struct pull *f, bool starts)
+{
+    struct link *l = f->link;
+    int64_t now = now_ms(l), next_ms = INT64_MAX;
+    LIST_FOREACH(it, &f->copies)
+    {
+        struct copy *c = LIST_ENTRY(it, struct copy, link);
+        struct part *p = c->fatal || c->wants_start != starts ? NULL : copy_part(l, c);
+        if (!p) continue;
+        if (log_faulted(p->log)) c->rests_until_ms = now + BACKOFF_MS;
+        else if (runs_ahead(c, p) || c->source_epoch >= p->leader_epoch || blank_restart(l, c, p))
+            c->rests_until_ms = now + BUSY_MS;
+        if (c->rests_until_ms > now) next_ms = min_i64(next_ms, c->rests_until_ms);
+        else pull_add(f, c, p);
+        if (c->slot >= 0 && c->source_end < 0 && !c->rechecks)
+            next_ms = min_i64(next_ms, now + BUSY_MS); /* a promotion waits for it */
+    }
+    return next_ms;
+}
+
+static bool has_backlog(const struct reader_partition *p)
+{
+    return p->offset < ((const struct copy *)p->arg)->source_end;
+}
+
+static void pull_ask(struct pull *f)
+{
+    struct link *l = f->link;
+    struct reader *r = &f->reader;
+    if (reader_busy(r) || l->paused) return;
+    if (l->paid_ns > os_mono_ns(l->b->shard->os)) {
+        timer_set(l->b->shard, &f->again, l->paid_ns);
+        return;
+    }
+    r->partitions_n = 0;
+    arena_reset(&f->names);
+    int64_t next_ms = pull_gather(f, true);
+    if (r->partitions_n) {
+        r->conf.wait_ms = MIRROR_CALL_MS / 2; /* for a source with tiered storage */
+        reader_seek(r, READER_EARLIEST, pull_answered);
+        return;
+    }
+    next_ms = min_i64(next_ms, pull_gather(f, false));
+    r->conf.wait_ms = (int32_t)min_i64(WAIT_MS, next_ms - now_ms(l));
+    int lagging_n = 0;
+    for (int i = 0; i < r->partitions_n; i++) lagging_n += has_backlog(&r->partitions[i]);
+    /* A source that has records answers at once. But before 3.8, it cancels a remote read after this wait. */
+    if (lagging_n) r->conf.wait_ms = MIRROR_CALL_MS / 2;
+    /* At a distance, a few partitions need the whole response to fill the link. */
+    bool widens = lagging_n && client_is_distant(l->fetches, r->conf.node);
+    for (struct reader_partition *p = r->partitions; widens && p < r->partitions + r->partitions_n; p++)
+        if (has_backlog(p)) p->bytes_max = (int32_t)max_i64(PARTITION_BYTES, FETCH_BYTES / lagging_n);
+    double bytes = l->throttle ? throttle_share(l) / 4 : FETCH_BYTES;
+    r->conf.bytes_max = bytes > FETCH_BYTES ? FETCH_BYTES : (int32_t)max_i64((int64_t)bytes, FETCH_BYTES_MIN);
+    f->asked_wall_ms = os_wall_ms(l->b->shard->os);
+    if (r->partitions_n) reader_fetch(r, pull_answered);
+    else if (next_ms != INT64_MAX) timer_set_ms(l->b->shard, &f->again, next_ms - now_ms(l));
+}
+
+static void pull_again(struct timer *t, struct shard *s)
+{
+    (void)s;
+    pull_ask(CONTAINER_OF(t, struct pull, again));
+}
+
+static struct pull *pull_of(struct link *l, int32_t node)
+{
+    LIST_FOREACH(it, &l->pulls)
+    if (LIST_ENTRY(it, struct pull, in_link)->reader.conf.node == node)
+        return LIST_ENTRY(it, struct pull, in_link);
+    struct pull *f = xcalloc(1, sizeof *f);
+    f->link = l;
+    f->again.fire = pull_again;
+    list_init(&f->copies);
+    arena_init(&f->names);
+    reader_init(&f->reader, l->fetches,
+                (struct reader_conf){.node = node,
+                                     .incremental = true,
+                                     .bytes_min = 1,
+                                     .partition_bytes_max = PARTITION_BYTES,
+                                     .timeout_ms = 3 * MIRROR_CALL_MS});
+    list_push_back(&l->pulls, &f->in_link);
+    return f;
+}
+
+static void pull_free(struct pull *f)
+{
+    timer_cancel(f->link->b->shard, &f->again);
+    reader_fini(&f->reader);
+    arena_fini(&f->names);
+    list_remove(&f->in_link);
+    free(f);
+}
+
+/* ---- the source's leaders ---- */
+static void copy_route(struct link *l, struct copy *c, const struct kp_metadata_response_partition *m)
+{
+    const struct part *p = copy_part(l, c);
+    if (!p) return;
+    if (m->leader_id < 0) copy_fail(l, c, "it has no leader at the source");
+    else if (m->leader_epoch >= 0 && m->leader_epoch < log_last_epoch(p->log)) /* 2 */
+        copy_fail(l, c, "the source reports leader epoch %d, but the copy has records of epoch %d",
+                  m->leader_epoch, log_last_epoch(p->log));
+    else {
+        if (c->pull && c->pull->reader.conf.node == m->leader_id && c->source_epoch == m->leader_epoch)
+            return;
+        copy_detach(c);
+        c->source_epoch = m->leader_epoch;
+        c->pull = pull_of(l, m->leader_id);
+        list_push_back(&c->pull->copies, &c->link);
+    }
+}
+
+static void topic_route(struct link *l, const struct kp_metadata_response_topic *m, struct slice cluster_id)
+{
+    const struct image_topic *t = m->name.p ? image_topic(&l->b->image, m->name) : NULL;
+    if (!t) return;
+    const struct import x = import_of(&l->b->image, t->id);
+    bool elsewhere = !slice_eq(x.source_cluster_id, cluster_id);
+    bool deleted = m->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    bool replaced =
+        !m->error_code && !uuid_is_zero(x.source_id) && !uuid_eq(x.source_id, m->topic_id); /* 3 */
+    bool usable = !elsewhere && !m->error_code && !replaced;
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        struct copy *c = copy_find(l, t->id, i);
+        if (!c || c->fatal) continue;
+        c->gone = !elsewhere && deleted;
+        if (usable) continue;
+        copy_detach(c);
+        list_push_back(&l->unrouted, &c->link);
+        if (elsewhere) copy_fail(l, c, "the source's address leads to another cluster");
+        else if (deleted) copy_fail(l, c, "the topic was deleted at the source");
+        else if (replaced) copy_fail(l, c, "the topic was deleted at the source and created again");
+        else copy_fail(l, c, "the source answers: %s", kafka_error_text(m->error_code));
+    }
+    for (int32_t i = 0; usable && i < m->partitions_n; i++) {
+        struct copy *c = copy_find(l, t->id, m->partitions[i].partition_index);
+        if (c && !c->fatal) copy_route(l, c, &m->partitions[i]);
+    }
+}
+
+static void lookup_answered(struct client_call *call, int rc)
+{
+    struct link *l = call->arg;
+    const struct kp_metadata_response *m = &l->lookup_resp;
+    bool waits = rc != 0;
+    link_note_trouble(l, rc ? strbuf_cstr(&call->why) : NULL);
+    for (int32_t i = 0; rc == 0 && i < m->brokers_n; i++)
+        if (m->brokers[i].port > 0 && m->brokers[i].port <= UINT16_MAX)
+            client_teach(l->fetches, m->brokers[i].node_id, m->brokers[i].host, (uint16_t)m->brokers[i].port);
+    for (int32_t i = 0; rc == 0 && i < m->topics_n; i++) topic_route(l, &m->topics[i], m->cluster_id);
+    client_call_forget(call);
+    LIST_FOREACH(it, &l->unrouted)
+    waits |= !LIST_ENTRY(it, struct copy, link)->gone && !LIST_ENTRY(it, struct copy, link)->fatal;
+    lookup_after(l, waits ? BACKOFF_MS : LOOKUP_MS);
+    LIST_FOREACH(it, &l->pulls)
+    {
+        struct pull *f = LIST_ENTRY(it, struct pull, in_link);
+        if (list_empty(&f->copies)) pull_free(f);
+        else pull_ask(f);
+    }
+}
+
+static bool is_same(const void *value, const void *key)
+{
+    return value == key;
+}
+
+static void lookup(struct timer *t, struct shard *s)
+{
+    struct link *l = CONTAINER_OF(t, struct link, lookup_timer);
+    struct kp_metadata_request *q = &l->lookup_req;
+    struct map listed;
+    (void)s;
+    if (!l->asks || l->paused || l->lookup.client || !l->copies.n) return;
+    arena_reset(&l->lookup_arena);
+    map_init(&listed);
+    *q = (struct kp_metadata_request){.topics =
+                                          arena_zalloc(&l->lookup_arena, l->copies.n, sizeof *q->topics)};
+    MAP_FOREACH(it, struct copy, c, &l->copies)
+    {
+        struct image_topic *topic = image_topic_by_id(&l->b->image, c->key.topic_id);
+        uint64_t hash = copy_hash((struct copy_key){c->key.topic_id, 0});
+        if (!topic || map_get(&listed, hash, topic, is_same)) continue;
+        map_put(&listed, hash, topic);
+        q->topics[q->topics_n++].name = arena_slice_dup(&l->lookup_arena, slice_cstr(topic->name));
+    }
+    map_fini(&listed);
+    client_send(l->asks, &l->lookup);
+}
+
+/* ---- all copies of a link ---- */
+void copies_init(struct link *l)
+{
+    map_init(&l->copies);
+    map_init(&l->commits);
+    list_init(&l->unrouted);
+    list_init(&l->pulls);
+    arena_init(&l->lookup_arena);
+    client_call_init(&l->lookup);
+    l->lookup.key = KP_API_METADATA;
+    l->lookup.req = &l->lookup_req;
+    l->lookup.resp = &l->lookup_resp;
+    l->lookup.done = lookup_answered;
+    l->lookup.arg = l;
+    l->lookup_timer.fire = lookup;
+}
+
+void copies_wake(struct link *l)
+{
+    if (!timer_armed(&l->lookup_timer)) lookup_after(l, 0);
+    LIST_FOREACH(it, &l->pulls) pull_ask(LIST_ENTRY(it, struct pull, in_link));
+}
+
+static void copies_sweep(struct link *l)
+{
+    struct copy **gone = xcalloc(l->copies.n, sizeof(struct copy *));
+    size_t n = 0;
+    MAP_FOREACH(it, struct copy, c, &l->copies)
+    {
+        if (!c->kept) gone[n++] = c;
+        c->kept = false;
+    }
+    while (n--) copy_free(map_del(&l->copies, copy_hash(gone[n]->key), &gone[n]->key, copy_eq));
+    free(gone);
+}
+
+void copies_reconcile(struct mirrors *ms)
+{
+    struct broker *b = ms->b;
+    MAP_FOREACH(it, struct part, p, &b->parts.map)
+    {
+        if (!p->cfg.importing || !part_leads(p)) continue;
+        const struct import x = import_of(&b->image, p->topic_id);
+        struct link *l = link_find(b, mirror_of(&x));
+        if (!l) continue;
+        if (!copy_find(l, p->topic_id, p->index)) copy_new(l, p, &x);
+        struct copy *c = copy_find(l, p->topic_id, p->index);
+        c->kept = true;
+        c->filling &= !l->paused;
+        c->interrupted |= l->paused;
+        if (!x.stopped.p || c->fatal) continue;
+        c->fatal = true;
+        copy_fail(l, c, "%s", (const char *)x.stopped.p);
+    }
+    LIST_FOREACH(it, &ms->links)
+    {
+        struct link *l = LIST_ENTRY(it, struct link, in_mirrors);
+        if (l->dead) continue;
+        copies_sweep(l);
+        if (!l->lagging)
+            l->lagging =
+                (int32_t)min_i64((int64_t)b->image.brokers_n * b->shard->n * (int64_t)l->copies.n, INT32_MAX);
+        copies_wake(l);
+    }
+}
+
+void copies_fini(struct link *l)
+{
+    MAP_FOREACH(it, struct copy, c, &l->copies) copy_free(c);
+    map_fini(&l->copies);
+    LIST_FOREACH(it, &l->pulls) pull_free(LIST_ENTRY(it, struct pull, in_link));
+    commits_clear(l);
+    timer_cancel(l->b->shard, &l->lookup_timer);
+    client_call_fini(&l->lookup);
+    arena_fini(&l->lookup_arena);
+}
+
+/* How long ago the copy last had everything; before that has happened, the age of its newest record. */
+static int64_t lag_ms_of(const struct link *l, const struct copy *c, const struct part *p)
+{
+    int64_t newest_ms = log_active_segment(p->log)->max_time_ms;
+    if (c->caught_up_ms < 0) return newest_ms < 0 ? -1 : max_i64(os_wall_ms(l->b->shard->os) - newest_ms, 1);
+    int64_t ago_ms = now_ms(l) - c->caught_up_ms;
+    return c->caught_up_ms == c->heard_ms && ago_ms < FRESH_MS && !c->problem && !l->paused ? 0 : ago_ms;
+}
+
+static int64_t shared_end_of(const struct link *l, const struct copy *c, const struct part *p)
+{
+    int32_t epoch, below = import_of(&l->b->image, p->topic_id).shared_below;
+    int64_t end = log_end_offset(p->log);
+    if (!below || c->source_end < 0) return -1;
+    if (log_last_epoch(p->log) < below) return end >= c->source_end ? end : -1;
+    log_end_of_epoch(p->log, below - 1, &epoch, &end);
+    return end;
+}
+
+bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_response_progress *out)
+{
+    const struct copy *c = copy_find(l, p->topic_id, p->index);
+    if (!c || !copy_part(l, c)) return false;
+    const char *problem = log_faulted(p->log)        ? "it is offline here"
+                          : c->fatal                 ? c->problem
+                          : !c->pull && l->trouble.n ? l->trouble.s
+                                                     : c->problem;
+    *out = (struct kp_mirror_status_response_progress){
+        .topic_id = p->topic_id,
+        .index = p->index,
+        .leader_epoch = p->leader_epoch,
+        .start_offset = log_start_offset(p->log),
+        .high_watermark = max_i64(p->high_watermark, log_start_offset(p->log)),
+        .end_offset = log_end_offset(p->log),
+        .stable_offset = part_last_stable_offset(p),
+        .source_end_offset = c->source_end,
+        .silent_ms = c->heard_ms < 0 ? -1 : now_ms(l) - c->heard_ms,
+        .lag_ms = lag_ms_of(l, c, p),
+        .missed = missed_of(l, c),
+        .gone = c->gone,
+        .fatal = c->fatal,
+        .problem = slice_cstr(problem),
+        .unconfirmed = c->source_end < 0 || c->heard_ms < 0 || c->interrupted,
+        .agreed_below = c->agreed_below,
+        .current_ms = c->current.time_ms,
+        .current_offset = c->current.offset,
+        .has_holes = c->has_holes,
+        .lacks_first = c->source_end < 0 || c->source_start < 0
+                           ? 0
+                           : max_i64(log_start_offset(p->log) - c->source_start, 0),
+        .shared_end = shared_end_of(l, c, p),
+        .damaged = (p->fenced || p->damaged_below) && !log_faulted(p->log),
+    };
+    return true;
+}

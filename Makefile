@@ -91,7 +91,7 @@ ifeq ($(V),fuzz)
 override CC := clang
 # No fuzz target links these rooms: clang only checks them for warnings.
 UNFUZZED := $(patsubst %,src/%/%,$(addprefix broker/core/,net quota raft) $(addprefix broker/node/,api access controller coord limits membership queue replica) $(addprefix watch/,history monitor scale) \
-	$(addprefix cli/,admin browse copies experiment help listeners perf up watchers))
+	$(addprefix cli/,browse cluster console_clients copies doctor experiment groups help listeners mirroring perf rights topics up watchers))
 UNFUZZED += src/listen/%
 # Optimizing the instrumented codecs takes longer than fuzzing them.
 $(B)/gen/%.o: OWN_CFLAGS += -O0

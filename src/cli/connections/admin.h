@@ -17,7 +17,7 @@ struct admin {
     bool out_of_reach;   /* a leader or coordinator stayed unreachable, so no call waits for another */
     char exception[128]; /* Java's class of the failure, for the line in the log */
     struct strbuf why;   /* its sentence */
-    struct group_batch *batch; /* of admin/group_state.h; NULL: none has begun */
+    struct group_batch *batch; /* of groups/group_state.h; NULL: none has begun */
 };
 /* Connects with the client properties in a file, which may be NULL. A file that cannot be read, or asks for
  * security that cannot be had, ends the process with exit code 1. If the broker does not answer, returns

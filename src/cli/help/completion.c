@@ -1,7 +1,7 @@
 /* moldau completion. Each shell's script passes the command line to --line and offers the result, so all
  * shells complete alike. */
 #include "help/help.h"
-#include "admin/group_state.h"
+#include "groups/group_state.h"
 #include "base/text.h"
 #include "cli/commands.h"
 #include "options/usage.h"

@@ -3,7 +3,7 @@
  */
 #include "up/up_int.h"
 #include "base/text.h"
-#include "admin/group_reset.h"
+#include "groups/group_reset.h"
 #include "output/report.h"
 #include "options/words.h"
 #include "os/blocking.h"

@@ -1,6 +1,6 @@
 /* The part of Amazon MSK's requests that is about what is in a cluster: topics, and users whose names and
  * passwords are in secrets. The brokers answer in milliseconds; who cannot be reached is given up at once. */
-#include "admin/configs_int.h"
+#include "cluster/configs_int.h"
 #include "up/up_fleet.h"
 #include "msk/nodes.h"
 

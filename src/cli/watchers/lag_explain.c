@@ -1,6 +1,6 @@
 /* moldau lag explain GROUP: why a group is behind or stuck, and what to change. */
 #include "watchers/lag_int.h"
-#include "admin/group_pace.h"
+#include "groups/group_pace.h"
 #include "diagnosis/progress.h"
 #include "os/blocking.h"
 

@@ -179,8 +179,8 @@ REGRESSIONS = [
     ("deleted-counts-as-synced", "src/broker/core/log/recover.c", "max_i64(o->recovery_point, 0)", "max_i64(o->recovery_point, l->start_offset)", 24, "--scenario=deleted-unsynced", "--share"),
     ("recovery-cut-not-synced", "src/broker/core/log/recover.c", "log_seg_truncate(s, size)", "os_ftruncate(l->os, s->fd, size)", 8, "--scenario=torn-tails"),
     ("compacted-gap-kept", "src/broker/core/log/recover.c", " && !(o->gaps_are_losses && base > o->gaps_up_to)", "", 8, "--scenario=compacted-gap"),
-    ("replaced-leader-reports-gap", "src/broker/core/part/part.c", "resigning || !part_confirmed(p)", "false", 16, "--scenario=stale-producers"),
-    ("full-leader-reports-gap", "src/broker/core/part/part.c", "resigning || !part_confirmed(p)", "!part_confirmed(p)", 24, "--scenario=stale-producers"),
+    ("replaced-leader-reports-gap", "src/broker/core/part/append.c", "resigning || !part_confirmed(p)", "false", 16, "--scenario=stale-producers"),
+    ("full-leader-reports-gap", "src/broker/core/part/append.c", "resigning || !part_confirmed(p)", "!part_confirmed(p)", 24, "--scenario=stale-producers"),
     ("walk-follows-poked-partition", "src/broker/node/tier/feed.c", """    list_splice(&left, due);
     while ((l = list_pop_front(&left)) != NULL) {
         struct tier_part *tp = LIST_ENTRY(l, struct tier_part, in_due);

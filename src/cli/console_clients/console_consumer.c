@@ -5,7 +5,7 @@
  *           the topic: nobody can watch such a group, and joining one costs the broker's initial rebalance
  *           delay
  *         --(else, or the topic is not there yet)--> subscribed, in --group or console-consumer-N
- *   each record --> output buffer --(nothing more at hand)--> standard output
+ *   each record --> output buffer --(nothing more at hand)--> standard output --> may be committed
  *   signal, enough records, silence for --timeout-ms, output closed --> closed: a group commits and is left
  */
 #include "console_clients/coordinator_format.h"
@@ -20,7 +20,6 @@
 #include "os/blocking.h"
 #include "os/whole.h"
 #include "rk/close.h"
-#include "rk/commit.h"
 #include "rk/trouble.h"
 
 #include <errno.h>
@@ -50,7 +49,8 @@ struct console_consumer {
     const char *group;
     bool assigned; /* by itself: the group has no say */
     struct strbuf out;
-    rd_kafka_topic_partition_list_t *unwritten; /* where each run of records in `out` begins, or NULL */
+    rd_kafka_topic_partition_list_t *begun; /* the partitions of which it has had a record */
+    const rd_kafka_topic_partition_t *last; /* among them, that of the last record */
     bool commits, write_failed;
     struct ahead ahead;
     struct message_headers headers;
@@ -68,7 +68,7 @@ static void error_cb(rd_kafka_t *rk, int err, const char *reason, void *opaque)
     } else rk_say("WARN", "%s", reason);
 }
 
-static void flush(struct console_consumer *c)
+static void out_write(struct console_consumer *c)
 {
     if (!c->closed && os_write_whole(STDOUT_FILENO, strbuf_slice(&c->out), rk_signalled_twice)) {
         c->write_failed = errno != EPIPE && errno != EINTR; /* a reader such as head may have seen enough */
@@ -77,44 +77,30 @@ static void flush(struct console_consumer *c)
         c->closed = true;
     }
     strbuf_reset(&c->out);
-    if (c->closed || !c->unwritten) return;
-    rd_kafka_topic_partition_list_destroy(c->unwritten);
-    c->unwritten = NULL;
 }
 
-static void unwritten_add(struct console_consumer *c, const rd_kafka_message_t *m)
+/* Lets the next commit pass all that was polled, except one record, which may be NULL. A partition that has
+ * gone to another member refuses that, and its records are repeated. */
+static void positions_store(struct console_consumer *c, const rd_kafka_message_t *except)
 {
-    const char *topic = rd_kafka_topic_name(m->rkt);
-    if (c->unwritten) {
-        const rd_kafka_topic_partition_t *last = &c->unwritten->elems[c->unwritten->cnt - 1];
-        if (last->partition == m->partition && strcmp(last->topic, topic) == 0) return;
-    } else c->unwritten = rd_kafka_topic_partition_list_new(1);
-    rd_kafka_topic_partition_list_add(c->unwritten, topic, m->partition)->offset = m->offset;
+    rd_kafka_topic_partition_list_t *list;
+    if (!c->commits || c->closed || rd_kafka_assignment(c->rk, &list)) return;
+    rd_kafka_position(c->rk, list);
+    rd_kafka_topic_partition_t *p =
+        except ? rd_kafka_topic_partition_list_find(list, rd_kafka_topic_name(except->rkt), except->partition)
+               : NULL;
+    if (p) p->offset = except->offset;
+    for (int i = list->cnt - 1; i >= 0; i--)
+        if (list->elems[i].offset < 0) rd_kafka_topic_partition_list_del_by_idx(list, i);
+    if (list->cnt) rd_kafka_offsets_store(c->rk, list);
+    rd_kafka_topic_partition_list_destroy(list);
+    c->commits = !except;
 }
 
-/* Moves the group back to the records that could not be written. An automatic commit may have passed them. */
-static void unwritten_give_back(struct console_consumer *c)
+static void flush(struct console_consumer *c)
 {
-    rd_kafka_topic_partition_list_t *first = rd_kafka_topic_partition_list_new(1);
-    for (int i = 0; i < c->unwritten->cnt; i++) {
-        const rd_kafka_topic_partition_t *p = &c->unwritten->elems[i];
-        if (!rd_kafka_topic_partition_list_find(first, p->topic, p->partition))
-            rd_kafka_topic_partition_list_add(first, p->topic, p->partition)->offset = p->offset;
-    }
-    for (int i = 0; i < first->cnt; i++) { /* rd_kafka_offsets_store refuses while storing is automatic */
-        rd_kafka_topic_t *t = rd_kafka_topic_new(c->rk, first->elems[i].topic, NULL);
-        rd_kafka_offset_store(t, first->elems[i].partition, first->elems[i].offset - 1);
-        rd_kafka_topic_destroy(t);
-    }
-    rd_kafka_resp_err_t err = rk_commit(c->rk, first, RK_COMMIT_MS);
-    for (const rd_kafka_topic_partition_t *p = first->elems; err && p < first->elems + first->cnt; p++) {
-        rk_say("ERROR", "Cannot move group %s back to the unwritten offset %lld of %s-%d: %s", c->group,
-               (long long)p->offset, p->topic, p->partition, rd_kafka_err2str(err));
-        c->write_failed = true;
-    }
-    rd_kafka_topic_partition_list_destroy(first);
-    rd_kafka_topic_partition_list_destroy(c->unwritten);
-    c->unwritten = NULL;
+    out_write(c);
+    positions_store(c, NULL);
 }
 
 /* All partitions of the topic, from the start or the end; 0 of them if it is not there. */
@@ -169,6 +155,17 @@ static int record_print(struct console_consumer *c, const struct moldau_record *
                           : record_format_add(&c->format, r, &c->out, why);
 }
 
+/* A group that gets no commit in a partition would begin at its later end next time. */
+static void start_store(struct console_consumer *c, const rd_kafka_message_t *m)
+{
+    const char *topic = rd_kafka_topic_name(m->rkt);
+    rd_kafka_topic_partition_list_t *l = c->begun;
+    if (c->last && c->last->partition == m->partition && strcmp(c->last->topic, topic) == 0) return;
+    if ((c->last = rd_kafka_topic_partition_list_find(l, topic, m->partition)) != NULL) return;
+    c->last = rd_kafka_topic_partition_list_add(l, topic, m->partition);
+    rd_kafka_offset_store(m->rkt, m->partition, m->offset - 1);
+}
+
 /* Prints a record; ERR_FORMAT if it could not be and that ends the run. */
 static int show(struct console_consumer *c, const rd_kafka_message_t *m, struct strbuf *why)
 {
@@ -176,12 +173,12 @@ static int show(struct console_consumer *c, const rd_kafka_message_t *m, struct 
     message_record(m, rd_kafka_topic_name(m->rkt), &c->headers, &r);
     message_point(&c->headers, &r, 1);
     r.attempt = 0;
-    size_t before = c->out.n;
+    if (c->commits) start_store(c, m);
     int rc = record_print(c, &r, why);
-    if (c->commits && c->out.n > before) unwritten_add(c, m);
-    /* Without its registry, a good record is neither skipped nor committed. */
-    if (rc == ERR_IO) rd_kafka_offset_store(m->rkt, m->partition, m->offset - 1);
-    else if (rc && c->skip_errors) {
+    if (rc == ERR_IO) { /* without its registry, a good record is neither skipped nor committed */
+        out_write(c);
+        positions_store(c, m);
+    } else if (rc && c->skip_errors) {
         rk_say("ERROR", "Error processing message, skipping this message: %s", why->s);
         strbuf_reset(why);
         rc = 0;
@@ -252,7 +249,6 @@ static int consume(struct console_consumer *c, struct strbuf *why)
         rd_kafka_message_destroy(m);
     }
     flush(c);
-    if (c->unwritten) unwritten_give_back(c);
     return rc;
 }
 
@@ -287,7 +283,9 @@ static int run(struct console_consumer *c, const struct properties *props)
     ahead_init(&c->ahead, rd_kafka_conf(c->rk));
     rk_catch_signals();
     rc = begin(c, &why);
+    c->begun = rd_kafka_topic_partition_list_new(1);
     if (rc == 0) rc = consume(c, &why);
+    rd_kafka_topic_partition_list_destroy(c->begun);
     int signal_at_end = rk_signal;
     if (!rk_consumer_close(c->rk, RK_CLOSE_MS))
         rk_say("WARN", "The consumer did not leave its group in time.");
@@ -299,7 +297,7 @@ static int run(struct console_consumer *c, const struct properties *props)
                why.s);
     rk_client_free(c->rk);
     strbuf_fini(&why);
-    return rc || c->denied || c->write_failed ? 1 : signal_at_end ? 128 + signal_at_end : 0;
+    return rc || c->denied || c->refused || c->write_failed ? 1 : signal_at_end ? 128 + signal_at_end : 0;
 }
 
 static int64_t number(const struct cli_option *o, const char *name, int64_t otherwise)
@@ -358,6 +356,7 @@ static void configure(struct console_consumer *c, const struct cli_option *o, st
     properties_set(p, "group.id", group ? group : name);
     c->group = properties_get(p, "group.id");
     if (!group) properties_set(p, "enable.auto.commit", "false");
+    properties_set(p, "enable.auto.offset.store", "false");
     if (!reset) properties_set(p, "auto.offset.reset", beginning ? "earliest" : "latest");
     if (!properties_get(p, "client.id")) properties_set(p, "client.id", "console-consumer");
     if (isolation || !properties_get(p, "isolation.level"))

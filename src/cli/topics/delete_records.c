@@ -229,8 +229,10 @@ static struct slice sentence(int16_t code)
     return (struct slice){0};
 }
 
-static void print(struct admin *a, struct targets *t)
+/* Returns whether any partition has failed. */
+static bool print(struct admin *a, struct targets *t)
 {
+    bool failed = false;
     for (int32_t i = 0; i < t->n; i++) {
         struct target *x = &t->v[i];
         if (x->error_code && !x->failed) {
@@ -240,8 +242,10 @@ static void print(struct admin *a, struct targets *t)
         printf("partition: %.*s-%d\t", (int)x->topic.n, (const char *)x->topic.p, x->part);
         if (x->failed) printf("error: %s\n", x->failed);
         else printf("low_watermark: %lld\n", (long long)x->low_watermark);
+        failed |= x->failed != NULL;
         free(x->failed);
     }
+    return failed;
 }
 
 int delete_records_main(int argc, char **argv)
@@ -272,9 +276,9 @@ int delete_records_main(int argc, char **argv)
     else
         for (int32_t i = 0; i < targets.n; i++) fail_target(&a, &targets.v[i]);
     printf("Records delete operation completed:\n");
-    print(&a, &targets);
+    bool failed = print(&a, &targets);
     admin_close(&a);
     json_decref(root);
     free(targets.v);
-    return rc != 0;
+    return rc || failed;
 }

@@ -69,6 +69,18 @@ class Monitor:
             equal(code, 0, "exit code: " + self.text()[-3000:])
 
 
+class Storing(Monitor):
+    """With a history of its own, which alarms need."""
+
+    def __init__(self, bootstrap, *args, **more):
+        self.folder = tempfile.TemporaryDirectory()
+        super().__init__(bootstrap, *args, "--history", self.folder.name + "/lag.db", **more)
+
+    def __exit__(self, *exc):
+        with self.folder:
+            super().__exit__(*exc)
+
+
 class Configured(Monitor):
     """With a configuration file: the cluster `local`, a listener, and what is given."""
 

@@ -481,6 +481,11 @@ static const char *alarm_define(struct cloudwatch *c, const json_t *in, const ch
 void put_metric_alarm(struct call *k)
 {
     struct strbuf why = {0};
+    if (!k->cloudwatch->file.path) {
+        cloudwatch_refuse(k, 400, "ValidationError",
+                          "This monitor cannot store alarms. Start it with --history FILE.");
+        return;
+    }
     const char *code = alarm_define(k->cloudwatch, k->wire.in, k->region, &why);
     if (code) cloudwatch_refuse(k, 400, code, "%s", strbuf_cstr(&why));
     else alarms_save(k->cloudwatch, k);

@@ -139,6 +139,8 @@ static enum alarm_state judge(const struct alarm *a)
     const struct alarm_conf *c = &a->conf;
     const struct points p = points_of(a);
     if (!is_decided(c, &p)) return a->state;
+    bool in_outage = a->step < a->doubted_step && !period_at(a, 0).samples;
+    if (in_outage && a->state == ALARM_ALARM) return a->state;
     if (c->missing == ALARM_BREACHING) return p.bad + p.missing >= c->datapoints ? ALARM_ALARM : ALARM_OK;
     if (p.bad >= c->datapoints) return ALARM_ALARM;
     if (p.n == c->periods || c->missing == ALARM_NOT_BREACHING) return ALARM_OK;
@@ -212,7 +214,7 @@ bool alarm_tick(struct alarm *a, int64_t now_ms)
         memmove(a->steps + 1, a->steps, (size_t)(a->steps_max - 1) * sizeof *a->steps);
         a->steps[0] = i == 0 ? a->open : (struct alarm_period){0};
         if (a->steps_n < a->steps_max) a->steps_n++;
-        if (a->resumed) a->unobserved = a->conf.periods + ALARM_MORE - periods_n(a);
+        a->unobserved = a->conf.periods + ALARM_MORE - periods_n(a);
         a->state = judge(a);
     }
     a->open = (struct alarm_period){0};

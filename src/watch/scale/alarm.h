@@ -41,7 +41,6 @@ struct alarm {
     struct alarm_period open, *steps; /* steps: those that are over, the newest first */
     int steps_n, steps_max;           /* since the start, as far as there is room */
     int in_period;                    /* steps of a period */
-    bool resumed;                     /* the time before the start is unobserved, rather than missing */
     int64_t doubted_step;             /* until this step, the range includes a failed observation */
     int unobserved;                   /* periods of the evaluation range */
 };

@@ -55,6 +55,34 @@ TEST(missing_periods_are_treated_as_the_guides_tables_say)
         }
 }
 
+TEST(the_time_before_the_start_does_not_breach)
+{
+    CHECK_INT(after("0", 5, 3, ALARM_BREACHING, ALARM_INSUFFICIENT_DATA), ALARM_INSUFFICIENT_DATA);
+    CHECK_INT(after("000", 5, 3, ALARM_BREACHING, ALARM_INSUFFICIENT_DATA), ALARM_OK);
+    CHECK_INT(after("---", 5, 3, ALARM_BREACHING, ALARM_INSUFFICIENT_DATA), ALARM_ALARM);
+}
+
+TEST(an_outage_ends_no_alarm)
+{
+    for (enum alarm_missing missing = ALARM_MISSING; missing <= ALARM_NOT_BREACHING; missing++) {
+        const struct alarm_conf c = {
+            .threshold = 10, .period_ms = 60000, .periods = 1, .datapoints = 1, .missing = missing};
+        struct alarm a;
+        int64_t now = 0;
+        alarm_init(&a, &c, now);
+        alarm_sample(&a, 11);
+        for (int i = 0; i < 10; i++) {
+            alarm_tick(&a, now += 60000);
+            CHECK_INT(a.state, ALARM_ALARM);
+            alarm_sample_failed(&a);
+        }
+        alarm_sample(&a, 0);
+        alarm_tick(&a, now + 60000);
+        CHECK_INT(a.state, ALARM_OK);
+        alarm_fini(&a);
+    }
+}
+
 TEST(a_period_is_what_its_statistic_says)
 {
     static const struct {
@@ -98,15 +126,15 @@ TEST(a_reason_names_the_values_that_there_were)
     struct alarm a;
     alarm_init(&a, &c, 0);
     alarm_sample(&a, 2);
-    CHECK(alarm_tick(&a, 10000));
-    reason_is(&a,
-              "0 of the last 1 datapoints of 10 s [2] were at or above the threshold 5 (3 needed for ALARM)");
+    CHECK(!alarm_tick(&a, 10000));
+    reason_is(&a, "0 of the last 1 datapoints of 10 s [2] were at or above the threshold 5 (3 needed for "
+                  "ALARM); 4 not observed");
     for (int i = 1; i < 4; i++) {
         alarm_sample(&a, 12345678 + i);
         CHECK_INT(alarm_tick(&a, 10000 * (i + 1)), i == 3);
     }
     reason_is(&a, "3 of the last 4 datapoints of 10 s [12345681, 12345680, 12345679, 2] were at or above the "
-                  "threshold 5 (3 needed for ALARM)");
+                  "threshold 5 (3 needed for ALARM); 1 not observed");
     alarm_tick(&a, 50000);
     reason_is(&a, "3 of the last 4 datapoints of 10 s [12345681, 12345680, 12345679, 2] were at or above the "
                   "threshold 5 (3 needed for ALARM); 1 missing");
@@ -117,7 +145,7 @@ TEST(a_reason_names_the_values_that_there_were)
     c.missing = ALARM_BREACHING;
     alarm_init(&a, &c, 0);
     alarm_sample(&a, 7);
-    CHECK(alarm_tick(&a, 10000));
+    CHECK(alarm_tick(&a, 50000));
     reason_is(&a,
               "1 of the last 1 datapoints of 10 s [7] was at or above the threshold 5 (3 needed for ALARM); "
               "4 missing count as breaching");

@@ -17,7 +17,7 @@ struct rule {
     struct lag_observation last; /* at the last evaluation */
     void *arg;
     bool failed, outdated; /* its last sample failed; and had, at the last evaluation or since */
-    bool owner_acts, owner_samples;
+    bool owner_acts;
     struct alarm alarm;
     struct timer timer;
     struct post *post; /* NULL: none */
@@ -54,17 +54,9 @@ double rule_metric(struct lag_store *store, int cluster, const struct rule_conf 
         rule_sample(store, cluster, slice_cstr(c->group), slice_cstr(c->topic), now_ms);
     return !x.lag.gap || alarm_is_above(&c->alarm, x.values[c->metric]) ? x.values[c->metric] : -1;
 }
-bool rule_has_gap(const struct rule *r, int64_t now_ms)
-{
-    return rule_observe(r, now_ms).gap != LAG_GAP_NONE;
-}
 bool rule_is_blind(const struct rule *r, int64_t now_ms)
 {
-    enum alarm_missing wanted = r->alarm.state == ALARM_ALARM ? ALARM_BREACHING : ALARM_NOT_BREACHING;
-    const struct lag_observation o = rule_observe(r, now_ms);
-    bool chosen = !r->owner_samples && r->alarm.conf.missing == wanted && o.state == LAG_STATE_UNKNOWN &&
-                  lag_gap_is_failure(o.gap);
-    return (o.gap || r->last.gap || r->outdated) && !chosen;
+    return rule_observe(r, now_ms).gap || r->last.gap || r->outdated;
 }
 
 static char *variable(const char *name, const char *value)
@@ -173,11 +165,9 @@ struct rule *rule_new(struct shard *s, const struct rule_conf *conf, struct lag_
 void rule_resume(struct rule *r, enum alarm_state state)
 {
     r->alarm.state = state;
-    r->alarm.resumed = true;
 }
 void rule_leave_sampling(struct rule *r)
 {
-    r->owner_samples = true;
     timer_cancel(r->shard, &r->timer);
 }
 void rule_leave_actions(struct rule *r)

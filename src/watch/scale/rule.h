@@ -43,11 +43,8 @@ bool rule_evaluate(struct rule *r, const struct alarm_period *range, int unobser
 void rule_reason(const struct rule *r, struct strbuf *out);
 /* Returns a number that changes with that last part of the reason, and is 0 without it. */
 int32_t rule_omission(const struct rule *r);
-/* Returns true if its state may be due to a failed observation, so that it must not cause a scale-in. That
- * does not hold where the rule takes its own samples, and treat-missing-data asks for this very state. */
+/* Returns true if its state may be due to a failed observation, so that it must not cause a scale-in. */
 bool rule_is_blind(const struct rule *r, int64_t now_ms);
-/* Whether a part of its lag is not measured now. */
-bool rule_has_gap(const struct rule *r, int64_t now_ms);
 /* From now on, the command runs and the URL is notified only when the owner calls rule_act. */
 void rule_leave_actions(struct rule *r);
 void rule_act(struct rule *r, enum alarm_state was, const char *why);

@@ -22,7 +22,7 @@ struct scaler {
     int32_t parts_n, parts_cap;
     bool share; /* the last look found a share group */
     enum lag_gap gap, gap_logged; /* why it did not find the whole lag */
-    bool stuck_logged, begun;
+    bool begun;
     bool guessed;     /* the count is a guess, which is not applied unless the lag asks for as much */
     int64_t waits_ms; /* until then it decides nothing */
     int64_t held_ms;  /* until then steps and target tracking do not scale in */
@@ -184,9 +184,7 @@ static int32_t by_steps(struct scaler *s, int64_t now, char why[WHY_MAX])
                             : down->state == ALARM_ALARM ? down
                                                          : NULL;
     if (!a || now - s->changed_ms < c->cooldown_ms) return wanted;
-    /* An alarm that is not blind despite a gap in its own lag has been told to treat that as breaching. */
-    bool held = s->gap ? !rule_has_gap(s->down, now) : now < s->held_ms;
-    if (a == down && (rule_is_blind(s->down, now) || held)) return wanted;
+    if (a == down && (s->gap || rule_is_blind(s->down, now) || now < s->held_ms)) return wanted;
     if (a == up && c->up_to >= wanted) s->guessed = false;
     struct strbuf reason;
     strbuf_init(&reason);
@@ -214,13 +212,15 @@ static void scale_in_postpone(struct scaler *s, int64_t now)
     if (target_wanted(s->target)) s->held_ms = now + s->conf.cooldown_ms;
     hpa_hold(&s->hpa, &s->conf.hpa, target_running(s->target), now);
 }
-static bool has_uncommitted_records(const struct scaler *s)
+/* Without a commit there is no lag that could ask for a consumer. A topic that is named may not exist yet. */
+static bool lacks_commit(const struct scaler *s)
 {
+    if (s->gap || s->conf.keda.zero_on_invalid_offset) return false;
     for (int32_t i = 0; i < s->parts_n; i++)
         if (s->parts[i].committed < 0 && s->parts[i].end > s->parts[i].start) return true;
-    return false;
+    return s->parts_n ? sum_offset_lag(s) < 0 : !s->conf.topics_n;
 }
-static void troubles_log(struct scaler *s, int32_t count)
+static void troubles_log(struct scaler *s)
 {
     const struct scaler_conf *c = &s->conf;
     if (s->gap == LAG_GAP_COORDINATOR && s->store->clusters[s->cluster].awaits_coordinator) return;
@@ -229,14 +229,6 @@ static void troubles_log(struct scaler *s, int32_t count)
                 lag_gap_text(s->gap));
     if (!s->gap && s->gap_logged) logline(LOG_INFO, c->name, "the lag of %s is measured again", c->group);
     if (s->gap != LAG_GAP_PENDING) s->gap_logged = s->gap;
-    if (s->gap) return;
-
-    bool stuck = !count && (s->parts_n ? has_uncommitted_records(s) : !c->topics_n);
-    if (stuck && !s->stuck_logged)
-        logline(LOG_WARN, c->name,
-                "%s has no commit %s, so no lag will start a consumer; check the name, or set min to 1",
-                c->group, s->parts_n ? "in some partitions with records" : "in any watched topic");
-    s->stuck_logged = stuck;
 }
 
 void scaler_at(struct scaler *s, int64_t now)
@@ -252,6 +244,11 @@ void scaler_at(struct scaler *s, int64_t now)
         to = s->conf.policy == SCALER_KEDA ? by_keda(s, now, why) : by_target(s, now, why);
         if (s->gap && to < wanted) to = wanted;
     }
+    if (!to && s->conf.least == 0 && lacks_commit(s)) {
+        to = 1;
+        snprintf(why, sizeof why, "%s has no commit %s", s->conf.group,
+                 s->parts_n ? "in some partitions" : "in any watched topic");
+    }
     /* Nothing known changes nothing, but for the least there must be. */
     if (to < s->conf.least || to > s->conf.most) {
         size_t n = strlen(why);
@@ -260,7 +257,7 @@ void scaler_at(struct scaler *s, int64_t now)
                  to < s->conf.least ? s->conf.least : s->conf.most);
         to = to < s->conf.least ? s->conf.least : s->conf.most;
     }
-    if (s->shard) troubles_log(s, to);
+    if (s->shard) troubles_log(s);
     if (to != wanted) {
         s->changed_ms = now;
         s->told(s->arg, s->conf.name, wanted, to, why);

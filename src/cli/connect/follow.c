@@ -13,6 +13,8 @@
 
 #define CHUNK_BYTES (1 << 20)
 #define NS_PER_S INT64_C(1000000000)
+#define QUIET_MS 2000 /* without a write, after which a rotated file counts as finished */
+#define ARCHIVE_MS_MAX 600000
 #define WINDOW_BYTES 4096 /* stored checksums depend on it */
 #define HOLE_BYTES_MIN 4  /* fewer can be part of a character in UTF-16 or UTF-32 */
 
@@ -202,6 +204,8 @@ static void follow_close(struct follow *f)
     follow_rewind(f);
 }
 
+static bool follow_has_missed_none(struct follow *f, const struct stat *held, int64_t current_inode);
+
 void follow_init(struct follow *f, struct connector *c)
 {
     *f = (struct follow){.c = c,
@@ -222,7 +226,8 @@ void follow_init(struct follow *f, struct connector *c)
         os_sleep_ms(CONNECT_POLL_MS);
     }
     bool replaced = stored.identified && !stored.position && stored.inode != f->inode;
-    if (!f->is_stream && (replaced || !follow_seek(f, stored)) && !c->failed) follow_start_over(f);
+    bool is_lost = !f->is_stream && (replaced || !follow_seek(f, stored)) && !c->failed;
+    if (is_lost && follow_has_missed_none(f, NULL, f->inode)) follow_start_over(f);
     if (f->rotated->inode == f->inode) follow_close(f->rotated);
     follow_store(f);
 }
@@ -262,10 +267,11 @@ static void follow_abandon(struct follow *f)
     follow_close(f);
 }
 
-/* Files are ordered by their creation, which a late write does not change. If the file system does not know
- * it, or a copy has kept an earlier time, the last write stands in. */
+/* A late write to an old file does not change its creation. */
 struct age {
-    int64_t created_ns, written_ns;
+    int64_t
+        created_ns; /* 0: the file system does not know it, or it is a copy that has kept an earlier time */
+    int64_t written_ns;
 };
 
 static int64_t ns_of(int64_t s, int64_t ns)
@@ -277,15 +283,14 @@ static struct age age_of(int fd, const char *path, const struct stat *st)
 {
     struct statx x;
     int64_t written_ns = ns_of(st->st_mtim.tv_sec, st->st_mtim.tv_nsec);
-    bool known = statx(fd, path, AT_EMPTY_PATH, STATX_BTIME, &x) == 0 && x.stx_mask & STATX_BTIME &&
-                 x.stx_btime.tv_sec;
-    return (struct age){
-        known ? min_i64(ns_of(x.stx_btime.tv_sec, x.stx_btime.tv_nsec), written_ns) : written_ns, written_ns};
+    bool known = statx(fd, path, AT_EMPTY_PATH, STATX_BTIME, &x) == 0 && x.stx_mask & STATX_BTIME;
+    int64_t created_ns = known ? ns_of(x.stx_btime.tv_sec, x.stx_btime.tv_nsec) : 0;
+    return (struct age){created_ns <= written_ns ? created_ns : 0, written_ns};
 }
 
 static bool age_precedes(struct age a, struct age b)
 {
-    return a.created_ns != b.created_ns ? a.created_ns < b.created_ns : a.written_ns < b.written_ns;
+    return a.written_ns < b.written_ns || (a.created_ns && a.created_ns < b.created_ns);
 }
 
 static uint32_t gzip_number(const uint8_t *p)
@@ -313,63 +318,51 @@ static bool follow_is_archived_in(const struct follow *f, const char *path, cons
     return crc == gzip_number(trailer);
 }
 
-struct between {
+struct missed {
     const struct follow *f;
     struct series series;
     int64_t excluded[3]; /* inodes */
-    struct age after, found_age;
-    char *found;
-    bool warns; /* in a second pass, of the unread files that are not newer than the one that was found */
+    struct age after;    /* of the file that was read; zeros if that is gone */
+    struct strbuf paths;
+    int64_t written_ms; /* the latest among them */
 };
 
-static void follow_between_cb(void *arg, const char *path, const struct stat *st)
+static void missed_find_cb(void *arg, const char *path, const struct stat *st)
 {
-    struct between *b = arg;
-    bool is_member = series_has(&b->series, name_of(path));
-    if (!is_member && !series_resembles(&b->series, name_of(path))) return;
-    for (size_t i = 0; i < NELEMS(b->excluded); i++)
-        if (inode_of(st) == b->excluded[i]) return;
+    struct missed *m = arg;
+    if (!st->st_size || !series_resembles(&m->series, name_of(path))) return;
+    for (size_t i = 0; i < NELEMS(m->excluded); i++)
+        if (inode_of(st) == m->excluded[i]) return;
 
     const struct age age = age_of(AT_FDCWD, path, st);
-    bool written_later = age.written_ns > b->after.written_ns;
-    if (is_member ? !age_precedes(b->after, age) : !written_later) return;
-    /* If the open file was deleted rather than renamed, newer files can be copies of its earlier content. */
-    if (!is_member || !(b->series.rotated || written_later) || access(path, R_OK) != 0) {
-        bool is_passed =
-            !b->found || age.written_ns <= b->found_age.written_ns || !age_precedes(b->found_age, age);
-        if (b->warns && is_passed && !follow_is_archived_in(b->f, path, st))
-            rk_say("WARN",
-                   "[%s] %s is not read, although it may have been rotated from %s with lines that were not "
-                   "sent",
-                   b->f->c->name, path, b->f->c->file);
-    } else if (!b->warns && (!b->found || age_precedes(age, b->found_age))) {
-        free(b->found);
-        b->found = xstrdup(path);
-        b->found_age = age;
-    }
+    if (!age_precedes(m->after, age) || follow_is_archived_in(m->f, path, st)) return;
+    strbuf_printf(&m->paths, "%s%s", m->paths.n ? ", " : "", path);
+    m->written_ms = max_i64(m->written_ms, age.written_ns / 1000000);
 }
 
-/* Returns the path of the oldest file that was rotated after the open one, for the caller to free, or NULL.
- */
-static char *follow_between(const struct follow *f, const struct stat *held, const struct stat *named)
+/* Returns whether no rotated file can lie between the one that was read and the current one, and otherwise
+ * fails the connector. It waits while one is still written, since that may become the archive of `held`. */
+static bool follow_has_missed_none(struct follow *f, const struct stat *held, int64_t current_inode)
 {
-    char *own = inode_find(f, f->inode), *current = follow_real_path(f);
-    struct between b = {.f = f,
-                        .series = series_of(name_of(f->c->file), name_of(current), own ? name_of(own) : NULL),
-                        .excluded = {f->inode, inode_of(named), f->rotated->inode},
-                        .after = age_of(f->fd, "", held)};
-    folder_walk(f, (struct folder_walk){.file_cb = follow_between_cb, .arg = &b});
-    b.warns = true;
-    folder_walk(f, (struct folder_walk){.file_cb = follow_between_cb, .arg = &b});
-    if (b.found && b.found_age.written_ns < b.after.written_ns)
-        rk_say(
-            "WARN",
-            "[%s] %s was last written before the file that precedes it. If it is a copy of earlier content, "
-            "its lines may be sent again and out of order",
-            f->c->name, b.found);
+    char *own = held ? inode_find(f, f->inode) : NULL, *current = follow_real_path(f);
+    struct missed m = {.f = f,
+                       .series = series_of(name_of(f->c->file), name_of(current), own ? name_of(own) : NULL),
+                       .excluded = {f->inode, current_inode, f->rotated->inode},
+                       .after = held ? age_of(f->fd, "", held) : (struct age){0}};
+    folder_walk(f, (struct folder_walk){.file_cb = missed_find_cb, .arg = &m});
+    bool none = !m.paths.n;
+    if (!none && !f->doubt_ms) f->doubt_ms = os_now_mono_ms();
+    bool waits = held && llabs(os_now_wall_ms() - m.written_ms) < QUIET_MS &&
+                 os_now_mono_ms() - f->doubt_ms < ARCHIVE_MS_MAX;
+    if (!none && !waits)
+        connector_fail(f->c,
+                       "These files may have been rotated from %s with lines that were not sent: %s. To "
+                       "continue with the current file, move them to another directory",
+                       f->c->file, m.paths.s);
+    strbuf_fini(&m.paths);
     free(current);
     free(own);
-    return b.found;
+    return none;
 }
 
 /* Goes on to the next file. Editors and rsync replace a file by a longer copy. */
@@ -377,8 +370,11 @@ static bool follow_successor(struct follow *f, const struct stat *held, const st
 {
     if (follow_ends_line(f) || follow_has_more(f->rotated)) return true;
     struct follow next = {.c = f->c, .rotated = f->rotated, .fd = -1, .chunk = f->chunk};
-    char *between = follow_between(f, held, named);
-    bool opened = follow_open(&next, between ? between : f->c->file);
+    bool opened = follow_has_missed_none(f, held, inode_of(named)) && follow_open(&next, f->c->file);
+    if (opened && next.inode != inode_of(named)) { /* it was rotated again meanwhile */
+        os_close(NULL, next.fd);
+        return true;
+    }
 
     if (opened && !held->st_nlink && !f->vacated && follow_seek(&next, follow_offset(f))) {
         rk_say("INFO", "[%s] %s was replaced by a file with the same beginning; continuing at byte %lld",
@@ -386,8 +382,7 @@ static bool follow_successor(struct follow *f, const struct stat *held, const st
         follow_close(f);
         strbuf_fini(&f->text);
     } else if (opened) {
-        rk_say("INFO", "[%s] %s was rotated; reading %s", f->c->name, f->c->file,
-               between ? between : "the new file");
+        rk_say("INFO", "[%s] %s was rotated; reading the new file", f->c->name, f->c->file);
         fragment_warn(f);
         follow_abandon(next.rotated);
         strbuf_fini(&next.rotated->text);
@@ -396,7 +391,6 @@ static bool follow_successor(struct follow *f, const struct stat *held, const st
         next.rotated->ended = false;
         if (next.rotated->inode == next.inode) follow_close(next.rotated);
     }
-    free(between);
     if (!opened) return false;
     *f = next;
     follow_store(f);

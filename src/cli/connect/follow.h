@@ -3,7 +3,7 @@
  * A position is valid only in a file that has the same bytes before it. Those bytes, the window, are compared
  * at each read, and by their checksum after a restart. A renamed file is found by its inode, and is read to
  * its end before its successor. Some writers go on using it, so a second follower then takes it over until
- * the next rotation. */
+ * the next rotation. No other rotated file is read: if one may have been missed, the connector fails. */
 #ifndef MOLDAU_CONNECT_FOLLOW_H
 #define MOLDAU_CONNECT_FOLLOW_H
 
@@ -17,6 +17,7 @@ struct follow {
     bool ended;             /* no byte will follow, so a final CR ends its line */
     bool vacated;           /* its name was seen missing or empty, so the next file there is no copy */
     int64_t inode;
+    int64_t doubt_ms;   /* when it first saw a file that it may have missed; 0: never */
     int64_t position;   /* of the first unsent byte */
     struct strbuf text; /* the window, and then the unsent bytes */
     size_t window_bytes;

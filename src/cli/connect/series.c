@@ -4,8 +4,6 @@
 #include <string.h>
 
 #define DIGITS "0123456789"
-#define COUNT_DIGITS_MAX 3 /* of logrotate's .1 */
-#define DATE_DIGITS_MIN 8  /* of its -20240131 */
 
 /* Returns the rest of `a` if it begins like `b` except for the numbers, or NULL. */
 static const char *name_skip_alike(const char *a, const char *b)
@@ -47,55 +45,12 @@ static size_t common_suffix_n(const char *a, const char *b)
     return n;
 }
 
-/* Returns the length of the text that can continue a date: fields such as -31, T12 or _1200. */
-static size_t date_rest_n(const char *text)
-{
-    size_t at = 0;
-    while (text[at]) {
-        size_t n = strspn(text + at + 1, DIGITS);
-        if (n != 2 && !((n == 4 || n == 6) && strncmp(text + at + 1, "24", 2) < 0)) break;
-        at += 1 + n;
-    }
-    return at;
-}
-
 struct series series_of(const char *configured, const char *current, const char *rotated)
 {
     struct series s = {.current = current, .rotated = rotated};
     if (strcmp(configured, current) != 0 && (!rotated || names_are_alike(current, rotated)))
         s.link = configured;
-    if (!rotated) return s;
-    size_t n = strlen(current);
-    s.prefix_n = common_prefix_n(current, rotated);
-    s.suffix_n = common_suffix_n(current, rotated);
-
-    /* Two dates can end alike, while those between them do not. A number of the file's own name tells it from
-     * its neighbors. */
-    if (s.link) {
-        size_t own_n = min_size(s.suffix_n, common_suffix_n(s.link, current));
-        s.suffix_n -= min_size(date_rest_n(current + n - s.suffix_n), s.suffix_n - own_n);
-    } else if (s.prefix_n + strcspn(current + s.prefix_n, DIGITS) < n - s.suffix_n)
-        s.prefix_n = strlen(rotated);
     return s;
-}
-
-static bool is_logrotate_s(const char *current, const char *name)
-{
-    size_t n = strlen(current);
-    if (strncmp(name, current, n) != 0 || !name[n]) return false;
-    size_t digits_n = strspn(name + n + 1, DIGITS);
-    return digits_n && !name[n + 1 + digits_n] &&
-           (name[n] == '.' ? digits_n <= COUNT_DIGITS_MAX : name[n] == '-' && digits_n >= DATE_DIGITS_MIN);
-}
-
-bool series_has(const struct series *s, const char *name)
-{
-    if (!s->rotated) return is_logrotate_s(s->current, name);
-    size_t n = strlen(name);
-    return n >= s->prefix_n + s->suffix_n && strncmp(name, s->rotated, s->prefix_n) == 0 &&
-           strcmp(name + n - s->suffix_n, s->rotated + strlen(s->rotated) - s->suffix_n) == 0 &&
-           !splits_number(name, s->prefix_n) && !splits_number(name, n - s->suffix_n) &&
-           names_are_alike(name, s->rotated);
 }
 
 static bool has_number_after(const char *name, const char *stem, size_t n)

@@ -33,6 +33,8 @@ static struct cli_option options[] = {
     USAGE_VALUE("lag-threshold", "target lag per consumer, in records (default: 10)"),
     USAGE_VALUE("polling-interval", "seconds between checks (default: 30)"),
     USAGE_VALUE("cooldown-period", "seconds without lag before scaling down to zero (default: 300)"),
+    USAGE_VALUE("signal",
+                "if the command is a shell, who gets SIGTERM: its first process (first) or all (group)"),
     USAGE_FLAG("dry-run", "print the decisions without acting on them"),
     USAGE_VALUE("history",
                 "a file for recording decisions, shared with `moldau lag --history`; --replay reads the lag "
@@ -281,6 +283,10 @@ static void options_apply(struct scale_one *s)
         c->poll_ms = tool_number(options, "polling-interval", 0, 1, 86400) * 1000;
     if (cli_given(options, "cooldown-period"))
         c->cooldown_ms = tool_number(options, "cooldown-period", 0, 0, 86400) * 1000;
+    const char *signal = cli_value(options, "signal");
+    if (signal && strcmp(signal, "first") != 0 && strcmp(signal, "group") != 0)
+        tool_usage_error("--signal must be first or group.");
+    if (signal) s->target.signal = strcmp(signal, "first") == 0 ? OS_SIGNAL_FIRST : OS_SIGNAL_GROUP;
     s->target.dry |= cli_given(options, "dry-run");
     if (c->most < c->least) tool_usage_error("--max must be at least --min.");
 }
@@ -303,8 +309,8 @@ static void read_file(struct program *p, const char *path, char **argv)
             tool_usage_error("%s:%d: identity and port-variable are only for services", path, s->line);
         options_apply(s);
     }
-    static const char *const of_scalers[] = {"min", "max", "lag-threshold", "polling-interval",
-                                             "cooldown-period"};
+    static const char *const of_scalers[] = {
+        "min", "max", "lag-threshold", "polling-interval", "cooldown-period", "signal"};
     for (size_t i = 0; !p->conf.scalers_n && i < NELEMS(of_scalers); i++)
         cli_ignore(options, of_scalers[i], "on a file without a scaler");
     for (int i = 0; cli_given(options, "dry-run") && i < p->conf.rules_n; i++) {
@@ -357,6 +363,9 @@ int scale_main(int argc, char **argv)
         return scale_replay(&p.conf, history, cluster ? cluster : "local",
                             tool_number(options, "replay", 24, 1, 24 * 366));
     }
+    for (int i = 0; i < p.conf.scalers_n; i++)
+        if (target_check(&p.conf.scalers[i].target, p.conf.scalers[i].scaler.name, &why))
+            tool_usage_error("%s.", strbuf_cstr(&why));
     if (!servers) servers = p.conf.servers;
     if (!servers) tool_usage_error("--bootstrap-server is missing.");
     struct client_security *security = tool_security(cli_value(options, "command-config"));
@@ -402,7 +411,10 @@ int scale_main(int argc, char **argv)
         watch_free(p.watch);
     } else fprintf(stderr, "moldau scale: %s\n", strbuf_cstr(&why));
     for (int i = 0; i < p.conf.scalers_n; i++)
-        if (p.targets[i]) target_free(p.targets[i]);
+        if (p.targets[i]) {
+            if (target_has_processes(p.targets[i])) rc = ERR_BUSY;
+            target_free(p.targets[i]);
+        }
     free(p.topics);
     counts_free(p.counts);
     lag_store_fini(&p.store);

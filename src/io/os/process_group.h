@@ -1,33 +1,22 @@
-/* Asks the processes of a group to finish, without interrupting the work that they have delegated.
- *
- * SIGTERM goes to each process whose parent is not in the group: the leader, and any that is orphaned. A
- * shell passes no signal on, so its children get the signal with it. No process gets it twice.
- *
- * A process that reads from a pipe is spared, and ends with its input, whose records may be committed
- * already. But it can be the consumer itself, as in `echo | consumer`. So it gets the signal once the stop is
- * overdue, if its writer is gone, the group still has a connection, and no writer that got the signal had
- * one. A spared shell also gets it if it seems to loop.
- *
- * A group that one of the shells has started, as for `timeout`, may hold the consumer or its work. It is
- * awaited, and gets the signal only once the stop is overdue. */
+/* Asks a process group to finish. Its *first process* is the one whose id the group has. */
 #ifndef MOLDAU_PROCESS_GROUP_H
 #define MOLDAU_PROCESS_GROUP_H
 
-#include "base/i64s.h"
+#include "base/base.h"
 
-/* The caller sets id and zeroes the rest. It must not have given the leader a pipe as its input. */
-struct os_process_group {
-    int id;
-    bool overdue;    /* the caller may set it at any time */
-    bool gave_up;    /* out: a spared process has got the signal after all */
-    bool has_source; /* a process with a connection that writes to another has got it */
-    int moved_on;    /* calls in a row at which a spared shell seemed to loop */
-    struct i64s groups, due;             /* due: the processes that are to end, signaled or not */
-    struct i64s signaled, spared, pipes; /* pipes: the inputs of those spared */
+/* Who gets SIGTERM. A shell passes no signal on, and its children may hold work that is committed already. So
+ * neither choice is right for every script. */
+enum os_signal_to {
+    OS_SIGNAL_UNLESS_SHELL, /* the first process, once that is not a shell */
+    OS_SIGNAL_FIRST,
+    OS_SIGNAL_GROUP,
 };
-/* Returns true once no process is left. Call it repeatedly, for the orphans. Without /proc, the whole group
- * gets the signal. */
-bool os_process_group_stop(struct os_process_group *g);
-void os_process_group_fini(struct os_process_group *g);
+/* Returns false if it has sent nothing, because of a shell. If the first process is gone, the others get the
+ * signal. */
+bool os_process_group_signal(int id, enum os_signal_to to);
+bool os_process_group_is_gone(int id);
+
+/* Returns whether a command is a shell, or the path of a shell script, without the word exec. This blocks. */
+bool os_command_stays_shell(char *const *argv);
 
 #endif

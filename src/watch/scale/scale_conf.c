@@ -127,6 +127,7 @@ static const struct form_field scale_fields[] = {
     {"out-to", FORM_INT32, FORM_AT(scale_one, scaler.up_to), .most = CONSUMERS_MAX},
     {"in-to", FORM_INT32, FORM_AT(scale_one, scaler.down_to), .most = CONSUMERS_MAX},
     {"target-lag", FORM_REAL, FORM_AT(scale_one, scaler.target_lag)},
+    {"signal", FORM_CHOICE, FORM_AT(scale_one, target.signal), .choices = target_signal_names},
     {"unit", FORM_NAME, FORM_AT(scale_one, target.unit)},
     {"on-change", FORM_TEXT, FORM_AT(scale_one, target.command)},
     {"url", FORM_TEXT, FORM_AT(scale_one, target.url)},
@@ -178,8 +179,8 @@ static void check_target(struct form *x, const struct toml *t, const struct targ
 }
 static bool is_tuning(const struct form *x, const struct toml *t)
 {
-    static const char *const others[] = {"group", "topics",   "command",      "min",
-                                         "max",   "identity", "port-variable"};
+    static const char *const others[] = {"group", "topics",   "command",       "min",
+                                         "max",   "identity", "port-variable", "signal"};
     for (size_t i = 0; i < NELEMS(others); i++)
         if (form_key_is(x, t, others[i])) return false;
     return true;

@@ -17,7 +17,6 @@
 #include "os/child.h"
 #include "os/exec.h"
 #include "os/orphans.h"
-#include "os/process_group.h"
 #include "scale/post.h"
 
 #include <stdio.h>
@@ -29,14 +28,20 @@
 #define PATIENCE_MS 60000        /* who still works after so long is told, and let work */
 #define PATIENCE_MS_LAST 5000    /* the same when scale itself is to end, and somebody waits for that */
 #define CHANGE_REST_MS_MAX 60000 /* a number that is late costs more than a try */
-#define PIPE_MINUTES 5           /* as max.poll.interval.ms; see os/process_group.h */
 #define DRAIN_POLL_MS 200
+#define EXEC_MS 2000 /* for a shell that has only just started */
 #define CONSUMERS_MAX 10000
 #define CONSUMER_PREFIX "MOLDAU_CONSUMER="
 #define SUBJECT "scale"
 #define WAITS "; waiting for it (send a second signal to exit and leave it running)"
 
+#define SHELL_ADVICE                                                                                         \
+    "Begin the script's last command with exec, and replace consumer | worker by moldau listen -- worker. "  \
+    "Or set signal to first, for a script that traps SIGTERM, or to group"
+
 extern char **environ;
+
+const char *const target_signal_names[] = {"unless-shell", "first", "group", NULL};
 
 struct child {
     struct target *target;
@@ -54,7 +59,8 @@ struct run {
     int code;                /* -1 until then */
     bool adopted;            /* from a scaler that was killed, so its exit code is unknown */
     /* ---- draining ---- */
-    struct os_process_group group;
+    bool signaled;
+    bool refused;         /* it is a shell, and the log has said so */
     bool draining, asked; /* asked: it did not exit by itself */
     int64_t asked_ns;
     struct timer poll, reminder;
@@ -137,13 +143,9 @@ static void run_remind(struct timer *t, struct shard *s)
 {
     const struct run *r = CONTAINER_OF(t, struct run, reminder);
     logline(LOG_WARN, SUBJECT,
-            "consumer %d was asked to finish %lld s ago and is still running (process %s%d)%s%s",
+            "consumer %d was asked to finish %lld s ago and is still running (process %s%d)%s",
             r->child->number, (long long)(os_mono_ns(s->os) - r->asked_ns) / 1000000000,
-            r->code < 0 ? "" : "group ", r->process.pid,
-            r->group.spared.n && !r->group.gave_up
-                ? "; a program that reads from a pipe should exit at its end"
-                : "",
-            r->child->target->stopping ? WAITS : "");
+            r->code < 0 ? "" : "group ", r->process.pid, r->child->target->stopping ? WAITS : "");
     timer_set_ms(s, t, PATIENCE_MS);
 }
 static void run_free(struct run *r)
@@ -152,23 +154,27 @@ static void run_free(struct run *r)
     if (r->child->run == r) r->child->run = NULL;
     timer_cancel(s, &r->poll);
     timer_cancel(s, &r->reminder);
-    os_process_group_fini(&r->group);
     list_remove(&r->link);
     free(r);
+}
+static void run_signal(struct run *r)
+{
+    const struct target *t = r->child->target;
+    r->signaled = os_process_group_signal(r->process.pid, t->conf->signal);
+    if (r->signaled || r->refused || os_mono_ns(t->shard->os) - r->asked_ns < EXEC_MS * (int64_t)1000000)
+        return;
+    r->refused = true;
+    logline(LOG_ERROR, SUBJECT,
+            "consumer %d (process %d) is a shell, so it gets no signal and keeps running. " SHELL_ADVICE,
+            r->child->number, r->process.pid);
 }
 static void run_check(struct timer *t, struct shard *s)
 {
     struct run *r = CONTAINER_OF(t, struct run, poll);
     struct child *c = r->child;
     const struct target_owner *o = c->target->conf->owner;
-    r->group.overdue = os_mono_ns(s->os) - r->asked_ns > PIPE_MINUTES * (int64_t)60000000000;
-    bool had_given_up = r->group.gave_up, ended = os_process_group_stop(&r->group);
-    if (r->group.gave_up && !had_given_up)
-        logline(LOG_WARN, SUBJECT,
-                "consumer %d does not end by itself, so one of its remaining programs gets SIGTERM; any "
-                "records that it has not finished are lost",
-                c->number);
-    if (!ended || r->code < 0) {
+    if (!r->signaled) run_signal(r);
+    if (r->code < 0 || !os_process_group_is_gone(r->process.pid)) {
         timer_set_ms(s, t, DRAIN_POLL_MS);
         return;
     }
@@ -185,7 +191,6 @@ static void run_drain(struct run *r)
     r->draining = true;
     r->asked = r->code < 0;
     r->asked_ns = os_mono_ns(t->shard->os);
-    r->group.id = r->process.pid;
     timer_set(t->shard, &r->poll, 0);
     timer_set_ms(t->shard, &r->reminder, PATIENCE_MS);
     if (o || !r->asked) r->child->run = NULL;
@@ -563,7 +568,25 @@ static void stop_begin(struct target *t)
 bool target_stop(struct target *t)
 {
     if (!t->stopping) stop_begin(t);
-    return list_empty(&t->runs) && !t->change.running;
+    LIST_FOREACH(it, &t->runs)
+    {
+        const struct run *r = LIST_ENTRY(it, struct run, link);
+        if (r->signaled || !r->refused) return false;
+    }
+    return !t->change.running;
+}
+bool target_has_processes(const struct target *t)
+{
+    return !list_empty(&t->runs);
+}
+
+int target_check(const struct target_conf *conf, const char *name, struct strbuf *why)
+{
+    if (!conf->argv || conf->dry || conf->signal != OS_SIGNAL_UNLESS_SHELL ||
+        !os_command_stays_shell(conf->argv))
+        return 0;
+    strbuf_printf(why, "%s: the command is a shell, which would not pass SIGTERM on. " SHELL_ADVICE, name);
+    return ERR_INVALID_CONFIG;
 }
 
 struct target *target_new(struct shard *s, const struct target_conf *conf)
@@ -577,7 +600,12 @@ struct target *target_new(struct shard *s, const struct target_conf *conf)
 }
 void target_free(struct target *t)
 {
-    LIST_FOREACH(it, &t->runs) run_free(LIST_ENTRY(it, struct run, link));
+    LIST_FOREACH(it, &t->runs)
+    {
+        struct run *r = LIST_ENTRY(it, struct run, link);
+        if (r->ended.fd >= 0) os_sock_interest(t->shard->os, &r->ended, 0);
+        run_free(r);
+    }
     for (int32_t i = 0; i < t->children_n; i++) {
         timer_cancel(t->shard, &t->children[i]->again);
         free(t->children[i]);

@@ -8,6 +8,7 @@
 #define MOLDAU_SCALE_TARGET_H
 
 #include "base/strbuf.h"
+#include "os/process_group.h"
 #include "shard/shard.h"
 
 struct os_child;
@@ -23,6 +24,7 @@ struct target_conf {
     /* A program and its arguments; its environment says MOLDAU_CONSUMER=1, 2, … "moldau" is this one where
      * the search path has none. */
     char *const *argv;
+    enum os_signal_to signal;
     const char *unit; /* systemd: consumer@%i.service, started and stopped for i = 1, 2, … */
     const char *
         command; /* a shell's; MOLDAU_CONSUMERS says how many there should be, MOLDAU_CONSUMERS_BEFORE were */
@@ -30,6 +32,10 @@ struct target_conf {
     const struct target_owner *owner; /* with argv; may be NULL */
     bool dry;        /* nothing is done */
 };
+extern const char *const target_signal_names[]; /* in the enum's order; NULL is behind the last one */
+/* Refuses a command that it could not stop. This blocks. */
+int target_check(const struct target_conf *conf, const char *name, struct strbuf *why) MUST_USE;
+
 struct target;
 /* conf must outlive it. s may be NULL if it is dry. */
 struct target *target_new(struct shard *s, const struct target_conf *conf);
@@ -49,8 +55,10 @@ void target_replace(struct target *t, int32_t number);
 int32_t target_wanted(const struct target *t);
 /* The same, but while a command (or systemctl) fails: as many as the last one that succeeded was told. */
 int32_t target_running(const struct target *t);
-/* Asks all to go; true once none is left. Who takes long is named in the log. */
+/* Asks all to go; true once none is left but shells that get no signal. Who takes long is named in the log.
+ */
 bool target_stop(struct target *t);
+bool target_has_processes(const struct target *t);
 /* Adds the numbers of the processes that run, with commas between them. */
 void target_processes(const struct target *t, struct strbuf *out);
 void target_free(struct target *t);

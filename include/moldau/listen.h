@@ -10,7 +10,8 @@
  *
  * Strings and arrays that are handed in are copied, or say otherwise. Records live until the call that brings
  * them returns. Functions may be called from any thread unless they say otherwise; callbacks come on the
- * container's threads. Names, defaults and commit points are those of Spring Kafka 4. */
+ * container's threads. Names and commit points are those of Spring Kafka 4. Failed records are treated as
+ * by `moldau listen`. */
 #ifndef MOLDAU_PUBLIC_LISTEN_H
 #define MOLDAU_PUBLIC_LISTEN_H
 
@@ -104,8 +105,8 @@ enum moldau_ack_mode {
 };
 enum moldau_order { MOLDAU_ORDER_KEY, MOLDAU_ORDER_PARTITION, MOLDAU_ORDER_UNORDERED };
 enum moldau_given_up {
-    MOLDAU_SKIP,       /* a line in the log, on to the next; the default, as Spring's */
-    MOLDAU_DEAD_LETTER /* to the dead-letter topic first */
+    MOLDAU_SKIP,       /* a line in the log, on to the next, as in Spring */
+    MOLDAU_DEAD_LETTER /* to the dead-letter topic first; the default */
 };
 enum moldau_start_at {
     MOLDAU_START_COMMITTED, /* else auto.offset.reset */
@@ -159,7 +160,8 @@ struct moldau_container_options {
     size_t topics_n;
     const struct moldau_partition *partitions;
     size_t partitions_n;
-    /* More of the consumer, and of the producer for dead letters and transactions, by Java's names. */
+    /* More of the consumer, and of the producer for dead letters and transactions, by Java's names. A
+     * producer without any property for its connection or login takes the consumer's. */
     const struct moldau_property *properties, *producer_properties;
     size_t properties_n, producer_properties_n;
     const char *client_id; /* gets -0, -1 .. when concurrency is more than 1 */
@@ -193,10 +195,10 @@ struct moldau_container_options {
     bool no_advice;  /* ask and tell nothing of that */
 
     int attempts;       /* of a record, the first included; 10 */
-    int64_t backoff_ms; /* 0 */
-    double backoff_factor;
-    int64_t backoff_max_ms; /* 30000 */
-    double backoff_jitter;  /* 0 to 1: the part of a pause that is left to chance */
+    int64_t backoff_ms; /* 1000 */
+    double backoff_factor;  /* 2 */
+    int64_t backoff_max_ms; /* 60000 */
+    double backoff_jitter;  /* 0 to 1: the part of a pause that is left to chance; 0.2 */
     enum moldau_given_up given_up;
     const char *dead_letter_suffix; /* "-dlt" */
     /* Instead of pausing the partition for retries: how many topics TOPIC-retry-0, -1 .. a failed record goes

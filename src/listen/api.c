@@ -1,6 +1,7 @@
 /* Containers of the public header: what is asked for is checked and copied, then members (member.h), or
  * pools of workers (pool.h), do it. */
 #include "listen/advice.h"
+#include "listen/listen.h"
 #include "listen/member.h"
 #include "listen/options.h"
 #include "listen/pool.h"
@@ -41,9 +42,13 @@ void moldau_container_options_init(struct moldau_container_options *o)
                                            .ack_time_ms = 5000,
                                            .max_poll_records = 500,
                                            .poll_timeout_ms = 5000,
-                                           .attempts = 10,
-                                           .backoff_factor = 1,
-                                           .backoff_max_ms = 30000,
+                                           .attempts = listen_defaults.attempts_max,
+                                           .backoff_ms = listen_defaults.backoff_ms,
+                                           .backoff_factor = listen_defaults.backoff_factor,
+                                           .backoff_max_ms = listen_defaults.backoff_ms_max,
+                                           .backoff_jitter = listen_defaults.jitter,
+                                           .given_up = listen_defaults.dead_letters ? MOLDAU_DEAD_LETTER
+                                                                                    : MOLDAU_SKIP,
                                            .dead_letter_suffix = "-dlt",
                                            .retry_suffix = "-retry",
                                            .commit_interval_ms = 500,
@@ -81,6 +86,24 @@ static void free_properties(const struct moldau_property *p, size_t n)
     free(v);
 }
 
+/* A producer that is not told how to connect uses the consumer's servers and login. */
+static void copy_producer_properties(struct moldau_container_options *to,
+                                     const struct moldau_container_options *from)
+{
+    struct moldau_property *v = xcalloc(from->producer_properties_n + from->properties_n + 1, sizeof *v);
+    size_t n = 0;
+    bool inherits = true;
+    for (size_t i = 0; i < from->producer_properties_n; i++) {
+        v[n++] = from->producer_properties[i];
+        inherits &= !properties_is_connection(from->producer_properties[i].name);
+    }
+    for (size_t i = 0; inherits && i < from->properties_n; i++)
+        if (properties_is_connection(from->properties[i].name)) v[n++] = from->properties[i];
+    to->producer_properties = copy_properties(v, n);
+    to->producer_properties_n = n;
+    free(v);
+}
+
 static void copy_options(struct moldau_container_options *to, const struct moldau_container_options *from)
 {
     *to = *from;
@@ -93,7 +116,7 @@ static void copy_options(struct moldau_container_options *to, const struct molda
     to->once_by = copy_text(from->once_by);
     to->transactional_id = copy_text(from->transactional_id);
     to->properties = copy_properties(from->properties, from->properties_n);
-    to->producer_properties = copy_properties(from->producer_properties, from->producer_properties_n);
+    copy_producer_properties(to, from);
     const char **topics = from->topics_n ? xcalloc(from->topics_n, sizeof *topics) : NULL;
     for (size_t i = 0; i < from->topics_n; i++) topics[i] = xstrdup(from->topics[i]);
     to->topics = topics;

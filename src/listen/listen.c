@@ -14,6 +14,13 @@
 
 #include <stdlib.h>
 
+const struct listen_config listen_defaults = {.attempts_max = 10,
+                                              .backoff_ms = 1000,
+                                              .backoff_factor = 2,
+                                              .backoff_ms_max = 60000,
+                                              .jitter = 0.2,
+                                              .dead_letters = true};
+
 enum state { WAITING, RUNNING, BACKOFF, DYING, DYING_BACKOFF, DONE };
 
 struct listen_partition {

@@ -36,6 +36,10 @@ struct listen_config {
     bool dead_letters; /* a record that is given up is sent away; else it counts as done */
 };
 
+/* How every kind of listener treats a failed record by default. Only the fields from attempts_max on are set.
+ */
+extern const struct listen_config listen_defaults;
+
 struct listen_record; /* of the core */
 
 /* AGAIN: it was not the record's fault; at once, and no attempt is counted. */

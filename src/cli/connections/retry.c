@@ -8,11 +8,8 @@
 
 static struct listen_config said_of(const struct spring_settings *s, int attempts_max)
 {
-    struct listen_config c = {.attempts_max = attempts_max,
-                              .backoff_ms = 1000,
-                              .backoff_factor = 2,
-                              .backoff_ms_max = 60000,
-                              .jitter = 0.2};
+    struct listen_config c = listen_defaults;
+    c.attempts_max = attempts_max;
     if (spring_use(s, retry_topic) != 1) return c;
     int64_t attempts = spring_use(s, retry_attempts), delay = spring_use(s, retry_delay_ms),
             delay_max = spring_use(s, retry_delay_ms_max), jitter = spring_use(s, retry_jitter_ms);
@@ -42,7 +39,7 @@ void retry_options(const struct cli_option *o, const struct spring_settings *s, 
     c->backoff_factor = tool_fraction(o, "backoff-factor", said.backoff_factor, 1, 1000);
     c->backoff_ms_max = tool_number(o, "backoff-max-ms", said.backoff_ms_max, 0, INT32_MAX);
     c->jitter = tool_fraction(o, "backoff-jitter", said.jitter, 0, 1);
-    c->dead_letters = !cli_given(o, "no-dlt");
+    c->dead_letters = said.dead_letters && !cli_given(o, "no-dlt");
 }
 
 const char *retry_dead_suffix(const struct cli_option *o)

@@ -224,22 +224,6 @@ void rk_default_properties(struct properties *p, const struct properties *from)
     properties_inherit_file(p, from);
 }
 
-/* Whether a setting says how the cluster is reached. */
-static bool is_way(const char *name)
-{
-    static const char *const begins[] = {"bootstrap.servers",
-                                         "security.",
-                                         "sasl.",
-                                         "ssl.",
-                                         "enable.ssl.",
-                                         "client.dns.lookup",
-                                         "socket.connection",
-                                         "broker.address.family"};
-    for (size_t i = 0; i < NELEMS(begins); i++)
-        if (strncmp(name, begins[i], strlen(begins[i])) == 0) return true;
-    return false;
-}
-
 void rk_dead_letter_properties(struct properties *p, const struct properties *consumer,
                                const struct spring_settings *s)
 {
@@ -253,7 +237,7 @@ void rk_dead_letter_properties(struct properties *p, const struct properties *co
         bool skip = false;
         for (size_t k = 0; k < NELEMS(weaker); k++) skip |= strcmp(weaker[k], s->producer.names[i]) == 0;
         const char *name = s->producer.names[i], *value = s->producer.values[i],
-                   *common = is_way(name) ? properties_get(&s->consumer, name) : NULL;
+                   *common = properties_is_connection(name) ? properties_get(&s->consumer, name) : NULL;
         /* The command line overrides a setting that the file gives to both clients. */
         if (common && strcmp(common, value) == 0 && properties_get(consumer, name))
             value = properties_get(consumer, name);
@@ -266,7 +250,7 @@ void rk_dead_letter_properties(struct properties *p, const struct properties *co
     properties_inherit_file(p, &s->producer);
     if (elsewhere) return;
     for (int i = 0; i < consumer->n; i++)
-        if (is_way(consumer->names[i]) && !properties_get(p, consumer->names[i]))
+        if (properties_is_connection(consumer->names[i]) && !properties_get(p, consumer->names[i]))
             properties_set(p, consumer->names[i], consumer->values[i]);
 }
 

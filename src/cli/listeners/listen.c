@@ -399,7 +399,7 @@ int listen_main(int argc, char **argv)
                                       .workers_max = l.workers_n * l.in_flight,
                                       .window_max = (int)tool_number(o, "max-in-flight", 500, 1, 100000),
                                       .records_max = max_i64(l.records_max, 0)};
-    retry_options(o, &s, 10, &r.listen);
+    retry_options(o, &s, listen_defaults.attempts_max, &r.listen);
     r.listen.dead_letters &= !(dlt && strcmp(dlt, "none") == 0);
     if (r.listen.dead_letters) r.dead_topic = dlt;
     for (int i = 0; r.dead_topic && i < r.topics_n; i++)

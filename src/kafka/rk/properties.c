@@ -158,3 +158,18 @@ void properties_free(struct properties *p)
     free(p->values);
     *p = (struct properties){0};
 }
+
+bool properties_is_connection(const char *name)
+{
+    static const char *const begins[] = {"bootstrap.servers",
+                                         "security.",
+                                         "sasl.",
+                                         "ssl.",
+                                         "enable.ssl.",
+                                         "client.dns.lookup",
+                                         "socket.connection",
+                                         "broker.address.family"};
+    for (size_t i = 0; i < NELEMS(begins); i++)
+        if (strncmp(name, begins[i], strlen(begins[i])) == 0) return true;
+    return false;
+}

@@ -42,6 +42,8 @@ int properties_pass_as(properties_read_cb *read, const char *path,
                        struct strbuf *why) MUST_USE;
 int properties_pass(const char *path, void (*take)(void *to, const struct setting_source *from), void *to,
                     struct strbuf *why) MUST_USE;
+/* Returns true for a property that says how to reach a cluster or to log in. */
+bool properties_is_connection(const char *name);
 void properties_free(struct properties *p);
 
 #endif

@@ -135,6 +135,7 @@ int main(int argc, char **argv)
     o.group = topic;
     o.properties = properties;
     o.properties_n = sizeof properties / sizeof *properties;
+    o.backoff_ms = 0;
     o.no_advice = true;
     o.idle_event_ms = 200;
     o.on_event = on_event;
@@ -150,7 +151,7 @@ int main(int argc, char **argv)
     else o.on_record = on_record;
     if (has(&d, "transactions")) o.transactional_id = topic;
     if (has(&d, "topics")) o.retry_topics = 1;
-    if (has(&d, "letters")) o.given_up = MOLDAU_DEAD_LETTER;
+    if (!has(&d, "letters")) o.given_up = MOLDAU_SKIP;
     struct moldau_container *c = moldau_container_start(&o, text, sizeof text);
     if (!c) {
         puts(text);

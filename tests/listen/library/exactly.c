@@ -74,6 +74,7 @@ int main(int argc, char **argv)
     o.on_event = on_event;
     o.transactional_id = id;
     o.max_poll_records = 50;
+    o.backoff_ms = 0;
     for (int i = 4; i < argc; i++) {
         if (strcmp(argv[i], "batch") == 0) {
             o.on_record = NULL;

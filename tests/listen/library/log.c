@@ -12,7 +12,7 @@
 
 static int fd;
 static long work_us, fail_every;
-static const char *dead_value = "", *forward_to;
+static const char *dead_value = "", *forward_to, *outage_file;
 
 static enum moldau_result handle(void *arg, const struct moldau_record *r, struct moldau_call *call)
 {
@@ -26,6 +26,7 @@ static enum moldau_result handle(void *arg, const struct moldau_record *r, struc
         moldau_call_why(call, "this one is dead");
         return MOLDAU_DEAD;
     }
+    if (outage_file && access(outage_file, F_OK) == 0) return MOLDAU_RETRY;
     if (forward_to) {
         const struct moldau_record copy = {.topic = forward_to, .value = r->value, .value_n = r->value_n};
         if (moldau_template_send(moldau_call_template(call), &copy, NULL, NULL, line, sizeof line))
@@ -74,7 +75,6 @@ int main(int argc, char **argv)
     o.on_record = handle;
     o.on_event = on_event;
     o.workers = 8;
-    o.backoff_ms = 1;
     for (int i = 5; i < argc; i++) {
         char *v = strchr(argv[i], '=');
         *v++ = 0;
@@ -85,6 +85,8 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "work-us") == 0) work_us = atol(v);
         else if (strcmp(argv[i], "fail-every") == 0) fail_every = atol(v);
         else if (strcmp(argv[i], "dead") == 0) dead_value = v;
+        else if (strcmp(argv[i], "outage") == 0) outage_file = v;
+        else if (strcmp(argv[i], "bootstrap") == 0) o.bootstrap_servers = v;
         else if (strcmp(argv[i], "forward") == 0) forward_to = v;
         else if (strcmp(argv[i], "dlt") == 0) o.given_up = MOLDAU_DEAD_LETTER;
         else if (strcmp(argv[i], "attempts") == 0) o.attempts = atoi(v);

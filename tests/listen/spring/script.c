@@ -261,6 +261,9 @@ static void start(struct play *p, struct side *side, const char *bootstrap)
     o.max_poll_records = (int)number(p, "poll", 500);
     o.attempts = (int)number(p, "attempts", 10);
     o.backoff_ms = number(p, "backoff", 0);
+    o.backoff_factor = 1;
+    o.backoff_max_ms = 30000;
+    o.backoff_jitter = 0;
     o.given_up = word(p, "dlt", NULL) ? MOLDAU_DEAD_LETTER : MOLDAU_SKIP;
     if (strcmp(word(p, "type", "record"), "batch") == 0) o.on_batch = many;
     else o.on_record = one;

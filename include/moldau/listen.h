@@ -237,8 +237,8 @@ MOLDAU_API bool moldau_container_join(struct moldau_container *c, int64_t timeou
 /* Why a consumer ended by itself; NULL: none did. Lives as long as the container. */
 MOLDAU_API const char *moldau_container_failure(struct moldau_container *c);
 /* Returns how often records may have gone unhandled, as when retention overtakes the group; each time is
- * logged. *records, unless it is NULL, gets the number of offsets that are known to be skipped. Without
- * workers nothing is counted, and both are -1. */
+ * logged. *records, unless it is NULL, gets the number of offsets that are known to be skipped. Both
+ * are -1 for given partitions, and for a container that has auto.offset.reset and no workers. */
 MOLDAU_API int64_t moldau_container_skips(const struct moldau_container *c, int64_t *records);
 /* Stops, waits, frees. */
 MOLDAU_API void moldau_container_free(struct moldau_container *c);

@@ -341,6 +341,13 @@ static void consumer_ended(void *arg)
     pthread_mutex_unlock(&c->lock);
 }
 
+/* Returns true if the consumers of the main topics have trackers. */
+static bool is_tracked(const struct moldau_container_options *o)
+{
+    const char *reset;
+    return o->workers || (o->topics_n && !has(o, "auto.offset.reset", &reset));
+}
+
 static int start_members(struct moldau_container *c, struct strbuf *why)
 {
     int n = c->o.concurrency + c->o.retry_topics;
@@ -354,6 +361,7 @@ static int start_members(struct moldau_container *c, struct strbuf *why)
                                   .topics = level < 0 ? NULL : c->retry_names[level],
                                   .topics_n = level < 0 ? 0 : (int)c->o.topics_n,
                                   .retry_level = level,
+                                  .skips = level < 0 && is_tracked(&c->o) ? &c->skips : NULL,
                                   .failed = consumer_failed,
                                   .ended = consumer_ended,
                                   .arg = c};
@@ -444,8 +452,8 @@ int64_t moldau_container_skips(const struct moldau_container *c, int64_t *record
         events += c->skips.events[i];
         n += c->skips.records[i];
     }
-    if (records) *records = c->pools ? n : -1;
-    return c->pools ? events : -1;
+    if (records) *records = is_tracked(&c->o) ? n : -1;
+    return is_tracked(&c->o) ? events : -1;
 }
 
 void moldau_container_free(struct moldau_container *c)

@@ -29,6 +29,7 @@
 
 #define AWAKE_PAUSE_MS 250 /* a longer pause polls meanwhile, with everything paused */
 #define PAUSED_POLL_MS 100
+#define TRACKED_POLL_MS 100
 #define WORK_RECORDS 10 /* a first record often takes longer */
 
 /* ---- telling ---- */
@@ -159,6 +160,10 @@ void member_carry_out(struct member *m, bool wait)
 /* ---- polling ---- */
 static void take(struct member *m, rd_kafka_message_t *x)
 {
+    if (m->tracker && !tracker_admit(m->tracker, x)) {
+        rd_kafka_message_destroy(x);
+        return;
+    }
     if (!x->err) {
         m->polled = grown(m->polled, m->polled_n, &m->polled_cap, sizeof *m->polled);
         if (x->rkt != m->polled_rkt || x->partition != m->places[m->polled_place].partition) {
@@ -169,6 +174,7 @@ static void take(struct member *m, rd_kafka_message_t *x)
         if (p->held && p->stopped) member_pause_again(m, p, x->offset);
         else if (p->held) {
             if (p->first_offset < 0) p->first_offset = x->offset;
+            if (p->open_from < 0) p->open_from = x->offset;
             m->polled[m->polled_n++] = (struct container_record){m->polled_place, x->offset, x};
             m->polled_bytes += (int64_t)x->len;
             return;
@@ -185,16 +191,32 @@ static void take(struct member *m, rd_kafka_message_t *x)
     rd_kafka_message_destroy(x);
 }
 
+/* A tracker needs a turn several times a second, and brings messages that are no records. Neither may end the
+ * poll early, because an empty one commits in some modes. */
+static void tracked_wait(struct member *m, int64_t timeout_ms)
+{
+    int64_t until_ms = os_now_mono_ms() + timeout_ms, left_ms = timeout_ms;
+    bool paused = m->paused;
+    do {
+        tracker_poll(m->tracker);
+        rd_kafka_message_t *x = rd_kafka_consumer_poll(m->rk, (int)min_i64(left_ms, TRACKED_POLL_MS));
+        if (x) take(m, x);
+        if (tracker_failure(m->tracker)) member_fatal(m, tracker_failure(m->tracker));
+        left_ms = until_ms - os_now_mono_ms();
+    } while (left_ms > 0 && !m->polled_n && !m->stop && !m->fatal && !m->full && m->paused == paused);
+}
+
 /* Waits for the first only. */
 static void collect(struct member *m, int room, int64_t timeout_ms)
 {
     int before = m->polled_n;
     m->polled_bytes = 0;
-    rd_kafka_message_t *x = rd_kafka_consumer_poll(m->rk, (int)timeout_ms);
-    if (x) take(m, x);
+    rd_kafka_message_t *x;
+    if (m->tracker) tracked_wait(m, timeout_ms);
+    else if ((x = rd_kafka_consumer_poll(m->rk, (int)timeout_ms)) != NULL) take(m, x);
     while (m->polled_n < room && (x = rd_kafka_consumer_poll(m->rk, 0)) != NULL) take(m, x);
-    if (ahead_is_low(&m->ahead, (int64_t)rd_kafka_queue_length(m->queue), m->polled_n - before,
-                     m->polled_bytes, os_now_mono_ms()))
+    if (ahead_is_low(&m->ahead, (int64_t)rd_kafka_queue_length(m->queue),
+                     (int)max_i64(m->polled_n - before, 0), m->polled_bytes, os_now_mono_ms()))
         member_wake(m);
 }
 
@@ -322,7 +344,9 @@ static void member_log_cb(const rd_kafka_t *rk, int level, const char *facility,
     (void)level;
     if (rk_reset_read(facility, text, &reset))
         member_log(m, "WARN", "%s-%d: offset %lld is out of range; continuing at the %s", reset.topic,
-                   reset.partition, (long long)reset.offset, m->reset_latest ? "end" : "beginning");
+                   reset.partition, (long long)reset.offset,
+                   m->reset_latest && properties_get(&m->properties, "auto.offset.reset") ? "end"
+                                                                                          : "beginning");
 }
 
 /* ---- the thread ---- */
@@ -333,7 +357,9 @@ static bool subscribe(struct member *m)
     rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(n);
     for (int i = 0; i < n; i++) rd_kafka_topic_partition_list_add(l, topics[i], RD_KAFKA_PARTITION_UA);
     struct strbuf why = {0};
-    int rc = subscription_set(m->rk, l, &why);
+    int rc = 0;
+    if (m->tracker) tracker_subscribe(m->tracker, l);
+    else rc = subscription_set(m->rk, l, &why);
     rd_kafka_topic_partition_list_destroy(l);
     if (rc) member_fatal(m, why.s);
     strbuf_fini(&why);
@@ -393,7 +419,7 @@ static void run(void *arg)
     if (m->o->transactional_id) begin_transactions(m);
     if (m->fatal) m->stop = true;
     else if (m->o->partitions_n && !m->c.topics) member_assign_given(m);
-    else subscribe(m);
+    else if (!m->tracker) subscribe(m);
     for (;;) {
         member_carry_out(m, !m->o->async_commits); /* a seek must not meet a call that is due */
         read_inbox(m);
@@ -453,12 +479,14 @@ struct member *member_new(const struct member_config *c, struct strbuf *why)
     list_init(&m->inbox);
     container_effects_init(&m->effects);
     container_init(&m->core, &core, o->max_poll_records, os_now_mono_ms());
-    rd_kafka_conf_t *conf = options_consumer_conf(m->o, m->c.index, m->c.retry_level, &m->reset_latest, why);
+    rd_kafka_conf_t *conf = c->skips
+                                ? options_tracked_conf(o, c->index, c->skips, &m->tracker, why)
+                                : options_consumer_conf(o, c->index, c->retry_level, &m->reset_latest, why);
     if (conf) {
         rd_kafka_conf_set_opaque(conf, m);
         rd_kafka_conf_set_error_cb(conf, on_error);
         rd_kafka_conf_set_rebalance_cb(conf, member_rebalanced);
-        rd_kafka_conf_set_log_cb(conf, member_log_cb);
+        if (!m->tracker) rd_kafka_conf_set_log_cb(conf, member_log_cb);
         (void)rd_kafka_conf_set(conf, "log.queue", "true", NULL, 0); /* so it runs on the member's thread */
         m->rk = rk_client_new(RD_KAFKA_CONSUMER, conf, error, sizeof error);
         if (!m->rk) {
@@ -471,7 +499,8 @@ struct member *member_new(const struct member_config *c, struct strbuf *why)
         return NULL;
     }
     rd_kafka_poll_set_consumer(m->rk);
-    rd_kafka_set_log_queue(m->rk, NULL);
+    if (m->tracker) member_track(m);
+    else rd_kafka_set_log_queue(m->rk, NULL);
     m->queue = rd_kafka_queue_get_consumer(m->rk);
     ahead_init(&m->ahead, rd_kafka_conf(m->rk));
     if (!o->no_advice && !o->partitions_n)
@@ -481,6 +510,8 @@ struct member *member_new(const struct member_config *c, struct strbuf *why)
 
 void member_start(struct member *m)
 {
+    if (m->tracker) subscribe(m);
+    if (m->tracker && m->c.index == 0) tracker_poll(m->tracker); /* before the program sends records */
     m->thread = os_thread_start_roomy(run, m);
 }
 
@@ -504,6 +535,7 @@ void member_free(struct member *m)
     for (int i = 0; i < m->polled_n; i++) rd_kafka_message_destroy(m->polled[i].cookie);
     moldau_template_free(m->dead_letters);
     if (m->queue) rd_kafka_queue_destroy(m->queue);
+    tracker_free(m->tracker);
     if (m->rk) rk_client_free(m->rk);
     container_fini(&m->core);
     container_effects_fini(&m->effects);

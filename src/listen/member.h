@@ -10,12 +10,14 @@
 #include <librdkafka/rdkafka.h>
 
 struct member;
+struct skips;
 struct member_config {
     const struct moldau_container_options *o; /* borrowed for its life */
     int index;                                /* 0 .. concurrency - 1; those of retry topics go on behind */
     const char *const *topics;                /* instead of o's; for retry topics */
     int topics_n;
     int retry_level; /* -1: of the main topics; else which retry topic this is of */
+    struct skips *skips; /* borrowed; NULL: it has no tracker, and auto.offset.reset applies as in Spring */
     /* On its thread. failed: it ends by itself, this is why. ended: it has left the group, the last thing it
      * does. */
     void (*failed)(void *arg, const char *why);

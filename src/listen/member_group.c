@@ -21,11 +21,14 @@ static rd_kafka_topic_partition_list_t *list_of_commits(struct member *m, const 
         const struct place *p = &m->places[c[i].place];
         rd_kafka_topic_partition_list_add(l, p->topic, p->partition)->offset = c[i].offset;
     }
+    if (m->tracker) tracker_stamp(m->tracker, l);
     return l;
 }
 
-static void not_committed(struct member *m, const rd_kafka_topic_partition_list_t *l, const char *why)
+static void not_committed(struct member *m, const rd_kafka_topic_partition_list_t *l, rd_kafka_resp_err_t err)
 {
+    const char *why = rd_kafka_err2str(err);
+    if (m->tracker) tracker_commit_failed(m->tracker, err);
     member_log(m, "WARN", "commit failed: %s", why);
     member_tell(m, MOLDAU_COMMIT_FAILED, l, NULL, why);
     for (int i = 0; i < l->cnt; i++) {
@@ -42,7 +45,7 @@ static void committed_later(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_to
     struct member *m = opaque;
     (void)rk;
     if (!l) return;
-    if (err) not_committed(m, l, rd_kafka_err2str(err));
+    if (err) not_committed(m, l, err);
     else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
 }
 
@@ -95,13 +98,16 @@ void member_commit(struct member *m, const struct container_commit *c, int n, bo
     if (m->o->transactional_id) commit_in_transaction(m, l);
     else if (!wait) {
         rd_kafka_resp_err_t err = rd_kafka_commit_queue(m->rk, l, m->queue, committed_later, m);
-        if (err) not_committed(m, l, rd_kafka_err2str(err));
+        if (err) not_committed(m, l, err);
     } else {
         rd_kafka_resp_err_t err = commit_now(m, l);
-        if (err) not_committed(m, l, rd_kafka_err2str(err));
+        if (err) not_committed(m, l, err);
         else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
     }
-    for (int i = 0; !m->rewind && i < n; i++) refusals_forget(m, &c[i]);
+    for (int i = 0; !m->rewind && i < n; i++) {
+        refusals_forget(m, &c[i]);
+        m->places[c[i].place].open_from = c[i].offset;
+    }
     rd_kafka_topic_partition_list_destroy(l);
 }
 
@@ -114,7 +120,8 @@ static void apply_pauses(struct member *m)
                                     *go = rd_kafka_topic_partition_list_new(m->places_n);
     for (struct place *p = m->places; m->places_n && p < m->places + m->places_n; p++) {
         bool stopped = p->held && (all || p->paused);
-        if (stopped != p->stopped)
+        if (stopped != p->stopped && m->tracker) tracker_pause(m->tracker, p->topic, p->partition, stopped);
+        else if (stopped != p->stopped)
             rd_kafka_topic_partition_list_add(stopped ? stop : go, p->topic, p->partition);
         p->stopped = stopped;
     }
@@ -159,6 +166,11 @@ static void take_away(struct member *m, const int32_t *places, int n, bool lost)
 static void seek_or_fail(struct member *m, const struct place *p, int64_t offset)
 {
     char why[600];
+    if (m->tracker) {
+        tracker_seek(m->tracker, p->topic, p->partition, offset);
+        if (tracker_failure(m->tracker)) member_fatal(m, tracker_failure(m->tracker));
+        return;
+    }
     rd_kafka_error_t *e = position_seek(m->rk, p->topic, p->partition, offset, POSITION_WAIT_MS);
     if (!e) return;
     snprintf(why, sizeof why, "%s-%d: the seek failed: %s", p->topic, p->partition, rd_kafka_error_string(e));
@@ -166,18 +178,59 @@ static void seek_or_fail(struct member *m, const struct place *p, int64_t offset
     rd_kafka_error_destroy(e);
 }
 
-static void seek_to(struct member *m, int32_t place, int64_t offset)
+/* Drops the partition's records and acknowledgements. lost: what is done is not committed either. */
+static void place_restart(struct member *m, int32_t place, int64_t offset, bool lost)
 {
     struct place *p = &m->places[place];
     int epoch = p->epoch;
-    take_away(m, &place, 1, false);
+    take_away(m, &place, 1, lost);
     struct container_event ev = {.type = CONTAINER_ASSIGNED, .place = place};
     p->held = true;
     p->epoch = epoch + 1;
     p->first_offset = -1;
     p->owed_below = 0;
+    p->open_from = max_i64(offset, -1);
     member_step(m, &ev);
-    seek_or_fail(m, p, offset);
+}
+
+static void seek_to(struct member *m, int32_t place, int64_t offset)
+{
+    place_restart(m, place, offset, false);
+    seek_or_fail(m, &m->places[place], offset);
+}
+
+static void member_positioned_cb(void *arg, const struct tracker_position *at)
+{
+    struct member *m = arg;
+    const struct container_commit start = {member_place(m, at->topic, at->partition), at->offset};
+    place_restart(m, start.place, at->offset, true);
+    if (!at->uncommitted) return;
+
+    rd_kafka_topic_partition_list_t *l = list_of_commits(m, &start, 1);
+    rd_kafka_resp_err_t err = commit_now(m, l);
+    if (err) not_committed(m, l, err);
+    else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
+    rd_kafka_topic_partition_list_destroy(l);
+}
+
+/* Only a commit proves that a record is finished in every mode. */
+static int64_t member_unfinished_cb(void *arg, const char *topic, int32_t partition)
+{
+    struct member *m = arg;
+    int32_t place = member_place(m, topic, partition); /* which may move the places */
+    return m->places[place].open_from;
+}
+
+static void member_tracker_log_cb(void *arg, const char *level, const char *text)
+{
+    member_log(arg, level, "%s", text);
+}
+
+void member_track(struct member *m)
+{
+    tracker_attach(
+        m->tracker, m->rk,
+        &(struct tracker_hooks){member_tracker_log_cb, member_positioned_cb, member_unfinished_cb, m});
 }
 
 void member_pause_again(struct member *m, struct place *p, int64_t offset)
@@ -187,10 +240,11 @@ void member_pause_again(struct member *m, struct place *p, int64_t offset)
     seek_or_fail(m, p, offset);
 }
 
-static rd_kafka_resp_err_t committed_offset(struct member *m, const struct order *o, int64_t *out)
+static rd_kafka_resp_err_t committed_offset(struct member *m, const char *topic, int32_t partition,
+                                            int64_t *out)
 {
     rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(1);
-    const rd_kafka_topic_partition_t *p = rd_kafka_topic_partition_list_add(l, o->topic, o->partition);
+    const rd_kafka_topic_partition_t *p = rd_kafka_topic_partition_list_add(l, topic, partition);
     rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, l, MEMBER_CALL_MS);
     if (!err) err = p->err;
     *out = p->offset >= 0 ? p->offset : m->reset_latest ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
@@ -213,7 +267,8 @@ void member_apply_order(struct member *m, const struct order *o)
     }
     if (!m->places[place].held) return;
     rd_kafka_resp_err_t err = position_of(m->rk, o->topic, o->partition, o->start, o->value, &offset);
-    if (!err && offset == RD_KAFKA_OFFSET_STORED) err = committed_offset(m, o, &offset);
+    if (!err && offset == RD_KAFKA_OFFSET_STORED && !m->tracker)
+        err = committed_offset(m, o->topic, o->partition, &offset);
     if (err)
         member_log(m, "WARN", "%s-%d: the seek failed: %s", o->topic, o->partition, rd_kafka_err2str(err));
     else seek_to(m, place, offset);
@@ -222,6 +277,10 @@ void member_apply_order(struct member *m, const struct order *o)
 /* ---- rebalances ---- */
 static void member_rebalance(struct member *m, bool given, const rd_kafka_topic_partition_list_t *parts)
 {
+    if (m->tracker) {
+        (given ? tracker_assign : tracker_unassign)(m->tracker, parts);
+        return;
+    }
     rd_kafka_error_t *e = rk_rebalance(m->rk, given, parts);
     if (e)
         member_log(m, "ERROR", "%s failed: %s", given ? "assigning" : "revoking partitions",
@@ -270,7 +329,7 @@ static void hold(struct member *m, const rd_kafka_topic_partition_list_t *parts)
         struct container_event ev = {.type = CONTAINER_ASSIGNED, .place = place};
         m->places[place].held = true;
         m->places[place].epoch++;
-        m->places[place].first_offset = -1;
+        m->places[place].first_offset = m->places[place].open_from = -1;
         m->places[place].owed_below = 0;
         member_step(m, &ev);
     }
@@ -303,7 +362,7 @@ void member_rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
 {
     struct member *m = opaque;
     if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
-        audit_schedule(&m->audit);
+        if (!m->tracker) audit_schedule(&m->audit); /* a tracker has its own */
         assigned(m, parts);
     } else revoked(m, parts, rd_kafka_assignment_lost(rk));
 }
@@ -319,7 +378,8 @@ void member_rewind(struct member *m)
     for (int i = 0; !err && i < l->cnt; i++) {
         int32_t place = member_place(m, l->elems[i].topic, l->elems[i].partition);
         int64_t to = l->elems[i].offset >= 0 ? l->elems[i].offset : m->places[place].first_offset;
-        if (to >= 0) seek_to(m, place, to);
+        if (m->tracker) seek_to(m, place, RD_KAFKA_OFFSET_STORED); /* the commit may be of a replaced log */
+        else if (to >= 0) seek_to(m, place, to);
     }
     if (!err) m->rewind = false; /* else with the next poll */
     rd_kafka_topic_partition_list_destroy(l);
@@ -335,6 +395,15 @@ void member_wake(struct member *m)
     rd_kafka_topic_partition_list_destroy(l);
 }
 
+/* librdkafka has been told `earliest` if auto.offset.reset is unset, so it cannot find this start itself. */
+static rd_kafka_resp_err_t given_start(struct member *m, const struct moldau_partition *p, int64_t *out)
+{
+    rd_kafka_resp_err_t err = position_of(m->rk, p->topic, p->partition, p->start, p->value, out);
+    if (err || *out != RD_KAFKA_OFFSET_STORED || properties_get(&m->properties, "auto.offset.reset"))
+        return err;
+    return committed_offset(m, p->topic, p->partition, out);
+}
+
 /* Partitions that are given: those of this member, from where they say. Waits for brokers. */
 void member_assign_given(struct member *m)
 {
@@ -344,8 +413,7 @@ void member_assign_given(struct member *m)
         int64_t offset;
         rd_kafka_resp_err_t err;
         if ((int)(i % (size_t)m->o->concurrency) != m->c.index) continue;
-        while ((err = position_of(m->rk, p->topic, p->partition, p->start, p->value, &offset)) != 0 &&
-               !m->stop) {
+        while ((err = given_start(m, p, &offset)) != 0 && !m->stop) {
             member_log(m, "WARN", "%s-%d: cannot determine the start offset: %s; retrying", p->topic,
                        p->partition, rd_kafka_err2str(err));
             os_sleep_ms(ASK_AGAIN_MS);

@@ -10,6 +10,7 @@
 #include "listen/member.h"
 #include "listen/message.h"
 #include "listen/template.h"
+#include "listen/tracker.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -25,6 +26,7 @@ struct place {
     int64_t owed_below;   /* the listener has had the record before it, without acknowledging it; 0: none */
     int64_t owed_before;  /* what owed_below was until the listener first had that record */
     int64_t first_offset; /* polled since the assignment or the last seek; -1: none */
+    int64_t open_from;    /* the first offset that is not committed; -1: unknown */
 };
 struct order {
     struct list in_inbox;
@@ -47,6 +49,7 @@ struct member {
     const struct moldau_container_options *o;
     rd_kafka_t *rk;
     rd_kafka_queue_t *queue;
+    struct tracker *tracker;              /* NULL: see member_config.skips */
     struct moldau_template *dead_letters; /* NULL until one is sent; the transactional one if there is one */
     struct container core;
     struct container_effects effects;
@@ -111,6 +114,8 @@ extern _Thread_local struct member *member_self; /* whose thread this is */
 void member_commit(struct member *m, const struct container_commit *c, int n, bool wait);
 void member_rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *parts,
                        void *opaque);
+/* Connects m->tracker to the member's client. */
+void member_track(struct member *m);
 void member_assign_given(struct member *m);
 void member_pauses_changed(struct member *m);
 /* For a partition that has delivered the record at this offset although it was paused. librdkafka silently

@@ -18,7 +18,7 @@ rd_kafka_conf_t *options_consumer_conf(const struct moldau_container_options *o,
 
 /* Of the producer for dead letters. */
 rd_kafka_conf_t *options_producer_conf(const struct moldau_container_options *o, struct strbuf *why);
-/* The consumer's, with workers. The tracker is the caller's even if NULL is returned. */
+/* The consumer's, with a tracker. The tracker is the caller's even if NULL is returned. */
 rd_kafka_conf_t *options_tracked_conf(const struct moldau_container_options *o, int index,
                                       struct skips *skips, struct tracker **tracker, struct strbuf *why);
 

@@ -107,6 +107,7 @@ class Group:
     def __init__(self, b, kind="command", topics="t", name=None):
         self.b, self.kind, self.topics, self.name = b, kind, topics, name or "connect-" + kind
         self.dir, self.members, self.endpoint = tempfile.mkdtemp(prefix="moldau-group-"), [], None
+        self.options = ()  # of every consumer
         if kind == "post":
             self.endpoint = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Endpoint)
             self.endpoint.folder = self.dir
@@ -136,7 +137,7 @@ class Group:
 
     def join(self, *options):
         with open(self.dir + "/out", "a") as out, open(self.dir + "/log", "a") as log:
-            self.members.append(subprocess.Popen(self.command(options), stdin=subprocess.DEVNULL, stdout=out, stderr=log))
+            self.members.append(subprocess.Popen(self.command((*self.options, *options)), stdin=subprocess.DEVNULL, stdout=out, stderr=log))
         return self.members[-1]
 
     def start(self, *options):

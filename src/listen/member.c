@@ -534,6 +534,7 @@ void member_free(struct member *m)
     member_carry_out(m, true);
     for (int i = 0; i < m->polled_n; i++) rd_kafka_message_destroy(m->polled[i].cookie);
     moldau_template_free(m->dead_letters);
+    moldau_template_free(m->compressor);
     if (m->queue) rd_kafka_queue_destroy(m->queue);
     tracker_free(m->tracker);
     if (m->rk) rk_client_free(m->rk);

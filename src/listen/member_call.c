@@ -15,16 +15,34 @@ struct moldau_ack {
 };
 
 /* ---- giving up ---- */
-static struct moldau_template *dead_letters(struct member *m, struct strbuf *why)
+static struct moldau_template *letters_template_new(struct member *m, bool compresses, struct strbuf *why)
 {
     struct moldau_template_options o;
+    struct moldau_property *v = xcalloc(m->o->producer_properties_n + 1, sizeof *v);
     moldau_template_options_init(&o);
-    if (m->dead_letters) return m->dead_letters;
+    for (; o.properties_n < m->o->producer_properties_n; o.properties_n++)
+        v[o.properties_n] = m->o->producer_properties[o.properties_n];
+    if (compresses) v[o.properties_n++] = (struct moldau_property){"compression.type", RUNTIME_LETTER_CODEC};
     o.bootstrap_servers = m->o->bootstrap_servers;
-    o.properties = m->o->producer_properties;
-    o.properties_n = m->o->producer_properties_n;
+    o.properties = v;
     o.client_id = "moldau-listen-dlt";
-    return m->dead_letters = template_new(&o, why);
+    struct moldau_template *t = template_new(&o, why);
+    free(v);
+    return t;
+}
+
+static struct moldau_template *dead_letters(struct member *m, struct strbuf *why)
+{
+    if (!m->dead_letters) m->dead_letters = letters_template_new(m, false, why);
+    return m->dead_letters;
+}
+
+/* A producer has one codec, so this letter is no part of a transaction, and repeats if that is aborted. */
+static int send_compressed(struct member *m, const struct moldau_record *out, rd_kafka_resp_err_t *err,
+                           struct strbuf *why)
+{
+    if (!m->compressor) m->compressor = letters_template_new(m, true, why);
+    return m->compressor ? template_send_sync(m->compressor, out, NULL, NULL, err, why) : ERR_INVALID_CONFIG;
 }
 
 static void be(uint8_t out[8], uint64_t v, size_t n)
@@ -56,14 +74,14 @@ static const char *const of_retries[] = {"kafka_original-topic", "kafka_original
 static int send_unless_refused(struct member *m, const struct moldau_record *out,
                                struct refused_letter letter, rd_kafka_resp_err_t *err, struct strbuf *why)
 {
-    for (const struct refused_letter *x = m->refused; out->value && x && x < m->refused + m->refused_n; x++) {
+    for (const struct refused_letter *x = m->refused; x && x < m->refused + m->refused_n; x++) {
         if (x->place != letter.place || x->offset != letter.offset || x->retry != letter.retry) continue;
         *err = RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
         strbuf_printf(why, "it is too large for %s", out->topic);
         return ERR_IO;
     }
     int rc = template_send_sync(m->dead_letters, out, NULL, NULL, err, why);
-    if (m->o->transactional_id && out->value && *err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE &&
+    if (m->o->transactional_id && *err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE &&
         template_is_refused(m->dead_letters, NULL)) {
         m->refused = grown(m->refused, m->refused_n, &m->refused_cap, sizeof letter);
         m->refused[m->refused_n++] = letter;
@@ -72,7 +90,7 @@ static int send_unless_refused(struct member *m, const struct moldau_record *out
     return rc;
 }
 
-/* Returns ERR_MESSAGE_TOO_LARGE if the record does not fit. Only a dead letter may go without its value. */
+/* Returns ERR_MESSAGE_TOO_LARGE if the record does not fit. Only a dead letter is compressed to fit. */
 static int send_on(struct member *m, const struct moldau_record *r, int32_t place, bool retry,
                    const char *why_failed, struct strbuf *why)
 {
@@ -90,7 +108,7 @@ static int send_on(struct member *m, const struct moldau_record *r, int32_t plac
     if (retry) strbuf_printf(&to, "%s-%d", m->o->retry_suffix, next);
     else strbuf_add_cstr(&to, m->o->dead_letter_suffix);
 
-    uint8_t partition[8], offset[8], time[8], attempts[8], due[8], since[8], size[8];
+    uint8_t partition[8], offset[8], time[8], attempts[8], due[8], since[8];
     int64_t pause =
         backoff_pause_ms(m->o->backoff_ms, m->o->backoff_factor, m->o->backoff_max_ms, 0, next + 1, 0);
     be(partition, (uint32_t)r->partition, 4);
@@ -137,21 +155,21 @@ static int send_on(struct member *m, const struct moldau_record *r, int32_t plac
     out.headers_n = e.n;
     out.timestamp_ms = 0; /* with the original's, retention could delete it at once */
     int rc = m->o->transactional_id && !template_in_transaction(t) ? template_begin(t, why) : 0;
-    for (bool again = rc == 0; again;) {
+    for (bool again = rc == 0, compressed = false; again;) {
         rd_kafka_resp_err_t err = 0;
         strbuf_reset(why);
-        rc = send_unless_refused(m, &out, (struct refused_letter){r->offset, place, retry}, &err, why);
+        rc = compressed
+                 ? send_compressed(m, &out, &err, why)
+                 : send_unless_refused(m, &out, (struct refused_letter){r->offset, place, retry}, &err, why);
         if (rc && err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) rc = ERR_MESSAGE_TOO_LARGE;
-        again = rc && ((err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && out.partition >= 0) ||
-                       (err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && out.value && !retry));
-        if (again && err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION)
-            out.partition = MOLDAU_PARTITION_ANY; /* it has fewer */
-        else if (again) { /* where it lies is said; it can be read there */ be(size, r->value_n, 8);
-            add_header(&e, RUNTIME_TOO_LARGE_HEADER, size, 8);
-            out.headers_n = e.n;
-            out.value = NULL;
-            out.value_n = 0;
-        }
+        bool fewer = rc && err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && out.partition >= 0;
+        again = fewer || (rc == ERR_MESSAGE_TOO_LARGE && !retry && !compressed);
+        if (fewer) out.partition = MOLDAU_PARTITION_ANY;
+        else if (again) compressed = true;
+    }
+    if (rc == ERR_MESSAGE_TOO_LARGE && !retry) {
+        strbuf_reset(why);
+        runtime_letter_limit_explain(r, why_failed, why);
     }
     free(v);
     strbuf_fini(&base);

@@ -51,6 +51,7 @@ struct member {
     rd_kafka_queue_t *queue;
     struct tracker *tracker;              /* NULL: see member_config.skips */
     struct moldau_template *dead_letters; /* NULL until one is sent; the transactional one if there is one */
+    struct moldau_template *compressor;   /* NULL until a dead letter is too large; never transactional */
     struct container core;
     struct container_effects effects;
     int effect_at;

@@ -310,7 +310,7 @@ static void revoke(struct runtime *r, rd_kafka_topic_partition_list_t *parts, bo
     }
     while (r->leaving_n > 0) {
         r->o.wait(r->o.arg, DRAIN_WAIT_MS);
-        if (r->producer) rd_kafka_poll(r->producer, 0);
+        runtime_letters_poll(r);
     }
     runtime_tell(r, lost ? RUNTIME_LOST : RUNTIME_REVOKED_BEFORE_COMMIT, parts, NULL);
     if (!lost && !(r->closed && r->unanswered)) runtime_commit(r, true);
@@ -509,9 +509,11 @@ void runtime_step(struct runtime *r)
     tick(r);
     failures_sum_up(r, os_now_mono_rough_ms());
     if (r->consumer) poll_consumer(r);
-    if (r->producer && r->stopping && os_now_mono_ms() > r->letters_due_ms)
+    if (r->producer && r->stopping && os_now_mono_ms() > r->letters_due_ms) {
         rd_kafka_purge(r->producer, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
-    if (r->producer) rd_kafka_poll(r->producer, 0);
+        if (r->compressor) rd_kafka_purge(r->compressor, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+    }
+    runtime_letters_poll(r);
     if (r->commit_due_ms >= 0 && r->commit_due_ms <= os_now_mono_ms()) runtime_commit(r, false);
 }
 
@@ -566,6 +568,7 @@ void runtime_abandon(struct task *t, const char *why)
 void runtime_flush(struct runtime *r)
 {
     if (r->producer) rd_kafka_flush(r->producer, CLOSE_FLUSH_MS);
+    if (r->compressor) rd_kafka_flush(r->compressor, CLOSE_FLUSH_MS);
 }
 
 /* ---- life ---- */
@@ -603,6 +606,9 @@ int runtime_new(const struct runtime_options *o, struct runtime **out, struct st
         rd_kafka_conf_set_dr_msg_cb(o->producer, runtime_delivered_cb);
         /* A topic's size limit applies to a batch, and its error is reported for every record in it. */
         (void)rd_kafka_conf_set(o->producer, "batch.num.messages", "1", NULL, 0);
+        r->compressor_conf = rd_kafka_conf_dup(o->producer);
+        rd_kafka_conf_set_opaque(r->compressor_conf, r);
+        rd_kafka_conf_set_error_cb(r->compressor_conf, on_error);
         r->producer = client_new(r, RD_KAFKA_PRODUCER, o->producer, why);
     }
     if ((o->consumer && !r->consumer) || (o->producer && !r->producer) || r->event < 0) {
@@ -707,6 +713,8 @@ void runtime_free(struct runtime *r)
     tracker_free(r->o.tracker);
     if (r->consumer) rk_client_free(r->consumer);
     if (r->producer) rk_client_free(r->producer);
+    if (r->compressor) rk_client_free(r->compressor);
+    if (r->compressor_conf) rd_kafka_conf_destroy(r->compressor_conf);
     for (int i = 0; i < r->places_n; i++) free(r->places[i].topic);
     free(r->places);
     if (r->event >= 0) os_event_free(r->event);

@@ -10,8 +10,10 @@
 
 #include <librdkafka/rdkafka.h>
 
-/* Of a dead letter without its value: that was larger than the topic takes. Its bytes, as a Java long. */
-#define RUNTIME_TOO_LARGE_HEADER "moldau_dlt-value-too-large"
+/* A dead letter that is too large for its topic is sent again with this codec. */
+#define RUNTIME_LETTER_CODEC "zstd"
+/* Adds a sentence that names the limit which the dead letter of this record needs. */
+void runtime_letter_limit_explain(const struct moldau_record *r, const char *why_failed, struct strbuf *out);
 
 /* Brokers that cannot be reached are told once in this time. */
 #define RUNTIME_AWAY_MS 60000
@@ -38,7 +40,7 @@ struct task {
     int64_t pause_ms;  /* the caller's, before task_done: with RETRY, not before so much time has passed */
     bool is_repeat;    /* the caller's */
     bool own_fault;    /* the caller's: its failures are no outage, so each one is logged */
-    bool too_large;    /* for the dead letters' topic: its value stays where it is */
+    bool compressed;   /* its dead letter, which was too large otherwise */
 
     /* Filled by the caller, and freed with the task. stderr_line goes into a dead letter's header. */
     struct strbuf key_json, value_json, stderr_line;

@@ -23,6 +23,8 @@ struct runtime {
     int due_n, due_cap;
     struct runtime_options o;
     rd_kafka_t *consumer, *producer;
+    rd_kafka_t *compressor; /* a second producer; NULL until a dead letter is too large */
+    rd_kafka_conf_t *compressor_conf;
     rd_kafka_queue_t *queue, *reports, *commits;
     struct listen core;
     struct ahead ahead;
@@ -62,6 +64,8 @@ void runtime_core_step(struct runtime *r, struct listen_event *ev);
 
 /* ---- runtime_letters.c ---- */
 void runtime_send_dead_letter(struct runtime *r, struct task *t);
+/* Serves the producers' delivery reports. */
+void runtime_letters_poll(struct runtime *r);
 void runtime_delivered_cb(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque);
 
 /* ---- runtime_commit.c ---- */

@@ -244,6 +244,7 @@ static rd_kafka_conf_t *producer_conf(const struct cli_option *o, const struct s
     options_default(&p, "client.id", "msk-consumer-dlt");
     properties_set(&p, "enable.idempotence", "true");
     properties_set(&p, "linger.ms", "0");
+    properties_set(&p, "message.max.bytes", "1000000000"); /* the topic says what is too large */
     rd_kafka_conf_t *conf = site_conf(&p, true);
     properties_free(&p);
     return conf;

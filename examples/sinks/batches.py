@@ -26,7 +26,7 @@ TIMEOUT_S = 20
 
 
 class Rejected(Exception):
-    """A record of the batch can never be stored. Any other exception means that the batch should be tried again."""
+    """A record of the batch can never be stored. Any other exception is an outage: the batch waits, and uses no attempt."""
 
 
 class Rounded(float):
@@ -138,7 +138,7 @@ def deliver(store: Callable[[list[Record]], None], batch: list[Record]) -> None:
             deliver(store, batch[:len(batch) // 2])
             deliver(store, batch[len(batch) // 2:])
     except Exception as e:
-        reply("retry", ids, f"{type(e).__name__}: {e}")
+        reply("wait", ids, f"{type(e).__name__}: {e}")
     else:
         reply("ok", ids)
 

@@ -59,7 +59,8 @@ MOLDAU_API const struct moldau_header *moldau_header(const struct moldau_record 
 enum moldau_result {
     MOLDAU_OK,    /* done */
     MOLDAU_RETRY, /* failed: again after a pause, as often as `attempts` says, then given up */
-    MOLDAU_DEAD   /* will never succeed: given up at once */
+    MOLDAU_DEAD,  /* will never succeed: given up at once */
+    MOLDAU_WAIT   /* an outage, not the record's fault: again after a second, and no attempt is counted */
 };
 /* One call of a listener; valid until it returns, on its thread. */
 struct moldau_call;

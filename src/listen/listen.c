@@ -243,8 +243,9 @@ static void on_result(struct listen *l, const struct listen_event *ev, struct li
     if (unheard(l, r, e)) return;
     if (ev->result == LISTEN_AGAIN) {
         if (!--r->attempt) l->begun_n--;
-        r->state = WAITING;
-        make_ready(l, r);
+        r->state = ev->pause_ms > 0 && !leaves(l, r) ? BACKOFF : WAITING;
+        if (r->state == BACKOFF) heap_set(&l->backoffs, &r->backoff, ev->now_ms + ev->pause_ms);
+        else make_ready(l, r);
     } else if (ev->result == LISTEN_RETRY && r->attempt < l->config.attempts_max)
         try_later(l, r, ev, BACKOFF);
     else if (ev->result == LISTEN_OK || !l->config.dead_letters) finish(l, r, e);

@@ -42,7 +42,9 @@ extern const struct listen_config listen_defaults;
 
 struct listen_record; /* of the core */
 
-/* AGAIN: it was not the record's fault; at once, and no attempt is counted. */
+#define LISTEN_WAIT_MS 1000 /* between the tries of a record during an outage */
+
+/* AGAIN: it was not the record's fault, so no attempt is counted. */
 enum listen_result { LISTEN_OK, LISTEN_RETRY, LISTEN_DEAD, LISTEN_AGAIN };
 enum listen_event_type {
     LISTEN_ASSIGNED, /* partition, offset; done: what its commit's metadata says; uncommitted */
@@ -66,7 +68,7 @@ struct listen_event {
     struct slice done;
     struct listen_record *record;
     enum listen_result result;
-    int64_t pause_ms; /* with RETRY: not before so much time has passed */
+    int64_t pause_ms; /* with RETRY and AGAIN: not before so much time has passed */
     bool ok;
     bool uncommitted; /* with ASSIGNED: the offset is to be committed, although nothing is done yet */
 };

@@ -306,6 +306,17 @@ static void commit_failure_tell(struct member *m, const struct moldau_call *call
     rd_kafka_topic_partition_list_destroy(l);
 }
 
+/* Turns the failure into a nack, which uses no attempt. */
+static void outage_wait(struct member *m, struct container_event *ev)
+{
+    const char *why = m->why ? m->why : "the listener reports an outage";
+    ev->type = CONTAINER_NACKED;
+    if (ev->failed < 0 || ev->undone) ev->failed = 0;
+    ev->pause_ms = LISTEN_WAIT_MS;
+    if (outage_note(&m->outages, why, 0, os_now_mono_ms()))
+        member_log(m, "ERROR", "%s; retrying every second while records wait", why);
+}
+
 void member_deliver(struct member *m, const struct container_effect *x)
 {
     struct moldau_call call = {
@@ -342,7 +353,8 @@ void member_deliver(struct member *m, const struct container_effect *x)
         ev.failed = m->o->on_batch && !ev.undone ? index_in_poll(m, &call, call.nack_at) : 0;
         ev.pause_ms = call.nack_pause_ms;
     } else if (m->o->on_batch && call.failed_at >= 0) ev.failed = index_in_poll(m, &call, call.failed_at);
-    if (result != MOLDAU_OK)
+    if (result == MOLDAU_WAIT) outage_wait(m, &ev);
+    else if (result != MOLDAU_OK)
         member_log(m, "WARN", "%s-%d at offset %lld, attempt %d: %s", m->records[0].topic,
                    m->records[0].partition, (long long)m->records[0].offset, x->attempt, why_of(m));
     member_step(m, &ev);

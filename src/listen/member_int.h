@@ -9,6 +9,7 @@
 #include "listen/audit.h"
 #include "listen/member.h"
 #include "listen/message.h"
+#include "listen/outage.h"
 #include "listen/template.h"
 #include "listen/tracker.h"
 
@@ -68,6 +69,7 @@ struct member {
     int64_t polled_bytes;
     struct ahead ahead;
     struct audit audit;
+    struct outages outages; /* that the listener reports */
     struct properties properties;
     int given_n; /* records of the last poll, which the core has had since given_ms */
     int64_t given_ms;

@@ -28,6 +28,7 @@ struct job {
     struct task *task;
     int attempt;
     enum listen_result result;
+    bool waits; /* the listener has returned MOLDAU_WAIT */
     char *why;
 };
 struct wish {
@@ -86,7 +87,11 @@ static void call_listener(struct pool *p, struct job *j, const struct moldau_rec
     if (rc == 0) {
         enum moldau_result result = p->o->on_record(p->o->arg, r, &call);
         if (result == MOLDAU_OK && call.nack_at >= 0) result = MOLDAU_RETRY;
-        j->result = result == MOLDAU_OK ? LISTEN_OK : result == MOLDAU_RETRY ? LISTEN_RETRY : LISTEN_DEAD;
+        j->waits = result == MOLDAU_WAIT;
+        j->result = j->waits                 ? LISTEN_AGAIN
+                    : result == MOLDAU_OK    ? LISTEN_OK
+                    : result == MOLDAU_RETRY ? LISTEN_RETRY
+                                             : LISTEN_DEAD;
     }
     if (rc == 0 && once) {
         while (j->result == LISTEN_OK && once_note(p->c.once, id, &why) && once_wait(p, &why)) {
@@ -153,10 +158,12 @@ static void tell_ended(struct pool *p)
     {
         struct job *j = LIST_ENTRY(n, struct job, in_queue);
         list_remove(n);
-        task_done(j->task, j->result,
-                  j->result == LISTEN_OK ? NULL
-                  : j->why               ? j->why
-                                         : "the listener failed");
+        if (j->waits) task_wait(j->task, j->why ? j->why : "the listener reports an outage");
+        else
+            task_done(j->task, j->result,
+                      j->result == LISTEN_OK ? NULL
+                      : j->why               ? j->why
+                                             : "the listener failed");
         free(j->why);
         free(j);
     }

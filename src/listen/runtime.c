@@ -228,6 +228,18 @@ void task_done(struct task *t, enum listen_result result, const char *why)
     runtime_core_step(r, &ev);
 }
 
+void task_wait(struct task *t, const char *why)
+{
+    struct strbuf shown = {0};
+    text_add_printable(&shown, slice_cstr(why));
+    if (runtime_is_news(t->runtime, strbuf_cstr(&shown)))
+        runtime_say(t->runtime, "ERROR", "%.500s; retrying every second while records wait",
+                    strbuf_cstr(&shown));
+    strbuf_fini(&shown);
+    t->pause_ms = LISTEN_WAIT_MS;
+    task_done(t, LISTEN_AGAIN, why);
+}
+
 /* ---- rebalances ---- */
 static void runtime_log_cb(void *arg, const char *level, const char *text)
 {

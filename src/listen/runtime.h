@@ -99,6 +99,8 @@ void runtime_step(struct runtime *r);
 void task_view(struct task *t);
 /* How a task ended. why: for the log and the dead letter, may be NULL. The task is the runtime's again. */
 void task_done(struct task *t, enum listen_result result, const char *why);
+/* Instead of task_done, during an outage: the task begins again after a pause, and uses no attempt. */
+void task_wait(struct task *t, const char *why);
 bool task_is_last_attempt(const struct task *t);
 /* Nothing is fetched while it is paused; what is here is worked on. */
 void runtime_set_paused(struct runtime *r, bool paused);

@@ -308,8 +308,8 @@ int listen_main(int argc, char **argv)
                     "POST each record to this URL instead of running a command; the response status is the "
                     "acknowledgement"),
         USAGE_VALUE("wait-on-status",
-                    "with --post: comma-separated statuses, such as 401,403, at which a record waits "
-                    "without losing an attempt",
+                    "with --post: comma-separated statuses at which a record waits without losing an attempt "
+                    "(default: redirects, 401, 403, 404, 405, 407, 429, 502, 503, 504)",
                     .needs = "post"),
         USAGE_VALUE("concurrency", "the number of handlers to run at once (default: 1)"),
         USAGE_VALUE(
@@ -361,9 +361,10 @@ int listen_main(int argc, char **argv)
         "_KEY,\n"
         "_TIMESTAMP, _ATTEMPT, _HEADER_name and _TOMBSTONE in the environment. Exit code 0: done; 65: "
         "permanent\n"
-        "failure; any other: retry. With --workers json, HANDLER keeps running and reads one line per "
-        "record;\n"
-        "with --post URL, each record is sent to an HTTP server instead. See docs/LISTEN.md.",
+        "failure; 75: an outage, so wait; any other: retry. With --workers json, HANDLER keeps running and "
+        "reads\n"
+        "one line per record; with --post URL, each record is sent to an HTTP server instead.\nSee "
+        "docs/LISTEN.md.",
         o, NULL, NULL);
     struct spring_settings s;
     rk_settings(&s, o);

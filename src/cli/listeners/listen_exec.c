@@ -4,6 +4,7 @@
  *   exits 65 (EX_DATAERR)                                   -> dead: no other attempt
  *   exits otherwise, dies, or is ended after its time limit -> tried again, in its place in the order
  *   fails while standard output cannot be written           -> the listener stops, and the record stays
+ *   exits 75 (EX_TEMPFAIL)                                  -> the record waits, and loses no attempt
  *   cannot be started, also by a shell (126, 127)           -> the record waits until it can */
 #include "listeners/listen_int.h"
 #include "connections/rk_tool.h"
@@ -17,6 +18,7 @@
 #include <stdlib.h>
 
 #define EXIT_DEAD 65 /* EX_DATAERR of <sysexits.h> */
+#define EXIT_WAIT 75 /* EX_TEMPFAIL */
 #define HEADERS_MAX 256
 
 extern char **environ;
@@ -114,7 +116,7 @@ static struct worker *free_worker(struct exec *x)
 }
 
 /* No record is to blame for that. */
-static void start_later(struct exec *x, struct worker *w, const char *why)
+static void start_later(struct exec *x, struct worker *w, const char *what, const char *why)
 {
     int64_t now = os_now_mono_ms();
     w->child = (struct os_child){.pid = -1, .pid_fd = -1, .in_fd = -1, .out_fd = -1};
@@ -122,7 +124,7 @@ static void start_later(struct exec *x, struct worker *w, const char *why)
     w->starts_ms = now + LISTEN_START_PAUSE_MS;
     if (now < x->tell_ms) return;
     x->tell_ms = now + LISTEN_TELL_MS;
-    rk_say("ERROR", "cannot run %.200s: %s; retrying every second while records wait", x->l->argv[0], why);
+    rk_say("ERROR", "%s %.200s: %s; retrying every second while records wait", what, x->l->argv[0], why);
 }
 
 static void start(struct exec *x, struct worker *w)
@@ -142,7 +144,7 @@ static void start(struct exec *x, struct worker *w)
         struct task *t = w->task;
         w->task = NULL;
         task_done(t, LISTEN_DEAD, "its key or headers are too large for the handler's environment");
-    } else if (rc) start_later(x, w, os_why());
+    } else if (rc) start_later(x, w, "cannot run", os_why());
 }
 
 static void begin(void *state, struct task *t)
@@ -182,9 +184,9 @@ static void reap(struct exec *x, struct worker *w)
     char why[160];
     listen_stderr_note(&w->errors, t);
     listen_stderr_end(x->l, &w->errors);
-    if (LISTEN_NOT_STARTED(status) && !timed_out) {
+    if ((LISTEN_NOT_STARTED(status) || status == EXIT_WAIT) && !timed_out) {
         snprintf(why, sizeof why, "its exit code is %d", status);
-        start_later(x, w, why);
+        start_later(x, w, status == EXIT_WAIT ? "an outage is reported by" : "cannot run", why);
         return;
     }
     t->status = status;

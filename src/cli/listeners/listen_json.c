@@ -2,7 +2,7 @@
  *
  *   {"id":17,"topic":"t","partition":0,"offset":42,"key":"k","value":"v","headers":[["n","v"]],"timestamp":1,
  *    "timestampType":"CreateTime","attempt":1}
- *   ok | retry | dead   [ID]   [REASON]
+ *   ok | retry | wait | dead   [ID]   [REASON]
  *
  * Invalid UTF-8 is sent as base64, under "key_base64", "value_base64", or as {"base64": ..} in a header.
  * Answers may come in any order; without an ID, an answer is for the only record that is open. One that
@@ -238,6 +238,7 @@ static bool answer(struct worker *w, char *line)
     if (!word) return false;
     if (strcmp(word, "ok") == 0) result = LISTEN_OK;
     else if (strcmp(word, "retry") == 0) result = LISTEN_RETRY;
+    else if (strcmp(word, "wait") == 0) result = LISTEN_AGAIN;
     else if (strcmp(word, "dead") == 0) result = LISTEN_DEAD;
     else return false;
     const char *end = rest;
@@ -254,6 +255,7 @@ static bool answer(struct worker *w, char *line)
     if (rest) rest[strcspn(rest, "\r")] = 0;
     if (result != LISTEN_OK && !w->shared) listen_stderr_note(&w->errors, t);
     if (result == LISTEN_OK) task_done(t, LISTEN_OK, NULL);
+    else if (result == LISTEN_AGAIN) task_wait(t, rest && *rest ? rest : "a worker reports an outage");
     else task_done(t, result, rest && *rest ? rest : "the worker gave no reason");
     return true;
 }

@@ -2,10 +2,10 @@
  * acknowledgement.
  *
  *   2xx                                                    -> done
- *   4xx but 408, 425, 429                                  -> dead: no other attempt
+ *   no connection, a status of an outage                   -> the record waits, and loses no attempt
+ *   another 4xx but 408, 425, 429                          -> dead: no other attempt
  *   any other, no answer in time or in HTTP                -> tried again, in its place in the order, and not
- *                                                             before the time that Retry-After says
- *   no connection, --wait-on-status                        -> the record waits, and loses no attempt */
+ *                                                             before the time that Retry-After says */
 #include "listeners/listen_int.h"
 #include "base/backoff.h"
 #include "base/text.h"
@@ -24,6 +24,8 @@
 #define HEADERS_MAX 256            /* of a record */
 #define PAUSE_S_MAX 86400          /* of Retry-After */
 #define STATUS_MAX 599
+/* These concern the login, the address or the server, not the request's content (RFC 9110). */
+#define OUTAGE_STATUSES "301,302,303,307,308,401,403,404,405,407,429,502,503,504"
 
 struct request {
     struct http_request http;
@@ -254,7 +256,7 @@ static void *open_post(struct listener *l)
     struct strbuf why = {0};
     if (http_client_new(NULL, &p->client, &why)) tool_usage_error("--post: %s", why.s);
     p->l = l;
-    statuses_parse(l->wait_on_status, p->waits_on);
+    statuses_parse(l->wait_on_status ? l->wait_on_status : OUTAGE_STATUSES, p->waits_on);
     p->requests = xcalloc((size_t)l->workers_n, sizeof *p->requests);
     for (int i = 0; i < l->workers_n; i++) {
         p->requests[i].post = p;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 static int fd;
+static enum moldau_result outage_result = MOLDAU_RETRY;
 static long work_us, fail_every;
 static const char *dead_value = "", *forward_to, *outage_file;
 
@@ -26,7 +27,7 @@ static enum moldau_result handle(void *arg, const struct moldau_record *r, struc
         moldau_call_why(call, "this one is dead");
         return MOLDAU_DEAD;
     }
-    if (outage_file && access(outage_file, F_OK) == 0) return MOLDAU_RETRY;
+    if (outage_file && access(outage_file, F_OK) == 0) return outage_result;
     if (forward_to) {
         const struct moldau_record copy = {.topic = forward_to, .value = r->value, .value_n = r->value_n};
         if (moldau_template_send(moldau_call_template(call), &copy, NULL, NULL, line, sizeof line))
@@ -87,6 +88,7 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "dead") == 0) dead_value = v;
         else if (strcmp(argv[i], "outage") == 0) outage_file = v;
         else if (strcmp(argv[i], "bootstrap") == 0) o.bootstrap_servers = v;
+        else if (strcmp(argv[i], "waits") == 0) outage_result = MOLDAU_WAIT;
         else if (strcmp(argv[i], "forward") == 0) forward_to = v;
         else if (strcmp(argv[i], "dlt") == 0) o.given_up = MOLDAU_DEAD_LETTER;
         else if (strcmp(argv[i], "attempts") == 0) o.attempts = atoi(v);

@@ -14,7 +14,6 @@
 #define GROUP_RESOURCE 32
 #define GROUP_SOURCE 8
 #define DELIVERY_LIMIT 5
-#define START_SETTING "share.auto.offset.reset"
 
 static int32_t property_number(const struct properties *p, const char *name, int32_t otherwise, int32_t min)
 {
@@ -99,10 +98,11 @@ static int setting_get(struct caller *c, int32_t node, const char *group, const 
     return 0;
 }
 
-static int start_alter(struct caller *c, const char *group, const char *where, struct strbuf *why)
+static int setting_alter(struct caller *c, const char *group, const char *name, const char *value,
+                         struct strbuf *why)
 {
-    struct kp_incremental_alter_configs_request_alterable_config set = {.name = slice_cstr(START_SETTING),
-                                                                        .value = slice_cstr(where)};
+    struct kp_incremental_alter_configs_request_alterable_config set = {.name = slice_cstr(name),
+                                                                        .value = slice_cstr(value)};
     struct kp_incremental_alter_configs_request_alter_configs_resource what = {GROUP_RESOURCE,
                                                                                slice_cstr(group), &set, 1};
     const struct kp_incremental_alter_configs_request req = {.resources = &what, .resources_n = 1};
@@ -113,18 +113,20 @@ static int start_alter(struct caller *c, const char *group, const char *where, s
                : setting_error(resp.responses->error_code, resp.responses->error_message, why);
 }
 
-int share_tool_start_is_chosen(const struct share_tool *t, bool *out, struct strbuf *why)
+int share_tool_own_setting(const struct share_tool *t, const char *name, struct strbuf *out,
+                           struct strbuf *why)
 {
     struct caller c;
     struct kp_describe_configs_response_resource_result got = {0};
     int rc = caller_open(&c, &t->conf.client, why);
-    if (rc == 0) rc = setting_get(&c, CALLER_ANY_NODE, t->conf.group, START_SETTING, &got, why);
-    if (rc == 0) *out = got.config_source == GROUP_SOURCE;
+    if (rc == 0) rc = setting_get(&c, CALLER_ANY_NODE, t->conf.group, name, &got, why);
+    strbuf_reset(out);
+    if (rc == 0 && got.config_source == GROUP_SOURCE) strbuf_add_slice(out, got.value);
     caller_close(&c);
     return rc;
 }
 
-int share_tool_try_start(const struct share_tool *t, const char *where, struct strbuf *why)
+int share_tool_try_set(const struct share_tool *t, const char *name, const char *value, struct strbuf *why)
 {
     struct caller c;
     struct kp_metadata_response m = {0};
@@ -133,9 +135,9 @@ int share_tool_try_start(const struct share_tool *t, const char *where, struct s
     if (rc == 0) rc = caller_metadata(&c, NULL, 0, &m, why);
     if (rc == 0 && !m.brokers_n) rc = ERR_BUSY;
     for (int32_t i = 0; rc == 0 && i < m.brokers_n; i++) {
-        rc = setting_get(&c, m.brokers[i].node_id, t->conf.group, START_SETTING, &got, why);
-        if (rc || slice_eq_cstr(got.value, where)) continue;
-        rc = start_alter(&c, t->conf.group, where, why);
+        rc = setting_get(&c, m.brokers[i].node_id, t->conf.group, name, &got, why);
+        if (rc || slice_eq_cstr(got.value, value)) continue;
+        rc = setting_alter(&c, t->conf.group, name, value, why);
         if (rc == 0) rc = ERR_BUSY;
     }
     caller_close(&c);
@@ -147,18 +149,20 @@ void share_tool_set_start(struct share_tool *t, const char *where)
     struct strbuf why = {0};
     bool warned = false;
     int64_t until_ms = 0;
-    for (int rc; !rk_signal && (rc = share_tool_try_start(t, where, &why)) != 0; strbuf_reset(&why)) {
+    for (int rc; !rk_signal && (rc = share_tool_try_set(t, SHARE_START_SETTING, where, &why)) != 0;
+         strbuf_reset(&why)) {
         bool refused = rc > ERR_IO && !kafka_error_retriable(err_kafka(rc));
         if (rc == ERR_GROUP_AUTHORIZATION_FAILED && t->by_iam)
-            strbuf_printf(&why,
-                          " (IAM has no action for a group's settings, so no policy can grant this). With "
-                          "another login, run `moldau configs --alter --group %s --add-config " START_SETTING
-                          "=%s`; then start this command without --from-beginning or an offset reset",
-                          t->conf.group, where);
+            strbuf_printf(
+                &why,
+                " (IAM has no action for a group's settings, so no policy can grant this). With "
+                "another login, run `moldau configs --alter --group %s --add-config " SHARE_START_SETTING
+                "=%s`; then start this command without --from-beginning or an offset reset",
+                t->conf.group, where);
         else if (rc == ERR_GROUP_AUTHORIZATION_FAILED)
             strbuf_add_cstr(&why, " (it needs the DescribeConfigs and AlterConfigs permissions)");
         if (refused || share_hang_ups_persist(&until_ms, rc, os_now_mono_ms(), t->conf.client.timeout_ms))
-            cli_die("Cannot set " START_SETTING "=%s for group %s: %s", where, t->conf.group,
+            cli_die("Cannot set " SHARE_START_SETTING "=%s for group %s: %s", where, t->conf.group,
                     strbuf_cstr(&why));
         if (why.n && !warned) rk_say("WARN", "%s; retrying", why.s);
         warned |= why.n > 0;

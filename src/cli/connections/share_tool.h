@@ -8,6 +8,8 @@
 #include "listen/message.h"
 #include "shard/alone.h"
 
+#define SHARE_START_SETTING "share.auto.offset.reset"
+
 struct share_tool {
     bool by_iam; /* it logs in with AWS_MSK_IAM */
     struct alone alone;
@@ -22,11 +24,13 @@ void share_tool_init(struct share_tool *t, const struct properties *p, const cha
                      int topics_n);
 /* Sets the group's share.auto.offset.reset, and waits until every broker knows it or a signal arrives. */
 void share_tool_set_start(struct share_tool *t, const char *where);
-/* One attempt of that. ERR_BUSY: a broker did not know it yet, and as a leader would have started the group
- * at the wrong place. */
-int share_tool_try_start(const struct share_tool *t, const char *where, struct strbuf *why) MUST_USE;
-/* Finds out whether the group has that setting. */
-int share_tool_start_is_chosen(const struct share_tool *t, bool *out, struct strbuf *why) MUST_USE;
+/* One attempt to set any of the group's settings. ERR_BUSY: a broker did not know the value yet, and as a
+ * leader would have used the former one. */
+int share_tool_try_set(const struct share_tool *t, const char *name, const char *value,
+                       struct strbuf *why) MUST_USE;
+/* Reads a setting into out, which is empty if the group only has the default. */
+int share_tool_own_setting(const struct share_tool *t, const char *name, struct strbuf *out,
+                           struct strbuf *why) MUST_USE;
 /* The group's share.delivery.count.limit, or Kafka's default if it cannot be read. */
 int share_tool_delivery_limit(struct share_tool *t);
 void share_tool_start(struct share_tool *t);

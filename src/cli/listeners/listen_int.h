@@ -83,9 +83,11 @@ void listen_post_check(const struct listener *l);
 void listen_share_check(const struct cli_option *o, const struct runtime_options *r);
 struct listen_share *listen_share_new(const struct cli_option *o, const struct properties *given,
                                       const struct runtime_options *r);
-/* Waits for the cluster, and warns if it refuses. */
+/* Gives the group its isolation level and its start; NULL: the user has not stated it. Waits for the cluster,
+ * and ends the process if that refuses. */
 struct share_tool;
-void listen_share_start(struct share_tool *tool, const struct properties *p, const struct runtime_options *r);
+void listen_share_start(struct share_tool *tool, const struct properties *p, const struct runtime_options *r,
+                        const char *reset, const char *isolation);
 void listen_share_returned(void *listener, struct task *t);
 /* The descriptor to wait for; shortens the wait if a timer is due sooner. */
 int listen_share_fd(const struct listen_share *s, int64_t *wait_ms);

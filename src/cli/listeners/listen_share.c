@@ -45,20 +45,25 @@ struct listen_share *listen_share_new(const struct cli_option *o, const struct p
     if (reset && !earliest && strcmp(reset, "latest") != 0)
         tool_usage_error("auto.offset.reset=%s cannot be used with --share: choose earliest or latest",
                          reset);
+    const char *isolation = properties_get(given, "isolation.level");
+    if (isolation && strcmp(isolation, "read_committed") != 0 && strcmp(isolation, "read_uncommitted") != 0)
+        tool_usage_error("isolation.level must be read_committed or read_uncommitted, not '%s'", isolation);
     struct listen_share *s = xcalloc(1, sizeof *s);
     list_init(&s->fed);
-    rk_default_properties(&s->props, given);
+    properties_inherit_file(&s->props, given);
+    for (int i = 0; i < given->n; i++) /* the isolation level is a setting of the group */
+        if (strcmp(given->names[i], "isolation.level") != 0)
+            properties_set(&s->props, given->names[i], given->values[i]);
     properties_set(&s->props, "group.id", r->group);
     share_tool_init(&s->tool, &s->props, r->topics, r->topics_n);
     if (!s->tool.conf.client.client_id) s->tool.conf.client.client_id = "moldau-listen";
     s->tool.conf.record_limit |= !properties_get(given, "share.acquire.mode");
     s->tool.conf.creates_topics = properties_flag(given, "allow.auto.create.topics", false);
-    if (earliest) share_tool_set_start(&s->tool, "earliest");
-    else
+    if (!earliest)
         r->say(r->arg, "INFO",
                "the share group continues where it left off; only if it is new does it begin at the end of "
                "its topics, unless you use --from-beginning or its share.auto.offset.reset says otherwise");
-    if (!reset) listen_share_start(&s->tool, &s->props, r);
+    listen_share_start(&s->tool, &s->props, r, reset, isolation);
     share_tool_start(&s->tool);
     return s;
 }

@@ -1,6 +1,8 @@
 /* A share group's default start, the end, also applies to a topic that is created later or again, and is
  * looked up only at the first fetch. So the first listener stores the present ends, and then lets everything
  * else start at the beginning. As in listen/tracker_start.c, the ends are read before the group is examined.
+ *
+ * The broker's default also delivers aborted records, so the listener sets the group's isolation level first.
  */
 #include "listeners/listen_int.h"
 #include "connections/share_tool.h"
@@ -12,13 +14,16 @@
 
 #define RETRY_MS 200
 #define LEADER_TRIES 10
-#define TRIES_MAX 25 /* while the coordinator is offline */
+#define TRIES_MAX 25 /* while the group has members */
+#define ISOLATION_SETTING "share.isolation.level"
 
 struct share_start {
     struct share_tool *tool;
     struct survey *survey;
     struct arena arena;
-    struct strbuf why;
+    const char *reset, *isolation; /* what the user has stated, or NULL */
+    struct strbuf why, value;
+    bool unreadable; /* the login may not describe the group's settings */
     int leader_tries;
 };
 
@@ -111,26 +116,70 @@ static bool any_partition(void *arg, const char *topic, int32_t index)
     return true;
 }
 
-static int start_try(struct share_start *s, const rd_kafka_topic_partition_list_t *topics)
+static int setting_store(struct share_start *s, const char *name, const char *value)
 {
-    const struct survey_result *r;
-    bool chosen;
-    survey_begin(s->survey, &(struct survey_query){.topics = topics, .wanted = any_partition});
-    while (!(r = survey_wait(s->survey, SURVEY_CALL_MS))) {
-    }
-    int rc = share_tool_start_is_chosen(s->tool, &chosen, &s->why);
-    if (rc || chosen) return rc;
-    rc = r->failure ? ERR_BUSY : ends_store(s, r);
-    while (rc == 0 && !rk_signal && (rc = share_tool_try_start(s->tool, "earliest", &s->why)) == ERR_BUSY) {
+    int rc = 0;
+    while (!rk_signal && (rc = share_tool_try_set(s->tool, name, value, &s->why)) == ERR_BUSY)
         os_sleep_ms(RETRY_MS / 10);
-        rc = 0;
-    }
     return rc;
 }
 
-void listen_share_start(struct share_tool *tool, const struct properties *p, const struct runtime_options *r)
+/* The group's own level is never changed, since other members rely on it. */
+static int isolation_try(struct share_start *s)
 {
-    struct share_start s = {.tool = tool, .survey = survey_new(p, tool_security_new)};
+    int rc = share_tool_own_setting(s->tool, ISOLATION_SETTING, &s->value, &s->why);
+    s->unreadable = rc == ERR_GROUP_AUTHORIZATION_FAILED;
+    if (rc) return rc;
+    if (s->value.n && s->isolation && strcmp(s->value.s, s->isolation) != 0) {
+        strbuf_printf(&s->why,
+                      "it has " ISOLATION_SETTING "=%s, but isolation.level is %s; change one of them",
+                      s->value.s, s->isolation);
+        return ERR_INVALID_CONFIG;
+    }
+    return s->value.n ? 0
+                      : setting_store(s, ISOLATION_SETTING, s->isolation ? s->isolation : "read_committed");
+}
+
+static int start_try(struct share_start *s, const rd_kafka_topic_partition_list_t *topics)
+{
+    const struct survey_result *r;
+    int rc = isolation_try(s);
+    if (rc || (s->reset && strcmp(s->reset, "latest") == 0)) return rc;
+    if (s->reset) return setting_store(s, SHARE_START_SETTING, s->reset);
+
+    survey_begin(s->survey, &(struct survey_query){.topics = topics, .wanted = any_partition});
+    while (!(r = survey_wait(s->survey, SURVEY_CALL_MS))) {
+    }
+    rc = share_tool_own_setting(s->tool, SHARE_START_SETTING, &s->value, &s->why);
+    if (rc || s->value.n) return rc;
+    rc = r->failure ? ERR_BUSY : ends_store(s, r);
+    return rc ? rc : setting_store(s, SHARE_START_SETTING, "earliest");
+}
+
+static void refusal_explain(struct share_start *s, int rc)
+{
+    if (!s->why.n) strbuf_add_cstr(&s->why, err_text(rc));
+    if (rc == ERR_NON_EMPTY_GROUP)
+        strbuf_add_cstr(&s->why, "; give --from-beginning, or auto.offset.reset=latest");
+    if (rc != ERR_GROUP_AUTHORIZATION_FAILED) return;
+    strbuf_add_cstr(&s->why, s->tool->by_iam
+                                 ? " (IAM has no action for a group's settings, so no policy can grant this)"
+                                 : " (it needs the DescribeConfigs and AlterConfigs permissions)");
+    strbuf_printf(
+        &s->why,
+        ". With another login, run `moldau configs --alter --group %s --add-config " SHARE_START_SETTING
+        "=earliest," ISOLATION_SETTING "=read_committed`",
+        s->tool->conf.group);
+    if (s->unreadable)
+        strbuf_add_cstr(&s->why, "; then state both here, with --from-beginning --command-property "
+                                 "isolation.level=read_committed");
+}
+
+void listen_share_start(struct share_tool *tool, const struct properties *p, const struct runtime_options *r,
+                        const char *reset, const char *isolation)
+{
+    struct share_start s = {
+        .tool = tool, .survey = survey_new(p, tool_security_new), .reset = reset, .isolation = isolation};
     rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(r->topics_n);
     int64_t hang_ups_ms = 0;
     int rc = 0;
@@ -141,22 +190,27 @@ void listen_share_start(struct share_tool *tool, const struct properties *p, con
         arena_init(&s.arena);
         rc = start_try(&s, topics);
         arena_fini(&s.arena);
-        bool away = rc <= ERR_IO || rc == ERR_REQUEST_TIMED_OUT;
         if (rc == 0 ||
             share_hang_ups_persist(&hang_ups_ms, rc, os_now_mono_ms(), tool->conf.client.timeout_ms))
             break;
-        if (!away &&
-            (++tries == TRIES_MAX || !(kafka_error_retriable(err_kafka(rc)) || rc == ERR_NON_EMPTY_GROUP)))
-            break;
-        if (away && s.why.n && !outages++) rk_say("WARN", "%s; retrying", s.why.s);
+        bool away = rc <= ERR_IO || kafka_error_retriable(err_kafka(rc));
+        if (!away && (rc != ERR_NON_EMPTY_GROUP || ++tries == TRIES_MAX)) break;
+        if (away && (s.why.n || ++tries > TRIES_MAX) && !outages++)
+            rk_say("WARN", "%s; retrying", s.why.n ? s.why.s : err_text(rc));
     }
-    if (rc == 0 && !rk_signal) r->say(r->arg, "INFO", "the share group has its starting offsets");
-    else if (!rk_signal && rc != ERR_SASL_AUTHENTICATION_FAILED) /* which the consumer reports */
-        rk_say("WARN",
-               "cannot check or set where share group %s starts (%s); unless its share.auto.offset.reset is "
-               "earliest, it skips the first records of a topic that is created later or again",
-               r->group, s.why.n ? s.why.s : err_text(rc));
     rd_kafka_topic_partition_list_destroy(topics);
     survey_free(s.survey);
+    strbuf_fini(&s.value);
+
+    if (rc == 0 && !rk_signal && !reset) r->say(r->arg, "INFO", "the share group has its starting offsets");
+    else if (s.unreadable && reset && isolation)
+        rk_say("WARN",
+               "cannot read the settings of share group %s; relying on " SHARE_START_SETTING
+               "=%s and " ISOLATION_SETTING "=%s, as stated",
+               r->group, reset, isolation);
+    else if (rc && !rk_signal) {
+        refusal_explain(&s, rc);
+        cli_die("Cannot set up share group %s: %s", r->group, s.why.s);
+    }
     strbuf_fini(&s.why);
 }

@@ -19,7 +19,6 @@
 
 #define EXIT_DEAD 65 /* EX_DATAERR of <sysexits.h> */
 #define EXIT_WAIT 75 /* EX_TEMPFAIL */
-#define HEADERS_MAX 256
 
 extern char **environ;
 
@@ -68,21 +67,32 @@ static void env_int(struct listen_env *e, const char *name, int64_t v)
     listen_env_add(e, name, text, (size_t)snprintf(text, sizeof text, "%lld", (long long)v));
 }
 
+/* For bytes that a variable cannot hold. */
+static void env_base64(struct listen_env *e, const char *name, const void *p, size_t n)
+{
+    struct strbuf quoted = {0};
+    strbuf_add_base64(&quoted, slice_of(p, n));
+    listen_env_add(e, name, quoted.s + 1, quoted.n - 2);
+    strbuf_fini(&quoted);
+}
+
 /* MOLDAU_HEADER_ and the header's name, in which all but letters and digits are underscores. */
 static void env_headers(struct listen_env *e, const struct moldau_record *m)
 {
-    for (size_t i = 0; i < min_size(m->headers_n, HEADERS_MAX); i++) {
+    for (size_t i = 0; i < m->headers_n; i++) {
         const char *name = m->headers[i].name;
         const void *value = m->headers[i].value;
         size_t n = m->headers[i].value_n;
         struct strbuf full;
         strbuf_init(&full);
-        strbuf_add_cstr(&full, "MOLDAU_HEADER_");
+        bool binary = value && memchr(value, 0, n);
+        strbuf_add_cstr(&full, binary ? "MOLDAU_BASE64_HEADER_" : "MOLDAU_HEADER_");
         for (const char *c = name; *c; c++) {
             char x = isalnum((unsigned char)*c) ? *c : '_';
             strbuf_add(&full, &x, 1);
         }
-        if (value && !memchr(value, 0, n)) listen_env_add(e, strbuf_cstr(&full), value, n);
+        if (binary) env_base64(e, strbuf_cstr(&full), value, n);
+        else if (value) listen_env_add(e, strbuf_cstr(&full), value, n);
         strbuf_fini(&full);
     }
 }
@@ -97,6 +107,7 @@ static void env_of(struct listen_env *e, const struct task *t)
     env_int(e, "MOLDAU_TIMESTAMP", m->timestamp_ms);
     env_int(e, "MOLDAU_ATTEMPT", t->attempt);
     if (m->key && !memchr(m->key, 0, m->key_n)) listen_env_add(e, "MOLDAU_KEY", m->key, m->key_n);
+    else if (m->key) env_base64(e, "MOLDAU_KEY_BASE64", m->key, m->key_n);
     if (!m->value) listen_env_add(e, "MOLDAU_TOMBSTONE", "1", 1);
     env_headers(e, m);
 }

@@ -100,7 +100,7 @@ static void add_int(struct request *q, const char *name, int64_t v)
 
 static void add_record_headers(struct request *q, const struct moldau_record *m)
 {
-    for (size_t i = 0; i < min_size(m->headers_n, HEADERS_MAX); i++) {
+    for (size_t i = 0; i < m->headers_n; i++) {
         const struct moldau_header *h = &m->headers[i];
         add_header(q, "X-Moldau-Header-", h->name, h->value, h->value ? h->value_n : 0);
     }
@@ -127,6 +127,10 @@ static void begin(void *state, struct task *t)
 {
     struct post *p = state;
     struct request *q = p->requests;
+    if (t->view.headers_n > HEADERS_MAX) {
+        task_done(t, LISTEN_DEAD, "it has too many headers for an HTTP request");
+        return;
+    }
     while (q < p->requests + p->l->workers_n && q->task) q++;
     ASSERT(q < p->requests + p->l->workers_n); /* the core begins no more than there are places */
     q->task = t;

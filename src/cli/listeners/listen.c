@@ -348,7 +348,7 @@ int listen_main(int argc, char **argv)
         USAGE_VALUE("command-property", "a consumer property, name=value", .repeat = CLI_EACH),
         USAGE_VALUE("command-config", "a file of consumer properties", .repeat = CLI_EACH),
         SERDE_DECODE_OPTION,
-        USAGE_FLAG("decimals-as-numbers", "give Avro's decimals as numbers instead of strings of bytes"),
+        USAGE_FLAG("decimals-as-numbers", "has no effect: Avro's decimals are always numbers"),
         RK_CONFIG_OPTION,
         {0},
     };
@@ -413,8 +413,7 @@ int listen_main(int argc, char **argv)
     else ack_mode_of(o, &s, &r);
     set_bootstrap(&given, o);
     l.decoder.registry = serde_registry(o, &(struct properties){0}, &given);
-    l.decoder.decimal_numbers = cli_given(o, "decimals-as-numbers");
-    if (!l.decoder.registry) cli_ignore(o, "decimals-as-numbers", "without --registry");
+    (void)cli_given(o, "decimals-as-numbers"); /* it only states the default */
     r.consumer = share ? NULL : consumer_conf(o, &given, &r, &l.skips);
     r.producer = r.listen.dead_letters ? producer_conf(o, &given, &s) : NULL;
     if (!share && tracker_begins_at_end(r.tracker))

@@ -36,7 +36,7 @@ static void decoder_hold(struct listen_decoder *d, struct task *t, const char *w
 /* Leaves each task's result in its status and why. */
 static void batch_decode(struct listen_decoder *d)
 {
-    const struct schema_view *view = d->decimal_numbers ? &(struct schema_view){0} : NULL;
+    const struct schema_view *view = &(struct schema_view){0}; /* with a view, decimals are numbers */
     for (int i = 0; i < d->batch.n; i++) {
         struct task *t = d->batch.v[i];
         strbuf_reset(&t->key_json);

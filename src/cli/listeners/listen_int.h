@@ -17,7 +17,6 @@ void listen_tasks_add(struct listen_tasks *list, struct task *t);
 
 struct listen_decoder {
     struct remote *registry; /* NULL: records are not decoded */
-    bool decimal_numbers;
     struct os_thread *thread;
     int work_fd, done_fd;
     atomic_bool working; /* the batch is the thread's */

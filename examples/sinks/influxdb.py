@@ -24,10 +24,9 @@ def field(name: str, value: object) -> str:
     if isinstance(value, bool):
         return f"{name}={value}"
     if isinstance(value, (int, float)):
-        try:
-            return f"{name}={float(value)}"  # a field has one type, and JSON does not tell 1 from 1.0
-        except OverflowError as e:
-            raise Rejected(e) from e
+        if isinstance(value, int) and abs(value) > 2**53:
+            raise Rejected(f"a float would round the integer in {name}; send it as a string")
+        return f"{name}={float(value)}"  # a field has one type, and JSON does not tell 1 from 1.0
     text = value.replace("\n", "\\n") if isinstance(value, str) else json.dumps(value)
     return name + '="' + re.sub(r'["\\]', r"\\\g<0>", text) + '"'
 

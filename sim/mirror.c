@@ -14,7 +14,7 @@
 #include "mirror.h"
 #include "ask.h"
 #include "node.h"
-#include "broker.h"
+#include "broker/broker.h"
 #include "ctl/imports.h"
 #include "kp/add_partitions_to_txn.h"
 #include "kp/alter_mirror.h"

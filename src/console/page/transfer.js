@@ -122,13 +122,12 @@ async function textOf(file) {
   if (file.size > FILE_BYTES_MAX) throw new Error(`The console uploads up to ${bytes(FILE_BYTES_MAX)}. Use moldau records --upload.`);
   const data = new Uint8Array(await file.arrayBuffer());
   const encoding = data[0] === 0xfe ? "utf-16be" : data[0] === 0xff ? "utf-16le" : "utf-8";
-  const refusal = `The file is not ${
-      encoding.toUpperCase()} text. Save it as UTF-8, or use moldau records --upload with --encoding.`;
+  const refusal = `The file is not ${encoding.toUpperCase()} text. Save it as UTF-8, or use moldau records --upload with --encoding.`;
   if (encoding === "utf-8" && data.includes(0)) throw new Error(refusal);
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(data);
   } catch {
-      throw new Error(refusal);
+    throw new Error(refusal);
   }
 }
 

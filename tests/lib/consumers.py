@@ -22,6 +22,7 @@ LISTENERS = "command", "json", "post", "share"
 AT_THE_END = *LISTENERS, "library"  # the others begin a new group at the beginning
 KINDS = *AT_THE_END, "consume", "pool", "web", "file"
 NAME = re.compile(r"\b(?:rec|bad|odd)\d+\b")  # a handler gives up on bad records, and fails once on odd ones
+UNCHECKED_BYTES = 33 << 10  # the broker checks a smaller range whenever it sends it, and refuses it if it is damaged
 WAIT = 'while [ -e "$0/stalled" ]; do sleep .05; done; '
 COMMAND = WAIT + 'read -r v; case $v$MOLDAU_ATTEMPT in bad*) exit 65;; odd*1) exit 1;; esac; echo "$v" >>"$0/out"'
 WORKER = 'while read -r v; do ' + WAIT + """case $v in *'"bad'*) echo dead;; *'"odd'*'"attempt":1}') exit 1;;
@@ -49,10 +50,10 @@ def recreate(b, topic, partitions=1):
     create(b, topic, partitions)
 
 
-def send(b, topic, values, partition=0, kind=None):
+def send(b, topic, values, partition=0, kind=None, padding=0):
     """Sends each value as a batch with itself as the key, and returns the offsets. The web consumer's values are seconds of work."""
     def attempt(a, v):
-        code, offset = a.produce({topic: [partition]}, batch([b"0" if kind == "web" else v], int(time.time() * 1000), key=v))[topic, partition]
+        code, offset = a.produce({topic: [partition]}, batch([b"0" if kind == "web" else v], int(time.time() * 1000), key=v, padding=padding))[topic, partition]
         assert code in (0, 3, 6), code
         return not code and [offset]
     with Asker(b.port) as a:
@@ -65,18 +66,20 @@ def delete_below(b, topic, offset, partition=0):
 
 
 def corrupt(b, topic, value, partition=0):
-    """Flips the bit that turns the value's first digit into another, and waits until the broker no longer has the batch in memory."""
+    """Flips the bit that turns the value's first digit into another, and waits until the broker serves that.
+    The log must have UNCHECKED_BYTES from that batch on."""
     path, = glob.glob("%s/%s-%d/*.log" % (b.data, topic, partition))
     with open(path, "r+b") as f:
         data, start = f.read(), 0
-        at = data.rindex(value.encode() + b"\0") + 3
+        at = max(data.rfind(value.encode() + headers) for headers in (b"\0", b"\2\6pad")) + 3
+        assert at > 2, value
         os.pwrite(f.fileno(), bytes([value.encode()[3] ^ 8]), at)
     while (end := start + 12 + int.from_bytes(data[start + 8:start + 12], "big")) <= at:
         start = end
-    wanted = {"partition": partition, "fetch_offset": int.from_bytes(data[start:start + 8], "big"), "partition_max_bytes": 1}
+    wanted = {"partition": partition, "fetch_offset": int.from_bytes(data[start:start + 8], "big"), "partition_max_bytes": 1 << 20}
     with Asker(b.port) as a:
         until("the damage to be served", lambda: data[start:end] != a.call(
-            1, 12, topics=[{"topic": topic.encode(), "partitions": [wanted]}])["responses"][0]["partitions"][0]["records"])
+            1, 12, max_bytes=1 << 20, topics=[{"topic": topic.encode(), "partitions": [wanted]}])["responses"][0]["partitions"][0]["records"][:end - start])
 
 
 def stored(b, topic):

@@ -26,12 +26,12 @@ def varint(n):
     return out + bytes([n])
 
 
-def batch(values, time_ms, key=None, base_offset=0, leader_epoch=-1, attributes=0):
-    """A record batch of magic 2 without a producer id, every record with the same time."""
+def batch(values, time_ms, key=None, base_offset=0, leader_epoch=-1, attributes=0, padding=0):
+    """A record batch of magic 2 without a producer id, every record with the same time. padding: the size of a header for each."""
     records = b""
     for i, value in enumerate(values):
         r = b"\0" + varint(0) + varint(i) + (varint(-1) if key is None else varint(len(key)) + key)
-        r += varint(len(value)) + value + varint(0)
+        r += varint(len(value)) + value + (varint(1) + varint(3) + b"pad" + varint(padding) + b"x" * padding if padding else varint(0))
         records += varint(len(r)) + r
     body = struct.pack(">hiqqqhii", attributes, len(values) - 1, time_ms, time_ms, -1, -1, -1, len(values)) + records
     return struct.pack(">qiibI", base_offset, len(body) + 9, leader_epoch, 2, crc32c(body)) + body

@@ -90,7 +90,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         with self.server.lock:
             self.fault = self.server.fault(self.command, key)
             self.close_connection = self.fault in ("lose", "half")
-            if not self.is_signed(path, query):
+            if self.fault == "no route":
+                self.reply(404, b"404 page not found\n")
+            elif not self.is_signed(path, query):
                 self.refuse(403, "SignatureDoesNotMatch")
             elif bucket != "bucket":
                 self.refuse(404, "NoSuchBucket")
@@ -113,7 +115,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Mock(http.server.ThreadingHTTPServer):
     """It has one bucket, named "bucket". fault(method, key) returns None, (status, code), "damage" for a body that arrives changed,
-    "lose" for a put whose response is lost, or "half" for a response that breaks off."""
+    "lose" for a put whose response is lost, "half" for a response that breaks off, or "no route" for a gateway's own 404."""
 
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)

@@ -111,6 +111,8 @@ int restore_tiers_open(struct restore *r, struct store *store, const struct sele
 int restore_tiers_plan(struct restore *r) MUST_USE;
 /* Returns a line for each gap and each segment that is left out. */
 const char *restore_tiers_warnings(const struct restore_tiers *t);
+/* Fails if the plan goes on without a segment that the store has listed. */
+int restore_tiers_check_whole(const struct restore_tiers *t, struct strbuf *why) MUST_USE;
 /* As backup_plan_replay. */
 int restore_tiers_replay(struct restore_tiers *t, const struct backup_visitor *v,
                          struct strbuf *why) MUST_USE;

@@ -301,7 +301,8 @@ static int check_and_run(struct restore_tool *t)
 {
     int rc = plan_check(t);
     if (rc == 0) restore_plan_print(&t->restore);
-    return rc == 0 && cli_given(t->o, "execute") ? execute(t) : rc;
+    if (rc == 0 && cli_given(t->o, "execute")) rc = execute(t);
+    return rc == 0 && t->restore.tiers ? restore_tiers_check_whole(t->restore.tiers, &t->admin.why) : rc;
 }
 
 static void damage_advise(struct restore *r)

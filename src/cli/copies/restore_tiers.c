@@ -38,6 +38,7 @@ struct restore_tiers {
     struct partition *partitions;
     size_t partitions_n, partitions_cap;
     struct strbuf warnings; /* a line for each */
+    int64_t unreadable_n;   /* segments whose manifest was listed */
 };
 
 static PRINTF_LIKE(2, 3) void warn(struct restore_tiers *t, const char *fmt, ...)
@@ -58,6 +59,7 @@ static int damage_skip(struct restore_tiers *t, int rc, struct strbuf *why)
 {
     if (rc != ERR_NOENT && rc != ERR_FORMAT) return rc;
     warn(t, "%s", strbuf_cstr(why));
+    t->unreadable_n++;
     strbuf_fini(why); /* opening the cluster overwrites it */
     return 0;
 }
@@ -84,12 +86,14 @@ static int manifest_add(struct restore_tiers *t, const struct store_listing *all
     const struct tiered_event *e = tiered_manifest_event(m);
     const struct store_entry *log =
         store_listing_find(all, arena_printf(t->arena, "%s" TIERED_SUFFIX_LOG, key));
+    size_t had_n = t->segments_n;
     if (!e || e->id.partition >= PARTITIONS_MAX)
         warn(t, "%s" TIERED_SUFFIX_MANIFEST " does not describe its segment", key);
     else if (!selection_has(selection, e->id.topic)) *wanted = false;
     else if (!log || log->bytes < tiered_manifest_stored_bytes(m))
         warn(t, "%s" TIERED_SUFFIX_LOG " is %s", key, log ? "truncated" : "missing");
     else segment_add(t, key, e);
+    t->unreadable_n += *wanted && t->segments_n == had_n;
     tiered_manifest_free(m);
     return 0;
 }
@@ -298,6 +302,17 @@ int restore_tiers_plan(struct restore *r)
 const char *restore_tiers_warnings(const struct restore_tiers *t)
 {
     return strbuf_cstr(&t->warnings);
+}
+
+int restore_tiers_check_whole(const struct restore_tiers *t, struct strbuf *why)
+{
+    if (!t->unreadable_n) return 0;
+    strbuf_reset(why);
+    strbuf_printf(why,
+                  "the restore is incomplete, because %s in %s cannot be read. Put back the objects that the "
+                  "plan names, and restore into new topics; or move their manifests away to accept the loss",
+                  text_of_count(t->unreadable_n, "segment").text, store_url(t->store));
+    return ERR_FORMAT;
 }
 
 void restore_tiers_close(struct restore_tiers *t)

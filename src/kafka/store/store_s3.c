@@ -153,9 +153,9 @@ static int response_error(struct s3_request *r, struct strbuf *why)
         strbuf_printf(why, ", not in %s)", s->region);
     } else if (q->status == 301) strbuf_printf(why, " (is the bucket in the region %s?)", s->region);
     if (r->error.rc == AWS_PASSING) return STORE_RETRY;
-    bool writes = strcmp(q->method, "PUT") == 0 || strcmp(q->method, "POST") == 0;
-    if (q->status == 404 && writes && strcmp(r->error.code, "NoSuchUpload") != 0) return ERR_INVALID_CONFIG;
-    if (q->status == 404 && r->key && strcmp(r->error.code, "NoSuchBucket") != 0) return ERR_NOENT;
+    /* A gateway answers 404 while it has no route, so only S3's own code proves an absence. */
+    if (q->status == 404 && strncmp(r->error.code, "NoSuch", strlen("NoSuch")) != 0) return STORE_RETRY;
+    if (strcmp(r->error.code, "NoSuchKey") == 0 && r->key && strcmp(q->method, "PUT") != 0) return ERR_NOENT;
     return q->status == 412 ? ERR_EXISTS : q->status == 416 ? ERR_EOF : ERR_INVALID_CONFIG;
 }
 

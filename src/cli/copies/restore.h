@@ -1,5 +1,6 @@
 /* The parts of moldau restore: restore_command.c has its steps. restore_settings.c and restore_state.c plan
  * what surrounds the records, and check it against the cluster; restore_print.c shows the plan.
+ * restore_retention.c keeps retention from deleting an old point's records at once.
  * restore_import.c and restore_produce.c write the records, restore_tiers.c reads them from tiered storage,
  * restore_confirm.c reads the result back, and restore_offline.c provides a broker for a log directory.
  * Failures leave their reason in the admin's `why`. */
@@ -20,6 +21,7 @@ struct restore_topic {
     struct kp_backup_point_setting *settings;
     int32_t settings_n;
     struct kp_backup_point_topic result; /* with the effective settings that it will have */
+    int64_t first_ms; /* the timestamp of the records that expire first; INT64_MAX: it has none */
     /* ---- in the cluster ---- */
     int32_t existing_partitions; /* 0: it does not exist */
     struct uuid id;
@@ -72,6 +74,12 @@ const char *restore_pair_value(const struct cli_option *option, struct slice nam
 /* Finds a topic by its new name, or returns NULL. */
 struct restore_topic *restore_topic_named(const struct restore *r, struct slice name);
 
+/* Sets each topic's first_ms. It may read the first batch of each partition. */
+void restore_retention_measure(struct restore *r);
+/* Returns the retention.ms that gives the records the time that they had left, if some would expire at once
+ * with the topic's result. Otherwise returns -1. */
+int64_t restore_retention_needed(const struct restore *r, const struct restore_topic *t);
+
 /* Fills each topic's settings and result. */
 int restore_settings_plan(struct restore *r) MUST_USE;
 /* Returns how many topics from `at` on fit into one request. */
@@ -98,6 +106,7 @@ int restore_confirm(struct restore *r) MUST_USE;
 
 /* These add a sentence to the warnings. */
 void restore_warn(struct restore *r, const char *fmt, ...) PRINTF_LIKE(2, 3);
+void restore_note(struct restore *r, const char *fmt, ...) PRINTF_LIKE(2, 3); /* of a precaution */
 void restore_warn_of(struct restore *r, const char *before, const struct state_difference *d,
                      const char *after);
 /* Prints the warnings so far, and forgets them. */

@@ -6,17 +6,30 @@
 
 #include <stdio.h>
 
-void restore_warn(struct restore *r, const char *fmt, ...)
+static PRINTF_LIKE(3, 0) void sentence_add(struct restore *r, const char *label, const char *fmt, va_list ap)
 {
     struct strbuf text = {0};
-    va_list ap;
-    va_start(ap, fmt);
     strbuf_vprintf(&text, fmt, ap);
-    va_end(ap);
-    strbuf_add_cstr(&r->warnings, "Warning: ");
+    strbuf_add_cstr(&r->warnings, label);
     text_add_printable(&r->warnings, strbuf_slice(&text));
     strbuf_add_cstr(&r->warnings, text.n && text.s[text.n - 1] == '.' ? "\n" : ".\n");
     strbuf_fini(&text);
+}
+
+void restore_warn(struct restore *r, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    sentence_add(r, "Warning: ", fmt, ap);
+    va_end(ap);
+}
+
+void restore_note(struct restore *r, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    sentence_add(r, "Note: ", fmt, ap);
+    va_end(ap);
 }
 
 void restore_warn_of(struct restore *r, const char *before, const struct state_difference *d,

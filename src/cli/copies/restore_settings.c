@@ -219,6 +219,24 @@ static void unknown_assume(struct choosing *x, struct restore_topic *t)
                      SLICE_ARGS(t->name), SLICE_ARGS(setting_find(result, retention)->value));
 }
 
+/* Changes the result, and returns the new setting. Its value is null if the retention stays. */
+static struct kp_backup_point_setting retention_extend(struct restore *r, struct restore_topic *t)
+{
+    struct kp_backup_point_setting s = {.name = slice_cstr("retention.ms")};
+    int64_t needed_ms = restore_retention_needed(r, t);
+    if (needed_ms < 0) return s;
+    const struct kp_backup_point_setting *had = setting_find(t->from->stored, s.name);
+    s.value = slice_cstr(arena_printf(&r->arena, "%lld", (long long)needed_ms));
+    restore_note(r,
+                 "%.*s gets retention.ms=%.*s, which includes the point's age, so its records keep the time "
+                 "that they had left. Set it back later with `moldau configs --bootstrap-server HOST:PORT "
+                 "--alter --topic %.*s --add-config retention.ms=%.*s`",
+                 SLICE_ARGS(t->name), SLICE_ARGS(s.value), SLICE_ARGS(t->name),
+                 SLICE_ARGS((had ? had : setting_find(&t->result, s.name))->value));
+    setting_put(&t->result, s);
+    return s;
+}
+
 static void new_topic_choose(struct choosing *x, struct restore_topic *t)
 {
     struct restore *r = x->restore;
@@ -229,6 +247,7 @@ static void new_topic_choose(struct choosing *x, struct restore_topic *t)
                                              *otherwise = setting_find(&x->defaults, s.name);
         setting_put(&t->result, s.value.p || !otherwise ? s : *otherwise);
     }
+    retention_extend(r, t);
     t->settings = arena_zalloc(&r->arena, (size_t)t->result.settings_n, sizeof *t->settings);
     /* Of two that conflict, the earlier one stays. */
     for (int shaping = 1; shaping >= 0; shaping--)
@@ -268,7 +287,7 @@ static int existing_topic_choose(struct restore *r, struct restore_topic *t,
     t->result = topic_copy(r, t, present->settings_n ? present : t->from->stored);
     state_compare(&(struct kp_backup_point){.topics = &stored, .topics_n = 1},
                   &(struct kp_backup_point){.topics = &t->result, .topics_n = 1}, kept_warn, r);
-    t->settings = arena_zalloc(&r->arena, (size_t)r->set->n, sizeof *t->settings);
+    t->settings = arena_zalloc(&r->arena, (size_t)r->set->n + 1, sizeof *t->settings);
     for (int i = 0; i < r->set->n; i++) {
         const struct kp_backup_point_setting s = option_setting(r, i),
                                              *had = setting_find(&t->result, s.name);
@@ -276,6 +295,8 @@ static int existing_topic_choose(struct restore *r, struct restore_topic *t,
         t->settings[t->settings_n++] = s;
         setting_put(&t->result, s);
     }
+    const struct kp_backup_point_setting longer = retention_extend(r, t);
+    if (longer.value.p) t->settings[t->settings_n++] = longer;
     return change_send(r, t, true);
 }
 
@@ -302,6 +323,7 @@ static int cluster_read(struct choosing *x)
 int restore_settings_plan(struct restore *r)
 {
     struct choosing x = {.restore = r};
+    restore_retention_measure(r);
     int rc = cluster_read(&x);
     for (int32_t i = 0; rc == 0 && i < r->topics_n; i++)
         if (r->topics[i].existing_partitions)

@@ -83,6 +83,7 @@ class View:
         """A new name of None removes the topic."""
         topic = self.topics.pop(old)
         self.topics.update({new: topic} if new else {})
+        self.acls |= {(user, new, DENY) for user, pattern, permission in self.acls if new and permission == DENY and covers(pattern, old)}
         self.positions, self.metadata = ({(g, new if t == old else t, i): x for (g, t, i), x in held.items() if new or t != old}
                                          for held in (self.positions, self.metadata))
 

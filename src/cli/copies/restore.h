@@ -40,6 +40,7 @@ struct restore {
     int32_t topics_n;
     const struct cli_option *set;
     bool with_groups, with_acls, with_quotas, is_whole, regrants, produces;
+    bool with_denials; /* of the restored topics, which even --topic does not leave out */
     /* ---- the cluster ---- */
     struct slice cluster_id;
     bool connected, has_share_groups;
@@ -92,6 +93,8 @@ int restore_settings_change(struct restore *r) MUST_USE;
 
 /* Fills `changes`. What the cluster has is never replaced. */
 int restore_state_plan(struct restore *r) MUST_USE;
+/* The same for tiered storage, which has no state: a renamed topic gets the denials of its old name. */
+int restore_denials_plan(struct restore *r) MUST_USE;
 /* Turns a missing right into a warning if the backup has ACLs, which may grant it. Otherwise returns rc. */
 int restore_unless_granted(struct restore *r, int rc) MUST_USE;
 /* Returns the way of a commit from the backup into this range of a topic's partition. */

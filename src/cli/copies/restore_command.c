@@ -39,7 +39,7 @@ static void options_read(struct restore_tool *t)
     static const char *const pairs[] = {"rename", "set"};
     r->set = cli_each(t->o, "set");
     r->regrants = cli_given(t->o, "regrant");
-    r->with_groups = true;
+    r->with_groups = r->with_denials = true;
     r->is_whole = r->with_acls = r->with_quotas = !cli_given(t->o, "topic");
     while (text_take_name(&skipped, &name)) {
         bool *with = slice_eq_cstr(name, "groups")   ? &r->with_groups
@@ -48,6 +48,7 @@ static void options_read(struct restore_tool *t)
                                                      : NULL;
         if (!with) usage_error("--skip takes groups, acls or quotas, not '%.*s'", SLICE_ARGS(name));
         *with = false;
+        if (with == &r->with_acls) r->with_denials = false;
     }
     for (size_t i = 0; i < NELEMS(pairs); i++) {
         const struct cli_option *x = cli_each(t->o, pairs[i]);
@@ -243,7 +244,7 @@ static int plan_check(struct restore_tool *t)
                           "--produce works without");
     if (rc == 0) rc = packs_check(r);
     if (rc == 0) rc = restore_settings_plan(r);
-    if (rc == 0 && !r->tiers) rc = restore_state_plan(r);
+    if (rc == 0) rc = r->tiers ? restore_denials_plan(r) : restore_state_plan(r);
     return rc == 0 && r->produces ? restore_produce_check_records(r) : rc;
 }
 
@@ -333,7 +334,7 @@ int restore_main(int argc, char **argv)
         USAGE_VALUE("at", "restore the moment at this time, such as 2026-05-01T12:00Z", .repeat = CLI_ONCE,
                     .excludes = "point"),
         USAGE_VALUE("point", "restore this point instead of the newest", .repeat = CLI_ONCE),
-        USAGE_VALUE("topic", "only the topics that match this regular expression, and no ACLs or quotas",
+        USAGE_VALUE("topic", "only the topics that match this regular expression, and no grants or quotas",
                     .repeat = CLI_EACH),
         USAGE_VALUE("exclude", "not the topics that match this regular expression", .repeat = CLI_EACH),
         USAGE_VALUE("rename", "OLD=NEW: restore a topic under another name; may be given several times",

@@ -2,6 +2,7 @@
  * backup, so it stays, and the plan names it. */
 #include "copies/restore.h"
 #include "auth/acl.h"
+#include "base/grow.h"
 
 #include <stdlib.h>
 
@@ -130,18 +131,64 @@ static bool acl_covers(const struct kp_backup_point_acl *acl, struct slice topic
     return state_acl_first_topic(acl, &topic, 1) != NULL;
 }
 
-static void denials_warn(struct restore *r)
+static bool some_topic_is_renamed(const struct restore *r)
 {
-    for (int32_t i = 0; i < r->plan.point.acls_n; i++) {
-        const struct kp_backup_point_acl *acl = &r->plan.point.acls[i];
-        if (acl->permission != ACL_DENY || acl->resource_type != ACL_TOPIC) continue;
-        bool exists = r->with_acls || acl_is_among(&r->present, acl);
-        for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
-            if (acl_covers(acl, t->from->stored->name) && !(exists && acl_covers(acl, t->name)))
-                restore_warn(
-                    r, "an ACL denied %.*s access to %.*s, and will not protect the restored topic %.*s",
-                    SLICE_ARGS(acl->principal), SLICE_ARGS(t->from->stored->name), SLICE_ARGS(t->name));
+    for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
+        if (!slice_eq(t->name, t->from->stored->name)) return true;
+    return false;
+}
+
+struct denials {
+    struct kp_backup_point_acl *v;
+    int n, cap;
+};
+
+/* Adds a denial on the name of each restored topic that `acl` would no longer protect. */
+static void denial_follow(struct restore *r, const struct kp_backup_point_acl *acl, struct denials *out)
+{
+    if (acl->permission != ACL_DENY || acl->resource_type != ACL_TOPIC) return;
+    bool exists = r->with_acls || acl_is_among(&r->present, acl);
+    for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++) {
+        if (!acl_covers(acl, t->from->stored->name) || (exists && acl_covers(acl, t->name))) continue;
+        struct kp_backup_point_acl own = *acl;
+        own.pattern_type = ACL_LITERAL;
+        own.resource_name = t->name;
+        if (acl_is_among(&r->present, &own) || acl_is_among(&r->changes, &own)) continue;
+        out->v = grown(out->v, out->n, &out->cap, sizeof own);
+        out->v[out->n++] = own;
     }
+}
+
+static void acls_sort(struct kp_backup_point_acl *v, int32_t n)
+{
+    if (n) qsort(v, (size_t)n, sizeof *v, state_acl_order);
+}
+
+/* The cluster's denials count too, since it may have closed the original after the point. */
+static void denials_add(struct restore *r)
+{
+    struct kp_backup_point *changes = &r->changes;
+    struct denials found = {0};
+    if (!r->with_denials) return;
+    acls_sort(r->present.acls, r->present.acls_n);
+    acls_sort(changes->acls, changes->acls_n);
+    for (int32_t i = 0; i < r->plan.point.acls_n; i++) denial_follow(r, &r->plan.point.acls[i], &found);
+    for (int32_t i = 0; i < r->present.acls_n; i++) denial_follow(r, &r->present.acls[i], &found);
+    acls_sort(found.v, found.n);
+
+    struct kp_backup_point_acl *all =
+        arena_zalloc(&r->arena, (size_t)changes->acls_n + (size_t)found.n, sizeof *all);
+    for (int32_t i = 0; i < changes->acls_n; i++) all[i] = changes->acls[i];
+    changes->acls = all;
+    for (const struct kp_backup_point_acl *e = found.v; found.n && e < found.v + found.n; e++) {
+        if (e > found.v && state_acl_order(e - 1, e) == 0) continue;
+        all[changes->acls_n++] = *e;
+        restore_note(r, "an ACL denied %.*s access to %.*s, so the restored topic %.*s gets that denial",
+                     SLICE_ARGS(e->principal),
+                     SLICE_ARGS(restore_topic_named(r, e->resource_name)->from->stored->name),
+                     SLICE_ARGS(e->resource_name));
+    }
+    free(found.v);
 }
 
 /* Names the access that arises because the backup's ACLs and topics meet the cluster's. */
@@ -258,7 +305,7 @@ int restore_state_plan(struct restore *r)
                                     .quotas_n = r->with_quotas ? point->quotas_n : 0}};
     groups_want(r, &x.wanted);
     int rc = r->connected && x.wanted.groups_n ? state_read_groups(r->admin, &r->present, &r->arena) : 0;
-    if (rc == 0 && r->connected && (r->is_whole || point->acls_n))
+    if (rc == 0 && r->connected && (r->is_whole || point->acls_n || some_topic_is_renamed(r)))
         rc = state_read_access(r->admin, &r->present, &r->arena);
     if (rc) return rc;
     x.withholds_grants = had_acls(r) && !r->regrants;
@@ -270,9 +317,17 @@ int restore_state_plan(struct restore *r)
     if (x.other_acls > OTHER_ACLS_SHOWN_MAX)
         restore_warn(r, "%s of the cluster are not in the backup, and stay",
                      text_of_count(x.other_acls, "ACL").text);
-    denials_warn(r);
+    denials_add(r);
     access_warn(r);
     return r->connected ? changes_check(r) : 0;
+}
+
+int restore_denials_plan(struct restore *r)
+{
+    if (!r->connected || !some_topic_is_renamed(r)) return 0;
+    int rc = state_read_access(r->admin, &r->present, &r->arena);
+    if (rc == 0) denials_add(r);
+    return rc;
 }
 
 int restore_groups(struct restore *r)

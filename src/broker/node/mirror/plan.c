@@ -332,7 +332,7 @@ static bool plan_change(struct plan *p, const struct plan_topic *t, const struct
         .current_ms = p->wall_ms,
     };
     if (local && !owned && !plan_take_over(p, t, local, c)) return false;
-    if (!owned && p->acls_unread) return false;
+    if (!owned && p->acls_uncopied) return false;
     if (!owned && !t->configs) return false; /* a copy with the wrong cleanup.policy could lose records */
     plan_settings(p, t, d, c);
     return !owned || c->configs_n || m->partitions_n > local->parts_n ||

@@ -356,12 +356,15 @@ static void take_acls(struct round *r)
         return;
     }
     if (!disabled && !is_given(r, result, "its ACLs, which --no-acls leaves out")) {
-        r->plan.acls_unread = local->on && local->acls.allow_unlisted;
+        r->plan.acls_uncopied = true;
         return;
     }
     plan_acls(&r->plan, resp, &local->acls, local->on && !disabled ? &r->acls.findings : NULL);
-    if (!local->on && resp->resources_n)
-        plan_say(&r->plan.notes, "The source's ACLs are not copied, because this cluster has no authorizer.");
+    r->plan.acls_uncopied = !local->on && resp->resources_n;
+    if (r->plan.acls_uncopied)
+        plan_say(&r->plan.problems,
+                 "The source has ACLs, but this cluster has no authorizer, so no new topic is copied. Switch "
+                 "authorization on here, or give --no-acls.");
     else if (!disabled && (!local->on || local->acls.allow_unlisted))
         plan_say(&r->plan.notes,
                  "Anyone may use the topics and groups without ACLs, because this cluster has %s.",

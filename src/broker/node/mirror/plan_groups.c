@@ -136,33 +136,13 @@ static bool predates_failback(const struct plan *p, position *here)
     const struct import x = import_of(p->im, here->topic_id);
     if (!x.began_ms || (x.shared_below && here->commit_ms <= x.began_ms)) return true;
 
-    /* Java's consumers repeat their last commit. Its epoch shows that it follows a dropped record. */
+    /* A consumer may commit a dropped record later. Only an epoch shows that it has read a new one instead.
+     */
     const struct kp_mirror_status_response_progress *at =
         progress_of(plan_find_id(p, here->topic_id), here->index);
-    return here->leader_epoch >= 0 && here->leader_epoch < x.shared_below && at && at->shared_end >= 0 &&
-           here->offset > at->shared_end;
-}
-
-/* Without an epoch, nothing shows whether a commit during a failback follows a new record or a dropped one.
- */
-static bool may_follow_dropped(const struct plan *p, position *here)
-{
-    const struct kp_mirror_status_response_progress *at =
-        progress_of(plan_find_id(p, here->topic_id), here->index);
-    return p->mirror.failback && here->leader_epoch < 0 && here->offset != here->copied && at &&
-           at->shared_end >= 0 && here->offset > at->shared_end && !predates_failback(p, here);
-}
-
-static void note_may_skip(struct plan *p, const struct plan_topic *t, position *here)
-{
-    if (!may_follow_dropped(p, here)) return;
-    plan_say(
-        &p->notes,
-        "Topic %.*s: group %.*s has committed offset %lld of partition %d during the failback, without a "
-        "leader epoch. If its consumer had read dropped records, reset it to offset %lld, or it skips "
-        "others.",
-        TEXT(t->name), TEXT(here->group_id), (long long)here->offset, here->index,
-        (long long)progress_of(t, here->index)->shared_end);
+    bool may_follow_dropped =
+        here->leader_epoch < 0 ? here->offset != here->copied : here->leader_epoch < x.shared_below;
+    return may_follow_dropped && at && at->shared_end >= 0 && here->offset > at->shared_end;
 }
 
 /* The group has committed here: beyond the source's offset, or after that offset was copied. */
@@ -232,12 +212,8 @@ bool plan_offsets(struct plan *p, const struct census_group *source,
             o.metadata = here->metadata;
         }
         if (here) o.replaces = here->offset;
-        if (here && is_newer(p, here, o.offset)) {
-            kept = true;
-            note_may_skip(p, t, here);
-        } else if (!here || !is_fresh(p, here, &o)) {
-            offset_add(p, o, out);
-        }
+        if (here && is_newer(p, here, o.offset)) kept = true;
+        else if (!here || !is_fresh(p, here, &o)) offset_add(p, o, out);
     }
     if (kept && !p->mirror.id) /* earlier releases did not mark the offsets that they copied */
         plan_say(&p->notes,
@@ -280,7 +256,6 @@ bool plan_leftovers(struct plan *p, int32_t *it, struct kp_mirror_status_request
         any = true;
         if (at->shared_end >= 0 && here->offset >= 0 && predates_failback(p, here))
             leftover_lower(p, t, here, at->shared_end, out);
-        note_may_skip(p, t, here);
     }
     if (any)
         plan_say(&p->notes, "Group %.*s has offsets that the source does not show.%s", TEXT(out->group_id),

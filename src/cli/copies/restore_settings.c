@@ -237,11 +237,28 @@ static struct kp_backup_point_setting retention_extend(struct restore *r, struct
     return s;
 }
 
+/* The source's min.insync.replicas is limited to the topic's replicas, and never lowers this cluster's. */
+static void minimum_choose(struct choosing *x, struct restore_topic *t)
+{
+    struct kp_backup_point_setting s = {.name = slice_cstr(STATE_MINIMUM)};
+    const struct kp_backup_point_setting *source = setting_find(&t->result, s.name);
+    if (!source) return;
+    int64_t had = state_setting_number(source, 1, STATE_MINIMUM, 1), wanted = min_i64(had, t->replicas),
+            otherwise = state_setting_number(x->defaults.settings, x->defaults.settings_n, STATE_MINIMUM, 0);
+    if (wanted > max_i64(otherwise, 1) || (wanted == otherwise && !source->inherited))
+        s.value = slice_cstr(arena_printf(&x->restore->arena, "%lld", (long long)wanted));
+    if (had > t->replicas && !restore_pair_value(x->restore->set, s.name))
+        restore_note(x->restore, "%.*s had " STATE_MINIMUM "=%lld, but gets only %s", SLICE_ARGS(t->name),
+                     (long long)had, text_of_count(t->replicas, "replica").text);
+    setting_put(&t->result, s);
+}
+
 static void new_topic_choose(struct choosing *x, struct restore_topic *t)
 {
     struct restore *r = x->restore;
     t->result = topic_copy(r, t, t->from->stored);
     unknown_assume(x, t);
+    minimum_choose(x, t);
     for (int i = 0; i < r->set->n; i++) {
         const struct kp_backup_point_setting s = option_setting(r, i),
                                              *otherwise = setting_find(&x->defaults, s.name);
@@ -258,16 +275,13 @@ static void new_topic_choose(struct choosing *x, struct restore_topic *t)
             if (!s->inherited || (shaping && !(otherwise && slice_eq(otherwise->value, s->value))))
                 t->settings[t->settings_n++] = *s;
         }
-    for (int32_t i = 0; i < t->settings_n; i++)
-        if (state_setting_number(&t->settings[i], 1, "min.insync.replicas", 0) > t->replicas &&
-            !restore_pair_value(r->set, t->settings[i].name))
-            setting_leave_out(x, t, i, "the topic has fewer replicas");
 }
 
 static void kept_warn(void *arg, const struct state_difference *d)
 {
     struct restore *r = arg;
     const struct kp_backup_point_setting *s = d->source.any ? d->source.setting : d->copy.setting;
+    if (state_copy_is_stricter(d)) return;
     if (!restore_pair_value(r->set, s->name) && (d->copy.any || !s->inherited))
         restore_warn_of(r, "", d, ". To change it, use --set");
 }
@@ -287,6 +301,9 @@ static int existing_topic_choose(struct restore *r, struct restore_topic *t,
     t->result = topic_copy(r, t, present->settings_n ? present : t->from->stored);
     state_compare(&(struct kp_backup_point){.topics = &stored, .topics_n = 1},
                   &(struct kp_backup_point){.topics = &t->result, .topics_n = 1}, kept_warn, r);
+    /* The first run may have left it to this cluster's default. */
+    if (!present->settings_n)
+        setting_put(&t->result, (struct kp_backup_point_setting){.name = slice_cstr(STATE_MINIMUM)});
     t->settings = arena_zalloc(&r->arena, (size_t)r->set->n + 1, sizeof *t->settings);
     for (int i = 0; i < r->set->n; i++) {
         const struct kp_backup_point_setting s = option_setting(r, i),

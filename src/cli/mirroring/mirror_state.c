@@ -213,6 +213,7 @@ static void mirror_state_compare_cb(void *arg, const struct state_difference *d)
     if (d->subject == STATE_TOPIC_SETTING &&
         !(state_topic(&x->sides[0], d->name)->settings_n && state_topic(&x->sides[1], d->name)->settings_n))
         return;
+    if (state_copy_is_stricter(d)) return;
     if (d->subject == STATE_ACL && !acl_concerns(x, d->source.any ? d->source.acl : d->copy.acl)) return;
     difference_print("Difference: ", d);
     x->differences++;

@@ -41,7 +41,7 @@ enum state_setting_kind state_setting_kind(struct slice name)
         {"message.timestamp.type", STATE_SETTING_SHAPING},
         {"message.timestamp.before.max.ms", STATE_SETTING_SHAPING},
         {"message.timestamp.after.max.ms", STATE_SETTING_SHAPING},
-        {"min.insync.replicas", STATE_SETTING_STORAGE},
+        {STATE_MINIMUM, STATE_SETTING_MINIMUM},
         {"unclean.leader.election.enable", STATE_SETTING_STORAGE},
         {"remote.", STATE_SETTING_STORAGE},
         {"local.retention.", STATE_SETTING_STORAGE},
@@ -67,6 +67,13 @@ int64_t state_setting_number(const struct kp_backup_point_setting *v, int32_t n,
     return text_i64(state_setting(v, n, name), &number) ? number : otherwise;
 }
 
+bool state_copy_is_stricter(const struct state_difference *d)
+{
+    if (d->subject != STATE_TOPIC_SETTING || !d->source.any || !d->copy.any) return false;
+    return state_setting_number(d->copy.setting, 1, STATE_MINIMUM, 0) >
+           state_setting_number(d->source.setting, 1, STATE_MINIMUM, INT64_MAX);
+}
+
 bool state_has_policy(const struct kp_backup_point_setting *v, int32_t n, const char *policy)
 {
     struct slice value = state_setting(v, n, "cleanup.policy");
@@ -86,7 +93,8 @@ static bool is_own(const struct kp_describe_configs_response_resource_result *c)
 /* A default is not the same everywhere: brokers call even the value of log.retention.hours one. */
 static bool is_described(const struct kp_describe_configs_response_resource_result *c)
 {
-    return c->value.p && (is_own(c) || state_setting_kind(c->name) == STATE_SETTING_SHAPING);
+    enum state_setting_kind kind = state_setting_kind(c->name);
+    return c->value.p && (is_own(c) || kind == STATE_SETTING_SHAPING || kind == STATE_SETTING_MINIMUM);
 }
 
 int32_t state_settings_of(const struct kp_describe_configs_response_result *from, struct arena *a,

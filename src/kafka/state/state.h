@@ -23,11 +23,17 @@ enum state_setting_kind {
     STATE_SETTING_PLAIN,   /* copied if the topic or group has it as its own */
     STATE_SETTING_SHAPING, /* decides which records are kept, accepted or delivered, so its effective value is
                               copied, wherever that comes from */
+    STATE_SETTING_MINIMUM, /* min.insync.replicas. Its effective value is copied where that raises it */
     STATE_SETTING_STORAGE, /* concerns a cluster's replicas and tiers. A restore copies it; a mirror does not
                             */
     STATE_SETTING_LOCAL,   /* names brokers, and is never copied */
 };
 enum state_setting_kind state_setting_kind(struct slice name);
+
+#define STATE_MINIMUM "min.insync.replicas"
+/* Whether the difference is only that the copy has a higher min.insync.replicas. */
+struct state_difference;
+bool state_copy_is_stricter(const struct state_difference *d);
 
 /* Returns a null slice if the setting is not among them. */
 struct slice state_setting(const struct kp_backup_point_setting *v, int32_t n, const char *name);
@@ -37,7 +43,7 @@ int64_t state_setting_number(const struct kp_backup_point_setting *v, int32_t n,
 bool state_has_policy(const struct kp_backup_point_setting *v, int32_t n, const char *policy);
 
 /* ---- describing a cluster; the results are copies in the arena ---- */
-/* Returns the number of settings: a topic's or group's own, and the inherited ones that are shaping. Sets
+/* Returns the number of settings: a topic's or group's own, and the inherited ones that are copied. Sets
  * *hidden if the cluster withholds the value of an own one. */
 int32_t state_settings_of(const struct kp_describe_configs_response_result *from, struct arena *a,
                           struct kp_backup_point_setting **out, bool *hidden);

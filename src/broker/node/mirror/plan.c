@@ -159,7 +159,7 @@ bool plan_select(struct plan *p, const struct kp_metadata_response *m, const str
 }
 
 /* ---- settings ---- */
-/* This cluster's values of the shaping settings. */
+/* This cluster's values of the settings whose effective value is copied. */
 struct defaults {
     const struct plan *plan;
     struct kp_backup_point_setting *v;
@@ -170,7 +170,8 @@ static void note_default(void *arg, const struct conf_entry *e)
 {
     struct defaults *d = arg;
     struct arena *a = d->plan->arena;
-    if (state_setting_kind(slice_cstr(e->name)) != STATE_SETTING_SHAPING) return;
+    enum state_setting_kind kind = state_setting_kind(slice_cstr(e->name));
+    if (kind != STATE_SETTING_SHAPING && kind != STATE_SETTING_MINIMUM) return;
     d->v = plan_grow(d->plan, d->v, d->n, sizeof *d->v);
     d->v[d->n++] = (struct kp_backup_point_setting){arena_slice_dup(a, slice_cstr(e->name)),
                                                     arena_slice_dup(a, e->value), true};
@@ -198,6 +199,19 @@ static bool source_reveals(const struct plan_topic *t, struct slice setting)
     return false;
 }
 
+static void setting_change(struct plan *p, struct kp_alter_imports_request_import_change *c,
+                           struct slice name, struct slice value)
+{
+    c->configs = plan_grow(p, c->configs, c->configs_n, sizeof *c->configs);
+    c->configs[c->configs_n++] =
+        (struct kp_alter_imports_request_import_config){arena_slice_dup(p->arena, name), value};
+}
+
+static bool forbids_unclean_elections(const struct kp_backup_point_setting *s)
+{
+    return s && slice_eq_cstr(s->name, "unclean.leader.election.enable") && slice_eq_cstr(s->value, "false");
+}
+
 static void plan_settings_cb(void *arg, const struct state_difference *d)
 {
     const struct topic_settings *x = arg;
@@ -206,19 +220,33 @@ static void plan_settings_cb(void *arg, const struct state_difference *d)
     const struct kp_backup_point_setting *wanted = d->source.setting;
     struct slice name = wanted ? wanted->name : d->copy.setting->name;
     struct strbuf why = {0};
-    if (state_setting_kind(name) == STATE_SETTING_STORAGE || !source_reveals(x->topic, name))
+    enum state_setting_kind kind = state_setting_kind(name);
+    if (kind == STATE_SETTING_MINIMUM) return;
+    if ((kind == STATE_SETTING_STORAGE && !forbids_unclean_elections(wanted)) ||
+        !source_reveals(x->topic, name))
         plan_say_difference(
             &p->details, arena_printf(p->arena, "Topic %.*s keeps this cluster's setting: ", TEXT(d->name)),
             d, "");
     else if (wanted && conf_topic_validate(name, wanted->value, &why))
         plan_say(&p->notes, "Topic %.*s: the setting %.*s is not copied: %s", TEXT(d->name), TEXT(name),
                  strbuf_cstr(&why));
-    else {
-        c->configs = plan_grow(p, c->configs, c->configs_n, sizeof *c->configs);
-        c->configs[c->configs_n++] = (struct kp_alter_imports_request_import_config){
-            arena_slice_dup(p->arena, name), wanted ? wanted->value : (struct slice){0}};
-    }
+    else setting_change(p, c, name, wanted ? wanted->value : (struct slice){0});
     strbuf_fini(&why);
+}
+
+/* Raises the copy's min.insync.replicas to the source's, as far as its replicas allow. It is never lowered.
+ */
+static void plan_minimum(struct plan *p, const struct kp_backup_point_topic *copy, int64_t source_minimum,
+                         const struct defaults *d, struct kp_alter_imports_request_import_change *c)
+{
+    const struct image_topic *local = image_topic(p->im, copy->name);
+    int64_t wanted = min_i64(source_minimum, local ? INT16_MAX : c->replication_factor);
+    for (int32_t i = 0; local && i < local->parts_n; i++)
+        wanted = min_i64(wanted, local->parts[i].replicas_n);
+    int64_t inherited = state_setting_number(d->v, d->n, STATE_MINIMUM, 1);
+    if (wanted > state_setting_number(copy->settings, copy->settings_n, STATE_MINIMUM, inherited))
+        setting_change(p, c, slice_cstr(STATE_MINIMUM),
+                       slice_cstr(arena_printf(p->arena, "%lld", (long long)wanted)));
 }
 
 /* The copy needs an override for each of the source's settings, except those that both clusters inherit. */
@@ -231,6 +259,7 @@ static void plan_settings(struct plan *p, const struct plan_topic *t, const stru
     if (!t->configs) return;
     int32_t n = state_settings_of(t->configs, p->arena, &source.settings, &hidden);
     if (hidden) plan_say(&p->notes, "Topic %.*s has a setting whose value the source hides.", TEXT(t->name));
+    int64_t minimum = state_setting_number(source.settings, n, STATE_MINIMUM, 1);
     for (int32_t i = 0; i < n; i++)
         if (!is_default(d, &source.settings[i])) source.settings[source.settings_n++] = source.settings[i];
     copy.settings = arena_zalloc(p->arena, local ? (size_t)local->n : 0, sizeof *copy.settings);
@@ -240,6 +269,7 @@ static void plan_settings(struct plan *p, const struct plan_topic *t, const stru
     state_compare(&(struct kp_backup_point){.topics = &source, .topics_n = 1},
                   &(struct kp_backup_point){.topics = &copy, .topics_n = 1}, plan_settings_cb,
                   &(struct topic_settings){p, t, c});
+    plan_minimum(p, &copy, minimum, d, c);
 }
 
 /* ---- changes of topics ---- */

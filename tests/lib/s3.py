@@ -73,7 +73,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def put(self, key, body):
         arrived, crc = body + b"x" * (self.fault == "damage"), self.headers["x-amz-checksum-crc32c"]
-        if crc and self.server.refuses_crc:
+        if (crc and self.server.refuses_crc) or (self.headers["If-None-Match"] and self.server.refuses_conditions):
             return self.refuse(501, "NotImplemented")
         if base64.b64decode(crc or self.headers["Content-MD5"]) != (crc32c(arrived).to_bytes(4, "big") if crc else hashlib.md5(arrived).digest()):
             return self.refuse(400, "BadDigest")
@@ -122,6 +122,7 @@ class Mock(http.server.ThreadingHTTPServer):
         self.objects, self.headers, self.lock, self.fault = {}, {}, threading.Lock(), lambda method, key: None
         self.key, self.url = KEY, "http://127.0.0.1:%d" % self.server_port
         self.env, self.refuses_crc, self.ignores_conditions = environment(self.url), False, False
+        self.refuses_conditions = False
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def handle_error(self, request, address):

@@ -246,6 +246,14 @@ static int md5_missing(struct strbuf *why)
     return ERR_INVALID_CONFIG;
 }
 
+/* From now on, only a check before each exclusive put keeps it from replacing an object. */
+static void conditions_give_up(struct s3_store *s, const char *verb)
+{
+    s->conditions = CONDITIONS_IGNORED;
+    logline(LOG_WARN, "store", "%s %s If-None-Match, so two processes that write to %s at once can damage it",
+            s->host, verb, s->store.url);
+}
+
 static int bytes_put(struct store *s, const char *key, struct slice bytes, bool conditional,
                      struct strbuf *why)
 {
@@ -260,7 +268,12 @@ static int bytes_put(struct store *s, const char *key, struct slice bytes, bool 
         put_headers_add(&r, "x-amz-checksum-crc32c", digest, 4);
     }
     header_add(&r, "if-none-match", conditional ? "*" : NULL);
-    return request_end(&r, request_run(&r, bytes.n, why));
+    int rc = request_run(&r, bytes.n, why);
+    if (rc && conditional && r.http.status == 501) {
+        conditions_give_up(r.s3, "refuses");
+        rc = STORE_RETRY;
+    }
+    return request_end(&r, rc);
 }
 
 static int absence_check(struct store *s, const char *key, struct strbuf *why)
@@ -278,11 +291,8 @@ static void conditions_test(struct s3_store *s, const char *key, struct slice by
 {
     struct strbuf why = {0};
     int rc = bytes_put(&s->store, key, bytes, true, &why);
-    s->conditions = rc == ERR_EXISTS ? CONDITIONS_HONOURED : rc ? CONDITIONS_UNTESTED : CONDITIONS_IGNORED;
-    if (rc == 0)
-        logline(LOG_WARN, "store",
-                "%s ignores If-None-Match, so two processes that write to %s at once can damage it", s->host,
-                s->store.url);
+    if (rc == ERR_EXISTS) s->conditions = CONDITIONS_HONOURED;
+    if (rc == 0) conditions_give_up(s, "ignores");
     strbuf_fini(&why);
 }
 
@@ -291,7 +301,7 @@ static int s3_put(struct store *store, const char *key, struct slice bytes, bool
 {
     struct s3_store *s = CONTAINER_OF(store, struct s3_store, store);
     int rc = exclusive && s->conditions != CONDITIONS_HONOURED ? absence_check(store, key, why) : 0;
-    if (rc == 0) rc = bytes_put(store, key, bytes, exclusive, why);
+    if (rc == 0) rc = bytes_put(store, key, bytes, exclusive && s->conditions != CONDITIONS_IGNORED, why);
     if (rc == 0 && exclusive && s->conditions == CONDITIONS_UNTESTED) conditions_test(s, key, bytes);
     return rc;
 }

@@ -87,6 +87,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         url = urllib.parse.urlsplit(self.path)
         path, query = urllib.parse.unquote(url.path), dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
         bucket, _, key = path[1:].partition("/")
+        if self.server.needs_bucket_in_host:
+            bucket, key = self.headers["Host"].partition(".")[0], path[1:]
         with self.server.lock:
             self.fault = self.server.fault(self.command, key)
             self.close_connection = self.fault in ("lose", "half")
@@ -122,7 +124,7 @@ class Mock(http.server.ThreadingHTTPServer):
         self.objects, self.headers, self.lock, self.fault = {}, {}, threading.Lock(), lambda method, key: None
         self.key, self.url = KEY, "http://127.0.0.1:%d" % self.server_port
         self.env, self.refuses_crc, self.ignores_conditions = environment(self.url), False, False
-        self.refuses_conditions = False
+        self.refuses_conditions = self.needs_bucket_in_host = False
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def handle_error(self, request, address):

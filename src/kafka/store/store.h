@@ -17,7 +17,7 @@
 #include <stdatomic.h>
 
 enum store_addressing {
-    STORE_BUCKET_ANYWHERE, /* in the path if there is an endpoint, otherwise in the host's name */
+    STORE_BUCKET_ANYWHERE, /* as the profile says, or else in the path if there is an endpoint */
     STORE_BUCKET_IN_PATH,
     STORE_BUCKET_IN_HOST,
 };

@@ -431,6 +431,20 @@ static const char *setting_take(struct s3_store *s, const char *given, char *fou
     return kept;
 }
 
+/* An IP address has no names below it. */
+static bool endpoint_is_numeric(const char *endpoint)
+{
+    const struct slice server = url_split(slice_cstr(endpoint)).server;
+    return server.n && (server.p[0] == '[' || strspn((const char *)server.p, "0123456789.:") >= server.n);
+}
+
+static enum store_addressing addressing_of(const char *style, const char *endpoint)
+{
+    if (style && strcmp(style, "path") == 0) return STORE_BUCKET_IN_PATH;
+    bool in_host = style && strcmp(style, "virtual") == 0 && !(endpoint && endpoint_is_numeric(endpoint));
+    return in_host ? STORE_BUCKET_IN_HOST : STORE_BUCKET_ANYWHERE;
+}
+
 /* Looks where the AWS CLI looks, in its order. */
 static void settings_find(struct s3_store *s)
 {
@@ -442,6 +456,9 @@ static void settings_find(struct s3_store *s)
     s->region = setting_take(s, region, aws_profile_get(&files, profile, "region"));
     s->conf.endpoint = setting_take(s, s->conf.endpoint, aws_profile_endpoint(&files, profile, "s3"));
     s->ca_file = setting_take(s, NULL, aws_profile_ca_bundle(&files, profile));
+    if (s->conf.addressing == STORE_BUCKET_ANYWHERE)
+        s->conf.addressing = addressing_of(
+            setting_take(s, NULL, aws_profile_get(&files, profile, "addressing_style")), s->conf.endpoint);
     aws_profiles_fini(&files);
     if (s->conf.key_id)
         s->key = (struct aws_key){.id = xstrdup(s->conf.key_id),

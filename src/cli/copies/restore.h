@@ -22,6 +22,9 @@ struct restore_topic {
     int32_t settings_n;
     struct kp_backup_point_topic result; /* with the effective settings that it will have */
     int64_t first_ms; /* the timestamp of the records that expire first; INT64_MAX: it has none */
+    /* Produced records keep their timestamps only under CreateTime, so the topic gets LogAppendTime after
+     * them, by this change. Its name is null if none is needed. */
+    struct kp_backup_point_setting last_setting;
     /* ---- in the cluster ---- */
     int32_t existing_partitions; /* 0: it does not exist */
     struct uuid id;
@@ -90,6 +93,9 @@ int restore_topics_create(struct restore *r, const struct restore_topic *first, 
                           struct kp_create_topics_response *validated) MUST_USE;
 /* Applies --set to the topics that the method will not configure. */
 int restore_settings_change(struct restore *r) MUST_USE;
+
+/* Applies each topic's last_setting. */
+int restore_settings_finish(struct restore *r) MUST_USE;
 
 /* Fills `changes`. What the cluster has is never replaced. */
 int restore_state_plan(struct restore *r) MUST_USE;

@@ -36,7 +36,10 @@ static void difference_note(void *arg, const struct state_difference *d)
     bool is_setting = d->subject == STATE_TOPIC_SETTING;
     if (!d->source.any || (is_setting && !d->copy.any && d->source.setting->inherited)) return;
     /* Consumers may have moved on, and a cluster may spell a value differently. */
-    if (d->copy.any && !(is_setting && d->copy.setting->inherited)) return;
+    bool is_exact =
+        is_setting && d->copy.any &&
+        (d->copy.setting->inherited || slice_eq_cstr(d->copy.setting->name, "message.timestamp.type"));
+    if (d->copy.any && !is_exact) return;
     if (is_hidden(x, d)) x->unseen++;
     else if (!x->missing.n) state_difference_print(d, &x->missing);
 }

@@ -281,7 +281,8 @@ static struct limits limits_of(const struct restore_topic *t)
     int64_t now = os_now_wall_ms(),
             before_ms = state_setting_number(v, n, "message.timestamp.before.max.ms", INT64_MAX),
             after_ms = state_setting_number(v, n, "message.timestamp.after.max.ms", INT64_MAX);
-    if (slice_eq_cstr(state_setting(v, n, "message.timestamp.type"), "LogAppendTime"))
+    if (!t->last_setting.name.p &&
+        slice_eq_cstr(state_setting(v, n, "message.timestamp.type"), "LogAppendTime"))
         before_ms = after_ms = INT64_MAX;
     return (struct limits){.bytes = state_setting_number(v, n, "max.message.bytes", INT32_MAX),
                            .oldest_ms = now - max_i64(before_ms, 0),
@@ -407,6 +408,7 @@ static int produce_run(struct restore *r)
             free(p->positions);
         }
     }
+    if (rc == 0) rc = restore_settings_finish(r);
     return rc ? rc : restore_groups(r);
 }
 

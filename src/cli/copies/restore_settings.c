@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#define TIME_TYPE "message.timestamp.type"
 #define WEEK_MS 604800000
 #define TOPICS_AT_ONCE 100
 #define RECORDS_AT_ONCE 5000 /* a controller writes at most 10,000 for a request */
@@ -355,6 +356,38 @@ static int cluster_read(struct choosing *x)
     return rc == ERR_TOPIC_AUTHORIZATION_FAILED ? 0 : rc;
 }
 
+static bool has_append_time(const struct kp_backup_point_setting *v, int32_t n)
+{
+    return slice_eq_cstr(state_setting(v, n, TIME_TYPE), "LogAppendTime");
+}
+
+/* A topic that exists with CreateTime may be that of an interrupted run, which had yet to change it. */
+static void append_time_defer(struct restore *r, struct restore_topic *t)
+{
+    const struct slice name = slice_cstr(TIME_TYPE);
+    const struct kp_backup_point_setting append_time = {name, slice_cstr("LogAppendTime"), false};
+    const struct kp_backup_point_topic *source = t->from->stored;
+    bool in_result = has_append_time(t->result.settings, t->result.settings_n);
+    if (t->existing_partitions) {
+        bool is_given = has_append_time(t->settings, t->settings_n);
+        bool is_lacking = !in_result && !restore_pair_value(r->set, name) &&
+                          has_append_time(source->settings, source->settings_n);
+        if (!is_given && !is_lacking) return;
+    } else if (!in_result) return;
+
+    struct kp_backup_point_topic first = {
+        .settings = arena_zalloc(&r->arena, (size_t)t->settings_n + 1, sizeof *t->settings)};
+    for (int32_t i = 0; i < t->settings_n; i++)
+        if (!slice_eq(t->settings[i].name, name)) first.settings[first.settings_n++] = t->settings[i];
+    bool inherits = !t->existing_partitions && first.settings_n == t->settings_n;
+    if (!t->existing_partitions)
+        setting_put(&first, (struct kp_backup_point_setting){name, slice_cstr("CreateTime"), false});
+    t->settings = first.settings;
+    t->settings_n = first.settings_n;
+    t->last_setting = inherits ? (struct kp_backup_point_setting){.name = name} : append_time;
+    setting_put(&t->result, append_time);
+}
+
 int restore_settings_plan(struct restore *r)
 {
     struct choosing x = {.restore = r};
@@ -371,6 +404,7 @@ int restore_settings_plan(struct restore *r)
             if (!r->topics[i].existing_partitions)
                 rc = restore_unless_granted(r, topic_fit(&x, &r->topics[i]));
     }
+    for (int32_t i = 0; rc == 0 && r->produces && i < r->topics_n; i++) append_time_defer(r, &r->topics[i]);
     free(x.refusals);
     if (rc == 0) strbuf_reset(&r->admin->why);
     return rc;
@@ -380,5 +414,16 @@ int restore_settings_change(struct restore *r)
 {
     int rc = 0;
     for (int32_t i = 0; rc == 0 && i < r->topics_n; i++) rc = change_send(r, &r->topics[i], false);
+    return rc;
+}
+
+int restore_settings_finish(struct restore *r)
+{
+    int rc = 0;
+    for (struct restore_topic *t = r->topics; rc == 0 && t < r->topics + r->topics_n; t++) {
+        const struct kp_backup_point_topic change = {
+            .name = t->name, .settings = &t->last_setting, .settings_n = 1};
+        if (t->last_setting.name.p) rc = state_write_topic_settings(r->admin, &change, false);
+    }
     return rc;
 }

@@ -22,6 +22,7 @@
 #include "os/blocking.h"
 #include "records/record_view.h"
 #include "registry/remote.h"
+#include "state/state.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -64,6 +65,7 @@ struct archive {
     const char *topic;
     bool once;
     bool shrunk; /* the topic was found shorter than its archive, or created again */
+    bool overtaken; /* the cluster has deleted records before they were archived */
     /* ---- one attempt; after a failure, everything is read again from the store ---- */
     struct arena arena;
     struct pull pull;
@@ -342,9 +344,11 @@ static int fetched_take(void *arg, struct pull_part *part, struct reader_partiti
     struct mark last = {.offset = -1};
     int64_t unseen = max_i64(part->offset, x->parts[part->index].passed);
     int rc = fetched->error ? pull_skip_removed(&x->pull, part, fetched) : 0;
-    if (rc == 0 && fetched->offset > unseen && x->round != ROUND_COMPARE)
+    if (rc == 0 && fetched->offset > unseen && x->round != ROUND_COMPARE) {
+        x->overtaken |= !state_topic_is_transient(slice_cstr(x->topic));
         say_as("archive", "the cluster deleted offsets %lld to %lld of %s-%d, which may not be archived",
                (long long)unseen, (long long)fetched->offset - 1, x->topic, part->index);
+    }
     for (struct reader_batch b;
          rc == 0 && fetched->offset < part->limit && !round_is_full(x) && reader_next_batch(fetched, &b);) {
         for (struct record r; rc == 0 && reader_next_record(&b, &r) && r.offset < part->limit;)
@@ -728,5 +732,5 @@ int archive_main(int argc, char **argv)
     strbuf_fini(&x.line);
     store_close(x.store);
     admin_close(&x.admin);
-    return rc || x.shrunk;
+    return rc || x.shrunk || x.overtaken;
 }

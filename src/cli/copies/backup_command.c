@@ -332,6 +332,12 @@ static int back_up(struct backup_tool *t, const struct store_conf *conf)
     if (rc == 0 && cli_given(o, "listen")) rc = listener_start(t);
     if (rc == 0) cli_check_used();
     if (rc == 0) rc = cli_given(o, "follow") ? follow(t, interval_ms) : run_once(t);
+    if (rc == 0 && t->copy.overtaken) {
+        strbuf_reset(&t->admin.why);
+        strbuf_printf(&t->admin.why, "point %lld can be restored, but the backup lacks those records",
+                      (long long)t->copy.step);
+        rc = ERR_OFFSET_OUT_OF_RANGE;
+    }
     if (t->uploads.uploader.finish) copy_fini(&t->copy);
     uploads_close(&t->uploads);
     selection_fini(&t->copy.selection);

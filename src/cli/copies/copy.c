@@ -456,6 +456,7 @@ static bool topic_report(struct run *r, const struct pull_part *first)
                "retention.",
                text_of_count(lost, "offset").text, SLICE_ARGS(t->name));
     r->copy->lost += lost;
+    r->copy->overtaken |= lost && !state_topic_is_transient(t->name);
     r->copy->partitions += t->partitions_n;
     return true;
 }
@@ -469,6 +470,7 @@ static int point_finish(struct run *r)
     int rc = run_origins_read(r);
     if (rc) return rc;
     c->lost = c->partitions = 0;
+    c->overtaken = false;
     for (int32_t i = 0; i < p->topics_n; first += p->topics[i++].partitions_n)
         if (topic_report(r, first)) p->topics[kept++] = p->topics[i];
     p->topics_n = kept;

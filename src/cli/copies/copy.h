@@ -16,6 +16,7 @@ struct copy {
     struct kp_backup_point point;
     int64_t step, bytes, partitions, lost;
     bool incomplete; /* something could not be read, and was named */
+    bool overtaken;  /* the source has deleted records that a restore would need, and that was named */
     bool unchecked;  /* the audit has failed, and that was named */
     bool recopied;   /* the store had lost records of partitions, which were named and copied anew */
     /* ---- private ---- */

@@ -25,6 +25,13 @@ bool state_topic_is_mirrored(struct slice name, bool is_internal, bool named)
     return state_topic_is_copied(name, is_internal, named) && (named || !starts_with(name, "__"));
 }
 
+bool state_topic_is_transient(struct slice name)
+{
+    static const char suffix[] = "-repartition";
+    size_t n = strlen(suffix);
+    return name.n >= n && memcmp(name.p + name.n - n, suffix, n) == 0;
+}
+
 enum state_setting_kind state_setting_kind(struct slice name)
 {
     static const struct {

@@ -19,6 +19,9 @@ bool state_topic_is_copied(struct slice name, bool is_internal, bool named);
 /* A mirror without a pattern also leaves out all names that start with "__". */
 bool state_topic_is_mirrored(struct slice name, bool is_internal, bool named);
 
+/* Whether Kafka Streams deletes the topic's records as soon as it has read them. */
+bool state_topic_is_transient(struct slice name);
+
 enum state_setting_kind {
     STATE_SETTING_PLAIN,   /* copied if the topic or group has it as its own */
     STATE_SETTING_SHAPING, /* decides which records are kept, accepted or delivered, so its effective value is

@@ -169,6 +169,7 @@ struct comparing {
     bool withheld[2][STATE_QUOTA + 1];
     bool all_topics;
     int64_t differences;
+    int64_t acls_missing; /* of those that a mirror copies */
 };
 
 static bool side_read(struct admin *a, const char *where, struct kp_backup_point *out, struct comparing *x,
@@ -205,6 +206,13 @@ static bool acl_concerns(const struct comparing *x, const struct kp_backup_point
            slice_eq_cstr(e->resource_name, "*") || state_topic(x->sides, e->resource_name);
 }
 
+static bool acl_is_copied(const struct comparing *x, const struct kp_backup_point_acl *e)
+{
+    for (int32_t i = 0; i < x->sides->topics_n; i++)
+        if (state_acl_first_topic(e, &x->sides->topics[i].name, 1)) return true;
+    return e->resource_type == ACL_GROUP || e->resource_type == ACL_TRANSACTIONAL_ID;
+}
+
 static void mirror_state_compare_cb(void *arg, const struct state_difference *d)
 {
     struct comparing *x = arg;
@@ -216,6 +224,7 @@ static void mirror_state_compare_cb(void *arg, const struct state_difference *d)
     if (state_copy_is_stricter(d)) return;
     if (d->subject == STATE_ACL && !acl_concerns(x, d->source.any ? d->source.acl : d->copy.acl)) return;
     difference_print("Difference: ", d);
+    x->acls_missing += d->subject == STATE_ACL && d->source.any && acl_is_copied(x, d->source.acl);
     x->differences++;
 }
 
@@ -266,6 +275,7 @@ bool mirror_state_compare(struct admin *a, struct admin *from, const struct mirr
     struct arena arena = {0};
     struct comparing x = {.all_topics = !s->mirror->topics.p};
     for (size_t i = 0; i < NELEMS(x.sides); i++) x.sides[i] = topics_of(s, &arena);
+    bool copies_acls = s->mirror->copies_acls; /* reading the sides frees the survey */
     bool whole = partitions_compare(from, s->mirror->topics, &x.sides[0]);
     bool read = side_read(from, "at the source", &x.sides[0], &x, &arena) &&
                 side_read(a, "here", &x.sides[1], &x, &arena);
@@ -274,6 +284,8 @@ bool mirror_state_compare(struct admin *a, struct admin *from, const struct mirr
         default_access_compare(a, from, &x);
         printf("Differences in settings, groups, ACLs and quotas: %lld.\n", (long long)x.differences);
     }
+    bool lacks_acls = copies_acls && x.acls_missing;
+    if (lacks_acls) printf("ACLs that the mirror should have copied: %lld.\n", (long long)x.acls_missing);
     arena_fini(&arena);
-    return read && whole;
+    return read && whole && !lacks_acls;
 }

@@ -283,22 +283,19 @@ static int describe(struct tool *t)
 }
 
 /* ---- --promote ---- */
-/* A failure stops a promotion, since an ended mirror forgets the positions. Without --source-config, the
- * source may be out of this tool's reach, which is only a warning. */
+/* A failure stops a promotion, since an ended mirror forgets the positions. */
 static void shares_copy(struct tool *t, const struct mirror_survey *s, bool promotes)
 {
     const char *config = cli_value(t->options, "source-config");
     bool asks =
         config || (promotes && !s->mirror->knows_shares && strstr(strbuf_cstr(&s->notes), MIRROR_SHARE_NOTE));
-    bool source_failed;
-    int rc = mirror_shares_copy(&t->a, s, asks, config, &source_failed);
+    int rc = mirror_shares_copy(&t->a, s, asks, config);
     if (rc == 0) return;
-    if (config || (promotes && !source_failed))
-        cli_die("Mirror %s is not promoted, and goes on copying. %s", t->name, strbuf_cstr(&t->a.why));
+    if (config || promotes)
+        cli_die("Mirror %s is not promoted, and goes on copying. %s%s", t->name, strbuf_cstr(&t->a.why),
+                asks && !config ? " (see --source-config)" : "");
     else if (rc == ERR_NON_EMPTY_GROUP) printf("Warning: %s\n", strbuf_cstr(&t->a.why));
-    else
-        printf("Warning: The positions of the share groups are not copied%s: %s\n",
-               asks ? " (see --source-config)" : "", strbuf_cstr(&t->a.why));
+    else printf("Warning: The positions of the share groups are not copied: %s\n", strbuf_cstr(&t->a.why));
 }
 
 static int promote(struct tool *t)

@@ -54,9 +54,9 @@ int mirror_source_open(struct admin *from, const struct kp_describe_mirrors_resp
                        const char *source_config) MUST_USE;
 /* Gives the share groups the source's start offsets, and prints the exceptions. It reads them from the source
  * if `asks`, and otherwise takes those that the brokers know. It frees a's responses, and with them the
- * survey. *source_failed tells an error at the source from one here. */
-int mirror_shares_copy(struct admin *a, const struct mirror_survey *s, bool asks, const char *source_config,
-                       bool *source_failed) MUST_USE;
+ * survey. */
+int mirror_shares_copy(struct admin *a, const struct mirror_survey *s, bool asks,
+                       const char *source_config) MUST_USE;
 /* Prints how settings, groups, ACLs and quotas differ. Returns false if a cluster fails or partitions are
  * missing. It frees a's responses. */
 bool mirror_state_compare(struct admin *a, struct admin *from, const struct mirror_survey *s);

@@ -114,8 +114,7 @@ static bool share_would_skip(const struct sharing *x, const struct kp_backup_poi
     return false;
 }
 
-int mirror_shares_copy(struct admin *a, const struct mirror_survey *s, bool asks, const char *source_config,
-                       bool *source_failed)
+int mirror_shares_copy(struct admin *a, const struct mirror_survey *s, bool asks, const char *source_config)
 {
     struct sharing x = {0};
     struct kp_backup_point changes = {0};
@@ -127,7 +126,6 @@ int mirror_shares_copy(struct admin *a, const struct mirror_survey *s, bool asks
         part_add(&x, p->group_id, p->topic, p->index, p->offset);
     }
     int rc = asks ? shares_read(a, s, source_config, &x) : 0;
-    *source_failed = rc != 0;
     state_groups_overlay(&x.there, x.parts, x.parts_n, &x.arena);
     x.parts_n = 0;
     for (int32_t i = 0; i < x.there.groups_n; i++) needed |= x.there.groups[i].share;

@@ -387,6 +387,10 @@ static bool take_listing(struct round *r)
     if (c->coordinators_hidden)
         plan_say(&r->plan.notes, "The login does not see " GROUPS_TOPIC
                                  ". If a broker of the source is down, groups may be missing here.");
+    if (r->plan.sync && (c->coordinators_hidden || c->groups_result.status == CENSUS_DOUBTFUL))
+        plan_say(&r->plan.problems,
+                 "The source's list of groups may be incomplete. Give the login Describe on " GROUPS_TOPIC
+                 " there, and start all of its brokers; or use --failover.");
     if (c->coordinator_is_down ||
         c->groups_result.status == CENSUS_DOUBTFUL) /* unlike the problem, this outlasts the source */
         plan_say(&r->plan.notes, "Groups may be missing here or have old offsets. At the source, %s.",

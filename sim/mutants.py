@@ -194,7 +194,8 @@ REGRESSIONS = [
 ASSERTED_MUTANTS = [
     ("stale-step-emits", "src/broker/node/tier/feed.c", "tier_step(tp, false);", "tier_step(tp, true);", 40, "--aging"),
     ("anchor-not-awaited", "src/broker/node/tier/step.c", "&& is_anchored(tp, p)) {", "&& (is_anchored(tp, p) || p)) {", 8, "--aging"),
-    ("recheck-skipped", "src/broker/node/mirror/copy.c", "return c->rechecks ? take_recheck", "return false ? take_recheck", 16, "--mirror"),
+    ("recheck-skipped", "src/broker/node/mirror/copy.c", "return copy_is(c, COPY_RECHECKING) ? take_recheck", "return false ? take_recheck",
+     16, "--mirror"),
     ("levelled-during-a-restart", "src/broker/node/heal/healer.c", "r->goals.level &= w->active || w->away;", "", 16, "--heal"),
 ]
 

@@ -22,6 +22,7 @@
 #include "client/connection.h"
 #include "client/reader.h"
 #include "host/checkpoint_write.h"
+#include "mirror/copy_state.h"
 #include "mirror/dropped.h"
 #include "part/import.h"
 #include "part/remote.h"
@@ -58,6 +59,7 @@ struct time_mark {
 struct copy {
     struct copy_key key;
     struct uuid source_id;
+    struct copy_state state;
     struct list link;  /* pull.copies or link.unrouted */
     struct pull *pull; /* NULL: unrouted */
     int slot;          /* in the pull's request under way; -1: it is not in it */
@@ -65,10 +67,7 @@ struct copy {
     int32_t source_epoch;
     int64_t asked_end; /* of the log, when the request was made */
     int32_t asked_epoch;
-    bool wants_start;  /* the source has refused the log's end */
     int64_t resume_at; /* the source's start offset, if that lies beyond the log's end; otherwise -1 */
-    bool rechecks;     /* the next fetch is for the log's last batch (invariant 4) */
-    bool doubted;      /* a fetch by name has disagreed with the log, and the topic's id was checked since */
     int64_t rests_until_ms;
     int64_t mark_offset, unmarked_bytes; /* a recent end of the log, and what was appended since */
     int64_t source_end;                  /* its high watermark; -1: not known */
@@ -76,12 +75,7 @@ struct copy {
     int64_t source_start;
     int64_t agreed_below; /* the source last accepted the log's end in the epoch before this one */
     struct time_mark current, pending; /* pending becomes current when the high watermark reaches it */
-    bool filling;                      /* it began empty, and has neither paused nor caught up since */
-    bool has_holes;
-    bool interrupted; /* by a pause or a failed request, since the source last accepted the log's end */
-    bool epochless;   /* the source does not know the last batch's leader epoch, as before Kafka 0.11 */
-    int64_t missed;   /* see missed_of */
-    bool gone, fatal; /* the source's topic no longer exists; nothing more may be copied */
+    int64_t missed;                    /* see missed_of */
     char *problem;
     struct dropped *dropped;
 };
@@ -122,6 +116,16 @@ static struct copy *copy_find(const struct link *l, struct uuid topic_id, int32_
     return map_get(&l->copies, copy_hash(k), &k, copy_eq);
 }
 
+static bool copy_is(const struct copy *c, enum copy_step step)
+{
+    return c->state.step == step;
+}
+
+static void copy_note_epoch(struct copy *c, int32_t source_epoch)
+{
+    copy_state_step(&c->state, source_epoch < 0 ? COPY_ON_EPOCH_UNKNOWN : COPY_ON_EPOCH_KNOWN);
+}
+
 /* Returns NULL if this shard no longer imports into the partition. */
 static struct part *copy_part(const struct link *l, const struct copy *c)
 {
@@ -137,7 +141,7 @@ static PRINTF_LIKE(3, 4) void copy_fail(struct link *l, struct copy *c, const ch
     va_start(ap, fmt);
     strbuf_vprintf(&text, fmt, ap);
     va_end(ap);
-    if (p && (!c->problem || c->fatal))
+    if (p && (!c->problem || copy_is(c, COPY_STOPPED)))
         logline(LOG_WARN, log_directory(p->log), "mirror %s does not copy it: %s", l->name,
                 strbuf_cstr(&text));
     free(c->problem);
@@ -187,7 +191,6 @@ static void copy_new(struct link *l, const struct part *p, const struct import *
                        .source_id = x->source_id,
                        .slot = -1,
                        .resume_at = -1,
-                       .rechecks = has_records(p),
                        .source_end = -1,
                        .heard_ms = -1,
                        .caught_up_ms = -1,
@@ -301,15 +304,16 @@ static bool misses_tombstones(struct link *l, struct copy *c, const struct part 
     if (!has_records(p) || c->resume_at >= 0) { /* nothing stays that a tombstone could delete */
         c->current = (struct time_mark){max_i64(log_end_offset(p->log), c->resume_at), wall_ms};
         c->pending.time_ms = 0;
-        c->filling = true;
+        copy_state_step(&c->state, COPY_ON_EMPTY);
         return false;
     }
     marks_settle(c, p);
     if (hole < 0) return false;
-    c->has_holes |= !c->filling;
+    copy_state_step(&c->state, COPY_ON_HOLE);
     /* Without some grace, a topic with a tiny delete.retention.ms could never be copied. */
     return p->cfg.cleanup_compact &&
-           wall_ms - c->current.time_ms - (c->filling ? WAIT_MS : 0) > p->cfg.delete_retention_ms;
+           wall_ms - c->current.time_ms - (c->state.standing == COPY_FILLING ? WAIT_MS : 0) >
+               p->cfg.delete_retention_ms;
 }
 
 static void note_progress(struct link *l, struct copy *c, const struct part *p, int64_t bytes)
@@ -317,13 +321,13 @@ static void note_progress(struct link *l, struct copy *c, const struct part *p, 
     if (c->problem) logline(LOG_INFO, log_directory(p->log), "mirror %s copies it again", l->name);
     free(c->problem);
     c->problem = NULL;
-    c->doubted = c->interrupted = false;
+    copy_state_step(&c->state, COPY_ON_END_ACCEPTED);
     c->heard_ms = now_ms(l);
     c->unmarked_bytes += bytes;
     l->copied_bytes += bytes;
     bool caught_up = log_end_offset(p->log) >= c->source_end;
     if (caught_up) c->caught_up_ms = c->heard_ms;
-    c->filling &= !caught_up;
+    if (caught_up) copy_state_step(&c->state, COPY_ON_CAUGHT_UP);
     c->agreed_below = (int64_t)c->source_epoch + 1;
     if (!c->pending.time_ms) c->pending = (struct time_mark){c->source_end, c->pull->asked_wall_ms};
     marks_settle(c, p);
@@ -382,7 +386,7 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
     int64_t from = rp->offset, end = log_end_offset(p->log);
     bool begun = end > 0 || c->caught_up_ms >= 0; /* a new copy may begin at any offset */
     copy_check(c, p, rp);
-    ASSERT(!c->rechecks); /* 4 */
+    ASSERT(!copy_is(c, COPY_RECHECKING)); /* 4 */
     ASSERT(from >= end);  /* 4 */
     const struct fetched got = take_batches(l, rp);
     struct part_import x = {.from_offset = from, .batches = got.batches};
@@ -398,15 +402,16 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
         }
     }
     if (misses_tombstones(l, c, p, got.hole)) {
-        c->fatal = true;
+        copy_state_step(&c->state, COPY_ON_STOP);
         copy_fail(
             l, c,
             "the copy fell behind for longer than delete.retention.ms, and the source has compacted offset "
             "%lld meanwhile, so deletions may be missing. %s the topic here to copy it anew",
             (long long)got.hole,
-            c->filling ? "Raise delete.retention.ms at the source above the time that the whole copy takes, "
-                         "and delete"
-                       : "Delete");
+            c->state.standing == COPY_FILLING
+                ? "Raise delete.retention.ms at the source above the time that the whole copy takes, "
+                  "and delete"
+                : "Delete");
         return 0;
     }
     if (rp->malformed && !x.batches.n) {
@@ -422,7 +427,7 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
     if (starts) x.start_offset = min_i64(rp->log_start_offset, from);
     else x.from_offset = 0;
     int rc = x.batches.n || x.start_offset > log_start_offset(p->log) ? part_import(p, &x) : 0;
-    if (x.batches.n) c->epochless = got.last_epoch < 0;
+    if (x.batches.n) copy_note_epoch(c, got.last_epoch);
     if (begun && from > end && log_start_offset(p->log) > end) {
         c->missed = min_i64(missed_of(l, c), end) + (from - end);
         logline(LOG_WARN, log_directory(p->log),
@@ -436,7 +441,7 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
 
 static void stop_rewritten(struct link *l, struct copy *c, int64_t end)
 {
-    c->fatal = true;
+    copy_state_step(&c->state, COPY_ON_STOP);
     copy_fail(l, c,
               "the source has lost the record at offset %lld without a new leader epoch. Delete the topic "
               "here to copy "
@@ -466,8 +471,9 @@ static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, stru
     struct reader_batch there;
     struct batch_head here;
     if (!reader_next_batch(rp, &there)) { /* the response was full, or the next fetch will show more */
-        c->epochless = false;
-        c->rechecks = !rp->malformed && rp->high_watermark >= c->asked_end && !p->cfg.cleanup_compact;
+        copy_state_step(&c->state, COPY_ON_EPOCH_KNOWN);
+        if (rp->malformed || rp->high_watermark < c->asked_end || p->cfg.cleanup_compact)
+            copy_state_step(&c->state, COPY_ON_RECHECKED);
         return 0;
     }
     int rc = head_read(p, log_end_offset(p->log) - 1, &here);
@@ -476,20 +482,20 @@ static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, stru
         return 0;
     }
     const struct batch_head *h = &there.head;
-    c->epochless = h->leader_epoch < 0;
-    c->rechecks = false;
+    copy_note_epoch(c, h->leader_epoch);
+    copy_state_step(&c->state, COPY_ON_RECHECKED);
     struct mark last = mark_of_batch(&here);
     last.epoch = h->leader_epoch;
     if (mark_batch_is_cleaned(&here)) last.crc = 0;
     /* After a new epoch, the next fetch tells where the logs diverge. */
-    bool comparable = (c->epochless || h->leader_epoch == here.leader_epoch) && here.count;
+    bool comparable = (c->state.epochless || h->leader_epoch == here.leader_epoch) && here.count;
     if (comparable && mark_compare_batch(&last, h) == MARK_LOST) stop_rewritten(l, c, c->asked_end);
     return h->bytes;
 }
 
 static void stop_last_copy(struct link *l, struct copy *c, const char *loss)
 {
-    c->fatal = true;
+    copy_state_step(&c->state, COPY_ON_STOP);
     copy_fail(l, c,
               "the source has lost %s, so this may be their last copy. Keep them with --failover, or delete "
               "the topic here to copy it anew",
@@ -521,7 +527,7 @@ static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, int6
 static bool tail_is_saved(struct link *l, struct copy *c, struct part *p, int64_t offset)
 {
     int rc = dropped_save(&c->dropped, p, offset, &l->b->mirrors->saving);
-    c->fatal |= rc == ERR_IO;
+    if (rc == ERR_IO) copy_state_step(&c->state, COPY_ON_STOP);
     if (rc == ERR_BUSY) c->rests_until_ms = now_ms(l) + BUSY_MS;
     else if (rc)
         copy_fail(l, c, "the records that the source has lost cannot be set aside (%s), so they stay",
@@ -560,7 +566,8 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
     copy_check(c, p, rp);
     if (rp->diverging_epoch == c->source_epoch) stop_rewritten(l, c, end); /* 4 */
     /* An empty log keeps the epoch of its deleted records, which the source need not have seen. */
-    else if (!has_records(p) && rp->diverging_offset == end) c->epochless = true;
+    else if (!has_records(p) && rp->diverging_offset == end)
+        copy_state_step(&c->state, COPY_ON_EPOCH_UNKNOWN);
     /* Nothing would be lost, or a failback is meant to drop what the source never received. */
     else if (!has_records(p) || fails_back(l, c, p))
         note_truncation(l, c, p, end, part_import_truncate(p, shared));
@@ -573,10 +580,10 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
 
 static void take_start(struct link *l, struct copy *c, const struct part *p, int64_t start)
 {
-    c->wants_start = false;
+    copy_state_step(&c->state, COPY_ON_START_FOUND);
     c->resume_at = align_restarts(p, start) ? start : -1;
     /* Batches without an epoch got epoch 0 here, which such a source refuses. The last batch will tell. */
-    if (c->resume_at < 0 && log_last_epoch(p->log) == 0) c->epochless = c->rechecks = true;
+    if (c->resume_at < 0 && log_last_epoch(p->log) == 0) copy_state_step(&c->state, COPY_ON_EPOCH_REFUSED);
     if (c->resume_at < 0)
         copy_fail(l, c, "the source refuses offset %lld, where the copy ends",
                   (long long)log_end_offset(p->log));
@@ -590,19 +597,20 @@ static int64_t copy_take(struct pull *f, struct copy *c, struct reader_partition
     bool fetched = f->reader.call.key == KP_API_FETCH;
     enum align_step step = align_step(rp->error, rp->diverging_epoch);
     bool disagrees = fetched && (step == ALIGN_SEEK || step == ALIGN_TRUNCATE);
-    if (!p || l->paused || !rp->received || log_faulted(p->log)) return 0;
+    if (!p || l->paused || copy_is(c, COPY_STOPPED) || !rp->received || log_faulted(p->log)) return 0;
     if (log_end_offset(p->log) != c->asked_end || log_last_epoch(p->log) != c->asked_epoch) return 0; /* 1 */
-    if (disagrees && f->reader.call.version < FETCH_WITH_IDS && !c->doubted) {                        /* 3 */
-        c->doubted = true;
+    if (disagrees && f->reader.call.version < FETCH_WITH_IDS &&
+        c->state.topic != COPY_TOPIC_DOUBTED) { /* 3 */
+        copy_state_step(&c->state, COPY_ON_TOPIC_DOUBTED);
         copy_unroute(l, c);
     } else if (disagrees && step == ALIGN_SEEK) {
-        c->wants_start = !c->rechecks;
-        c->rechecks = c->epochless = false;
+        copy_state_step(&c->state, COPY_ON_END_REFUSED);
     } else if (disagrees) take_divergence(l, c, p, rp);
     else if (rp->error) {
         if (step != ALIGN_RETRY) copy_fail(l, c, "the source answers: %s", kafka_error_text(rp->error));
         copy_unroute(l, c);
-    } else if (fetched) return c->rechecks ? take_recheck(l, c, p, rp) : take_records(l, c, p, rp);
+    } else if (fetched)
+        return copy_is(c, COPY_RECHECKING) ? take_recheck(l, c, p, rp) : take_records(l, c, p, rp);
     else take_start(l, c, p, rp->offset);
     return 0;
 }
@@ -632,15 +640,12 @@ static void pull_answered(struct reader *r)
         struct copy *c = r->partitions[i].arg;
         if (!c) continue;
         c->slot = -1;
-        c->interrupted |= r->rc || r->error;
-        if (session_is_lost(r->error) && ((const struct kp_fetch_request *)r->call.req)->session_epoch > 0) {
-            c->rechecks = true; /* the source may have restarted */
+        if (r->rc || r->error) copy_state_step(&c->state, COPY_ON_BROKEN);
+        if (session_is_lost(r->error) && ((const struct kp_fetch_request *)r->call.req)->session_epoch > 0)
             continue;
-        }
         if (r->rc || r->error) {
             copy_fail(l, c, "broker %d of the source: %s", r->conf.node,
                       r->rc ? r->why : kafka_error_text(r->error));
-            c->rechecks = true;
             copy_unroute(l, c);
             continue;
         }
@@ -672,18 +677,19 @@ static void pull_add(struct pull *f, struct copy *c, const struct part *p)
     bool resumes = c->resume_at > log_end_offset(p->log);
     ASSERT(c->pull == f);
     ASSERT(c->slot < 0); /* 1: one request at a time */
-    ASSERT(!c->fatal);   /* 4 */
-    c->rechecks &= !resumes && has_records(p);
+    ASSERT(!copy_is(c, COPY_STOPPED)); /* 4 */
+    if (resumes || !has_records(p)) copy_state_step(&c->state, COPY_ON_RECHECKED);
     c->slot = f->reader.partitions_n;
     c->asked_end = log_end_offset(p->log);
     c->asked_epoch = log_last_epoch(p->log);
-    struct reader_partition *rp = reader_add(&f->reader, arena_slice_dup(&f->names, slice_cstr(p->topic)),
-                                             p->index, resumes ? c->resume_at : c->asked_end - c->rechecks);
+    struct reader_partition *rp =
+        reader_add(&f->reader, arena_slice_dup(&f->names, slice_cstr(p->topic)), p->index,
+                   resumes ? c->resume_at : c->asked_end - copy_is(c, COPY_RECHECKING));
     rp->topic_id = c->source_id;
     rp->arg = c;
     rp->leader_epoch = c->source_epoch;
     rp->last_epoch = resumes || c->source_epoch < 0 ? -1 : c->asked_epoch;
-    if (c->epochless) rp->last_epoch = -1;
+    if (c->state.epochless) rp->last_epoch = -1;
 }
 
 /* Without a leader epoch, the source cannot tell where an emptied log has diverged. So a failback copies such
@@ -706,14 +712,15 @@ static int64_t pull_gather(struct pull *f, bool starts)
     LIST_FOREACH(it, &f->copies)
     {
         struct copy *c = LIST_ENTRY(it, struct copy, link);
-        struct part *p = c->fatal || c->wants_start != starts ? NULL : copy_part(l, c);
+        struct part *p =
+            copy_is(c, COPY_STOPPED) || copy_is(c, COPY_SEEKING) != starts ? NULL : copy_part(l, c);
         if (!p) continue;
         if (log_faulted(p->log)) c->rests_until_ms = now + BACKOFF_MS;
         else if (runs_ahead(c, p) || c->source_epoch >= p->leader_epoch || blank_restart(l, c, p))
             c->rests_until_ms = now + BUSY_MS;
         if (c->rests_until_ms > now) next_ms = min_i64(next_ms, c->rests_until_ms);
         else pull_add(f, c, p);
-        if (c->slot >= 0 && c->source_end < 0 && !c->rechecks)
+        if (c->slot >= 0 && c->source_end < 0 && !copy_is(c, COPY_RECHECKING))
             next_ms = min_i64(next_ms, now + BUSY_MS); /* a promotion waits for it */
     }
     return next_ms;
@@ -824,8 +831,8 @@ static void topic_route(struct link *l, const struct kp_metadata_response_topic 
     bool usable = !elsewhere && !m->error_code && !replaced;
     for (int32_t i = 0; i < t->parts_n; i++) {
         struct copy *c = copy_find(l, t->id, i);
-        if (!c || c->fatal) continue;
-        c->gone = !elsewhere && deleted;
+        if (!c || copy_is(c, COPY_STOPPED)) continue;
+        copy_state_step(&c->state, !elsewhere && deleted ? COPY_ON_TOPIC_DELETED : COPY_ON_TOPIC_LISTED);
         if (usable) continue;
         copy_detach(c);
         list_push_back(&l->unrouted, &c->link);
@@ -836,7 +843,7 @@ static void topic_route(struct link *l, const struct kp_metadata_response_topic 
     }
     for (int32_t i = 0; usable && i < m->partitions_n; i++) {
         struct copy *c = copy_find(l, t->id, m->partitions[i].partition_index);
-        if (c && !c->fatal) copy_route(l, c, &m->partitions[i]);
+        if (c && !copy_is(c, COPY_STOPPED)) copy_route(l, c, &m->partitions[i]);
     }
 }
 
@@ -852,7 +859,10 @@ static void lookup_answered(struct client_call *call, int rc)
     for (int32_t i = 0; rc == 0 && i < m->topics_n; i++) topic_route(l, &m->topics[i], m->cluster_id);
     client_call_forget(call);
     LIST_FOREACH(it, &l->unrouted)
-    waits |= !LIST_ENTRY(it, struct copy, link)->gone && !LIST_ENTRY(it, struct copy, link)->fatal;
+    {
+        const struct copy *c = LIST_ENTRY(it, struct copy, link);
+        waits |= c->state.topic != COPY_TOPIC_GONE && !copy_is(c, COPY_STOPPED);
+    }
     lookup_after(l, waits ? BACKOFF_MS : LOOKUP_MS);
     LIST_FOREACH(it, &l->pulls)
     {
@@ -938,10 +948,9 @@ void copies_reconcile(struct mirrors *ms)
         if (!copy_find(l, p->topic_id, p->index)) copy_new(l, p, &x);
         struct copy *c = copy_find(l, p->topic_id, p->index);
         c->kept = true;
-        c->filling &= !l->paused;
-        c->interrupted |= l->paused;
-        if (!x.stopped.p || c->fatal) continue;
-        c->fatal = true;
+        if (l->paused) copy_state_step(&c->state, COPY_ON_PAUSE);
+        if (!x.stopped.p || copy_is(c, COPY_STOPPED)) continue;
+        copy_state_step(&c->state, COPY_ON_STOP);
         copy_fail(l, c, "%s", (const char *)x.stopped.p);
     }
     LIST_FOREACH(it, &ms->links)
@@ -991,7 +1000,7 @@ bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_respo
     const struct copy *c = copy_find(l, p->topic_id, p->index);
     if (!c || !copy_part(l, c)) return false;
     const char *problem = log_faulted(p->log)        ? "it is offline here"
-                          : c->fatal                 ? c->problem
+                          : copy_is(c, COPY_STOPPED) ? c->problem
                           : !c->pull && l->trouble.n ? l->trouble.s
                                                      : c->problem;
     *out = (struct kp_mirror_status_response_progress){
@@ -1006,14 +1015,14 @@ bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_respo
         .silent_ms = c->heard_ms < 0 ? -1 : now_ms(l) - c->heard_ms,
         .lag_ms = lag_ms_of(l, c, p),
         .missed = missed_of(l, c),
-        .gone = c->gone,
-        .fatal = c->fatal,
+        .gone = c->state.topic == COPY_TOPIC_GONE,
+        .fatal = copy_is(c, COPY_STOPPED),
         .problem = slice_cstr(problem),
-        .unconfirmed = c->source_end < 0 || c->heard_ms < 0 || c->interrupted,
+        .unconfirmed = c->source_end < 0 || c->heard_ms < 0 || c->state.interrupted,
         .agreed_below = c->agreed_below,
         .current_ms = c->current.time_ms,
         .current_offset = c->current.offset,
-        .has_holes = c->has_holes,
+        .has_holes = c->state.has_holes,
         .lacks_first = c->source_end < 0 || c->source_start < 0
                            ? 0
                            : max_i64(log_start_offset(p->log) - c->source_start, 0),

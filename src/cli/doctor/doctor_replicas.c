@@ -47,7 +47,7 @@ static const struct {
     [FAULT_ELECTED] = {PROBLEM_RECORDS_MISSING, "became the leader without synced records of", AFTER_LOSS},
     [FAULT_DISCARDED] = {PROBLEM_RECORDS_MISSING, "discarded committed records, which the leader lacks, of",
                          "new records may reuse their offsets, so check the groups' offsets, " AFTER_LOSS},
-    [FAULT_SET_ASIDE] = {PROBLEM_RECORDS_MISSING, "dropped records that a mirror's source has lost from",
+    [FAULT_SET_ASIDE] = {PROBLEM_RECORDS_MISSING, "set aside records that a mirror's source lacks from",
                          "they may exist only in its directories named *-stray, so read them with moldau "
                          "dump-log, remove those directories, and restart the broker to end this report"},
     [FAULT_SHORT] =

@@ -155,7 +155,8 @@ static int create(struct tool *t)
     if (!d->problems.n) await_leaders(t, d);
     printf("Created mirror %s from %.*s. Topics: %d.\n", t->name, MIRROR_TEXT(d->source), d->copies_n);
     if (cli_given(t->options, "failback"))
-        puts("They get the source's settings, and lose the records that the source never received.");
+        puts("They get the source's settings. Records that the source never received are set aside in -stray "
+             "directories, and `moldau doctor` names their offsets.");
     print_lines("Problem: ", d->problems);
     print_lines("Note: ", d->notes);
     return 0;
@@ -573,7 +574,7 @@ int mirror_main(int argc, char **argv)
                     .needs = "create alter"),
         USAGE_FLAG("no-acls", "do not copy ACLs", .needs = "create alter"),
         USAGE_FLAG("failback",
-                   "follow topics that the source once copied from here, dropping records that it lacks",
+                   "follow topics that the source once copied from here, setting aside records that it lacks",
                    .needs = "create alter"),
         USAGE_VALUE("timeout", "seconds to wait for the source (default: 60)",
                     .needs = "create alter promote"),

@@ -16,7 +16,7 @@
  *    each broken connection to find that out.
  * 5. The log has all that the source had at current.time_ms. A new leader takes that time from the metadata.
  * 6. A batch is appended only after its producer id has been reserved.
- * 7. Except in a failback, records that the source has lost are dropped only after they were saved. */
+ * 7. Records that the source has lost, or has never received, are dropped only after they were saved. */
 #include "mirror/mirror_int.h"
 #include "base/hash.h"
 #include "client/connection.h"
@@ -373,6 +373,45 @@ static void note_truncation(struct link *l, struct copy *c, struct part *p, int6
     c->source_end = -1;
 }
 
+/* Returns whether the records from this offset on are in a -stray directory (invariant 7). */
+static bool tail_is_saved(struct link *l, struct copy *c, struct part *p, int64_t offset)
+{
+    int rc = part_settle(p);
+    if (rc == 0 && part_is_remote(p, offset)) rc = ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+    if (rc) {
+        note_truncation(l, c, p, log_end_offset(p->log), rc);
+        return false;
+    }
+
+    rc = dropped_save(&c->dropped, p, offset, &l->b->mirrors->saving);
+    if (rc == ERR_IO) copy_state_step(&c->state, COPY_ON_STOP);
+    if (rc == ERR_BUSY) c->rests_until_ms = now_ms(l) + BUSY_MS;
+    else if (rc)
+        copy_fail(l, c, "the records that the source lacks cannot be set aside (%s), so they stay",
+                  dropped_why(c->dropped));
+    return rc == 0;
+}
+
+static void note_saved(struct copy *c, struct part *p, int64_t from, int64_t end)
+{
+    logline(LOG_WARN, log_directory(p->log), "the records at offsets %lld to %lld are now in %s",
+            (long long)from, (long long)end - 1, dropped_directory(c->dropped));
+    part_note_dropped(p, from, end);
+    dropped_free(c->dropped);
+    c->dropped = NULL;
+}
+
+/* Truncates the log at this offset, once the records that it has from there on are saved. */
+static void tail_drop(struct link *l, struct copy *c, struct part *p, int64_t offset)
+{
+    int64_t end = log_end_offset(p->log), from = max_i64(offset, log_start_offset(p->log));
+    bool saves = offset >= 0 && from < end;
+    if (saves && !tail_is_saved(l, c, p, from)) return;
+    int rc = part_import_truncate(p, offset);
+    note_truncation(l, c, p, end, rc);
+    if (rc == 0 && saves) note_saved(c, p, from, end);
+}
+
 /* Returns true in a failback, until the source has first agreed with the log. */
 static bool fails_back(const struct link *l, const struct copy *c, const struct part *p)
 {
@@ -397,9 +436,13 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
     if (rp->log_start_offset >= end && fails_back(l, c, p)) {
         int64_t cut = min_i64(got.first_offset, producers_first_unstable(&p->producers));
         if (cut < end) {
-            note_truncation(l, c, p, end, part_import_truncate(p, cut));
+            tail_drop(l, c, p, cut);
             return 0;
         }
+        /* The source may never have received some of them. */
+        int64_t first = log_start_offset(p->log);
+        if (first < end && !tail_is_saved(l, c, p, first)) return 0;
+        if (first < end) note_saved(c, p, first, end);
     }
     if (misses_tombstones(l, c, p, got.hole)) {
         copy_state_step(&c->state, COPY_ON_STOP);
@@ -524,33 +567,6 @@ static bool keeps_long_loss(struct link *l, struct copy *c, struct part *p, int6
     return true;
 }
 
-static bool tail_is_saved(struct link *l, struct copy *c, struct part *p, int64_t offset)
-{
-    int rc = dropped_save(&c->dropped, p, offset, &l->b->mirrors->saving);
-    if (rc == ERR_IO) copy_state_step(&c->state, COPY_ON_STOP);
-    if (rc == ERR_BUSY) c->rests_until_ms = now_ms(l) + BUSY_MS;
-    else if (rc)
-        copy_fail(l, c, "the records that the source has lost cannot be set aside (%s), so they stay",
-                  dropped_why(c->dropped));
-    return rc == 0;
-}
-
-/* Follows a source that has lost the copy's records from this offset on (invariant 7). */
-static void take_loss(struct link *l, struct copy *c, struct part *p, int64_t offset)
-{
-    int64_t end = log_end_offset(p->log);
-    if (keeps_long_loss(l, c, p, offset)) return;
-    if (!part_is_remote(p, offset) && !tail_is_saved(l, c, p, offset)) return;
-    int rc = part_import_truncate(p, offset);
-    note_truncation(l, c, p, end, rc);
-    if (rc) return;
-
-    logline(LOG_WARN, log_directory(p->log), "those records are now in %s", dropped_directory(c->dropped));
-    part_note_dropped(p, offset, end);
-    dropped_free(c->dropped);
-    c->dropped = NULL;
-}
-
 /* A source that has none of the copy's records has probably lost a disk. */
 static bool erases_copy(const struct part *p, int64_t offset)
 {
@@ -569,13 +585,12 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
     else if (!has_records(p) && rp->diverging_offset == end)
         copy_state_step(&c->state, COPY_ON_EPOCH_UNKNOWN);
     /* Nothing would be lost, or a failback is meant to drop what the source never received. */
-    else if (!has_records(p) || fails_back(l, c, p))
-        note_truncation(l, c, p, end, part_import_truncate(p, shared));
+    else if (!has_records(p) || fails_back(l, c, p)) tail_drop(l, c, p, shared);
     else if (erases_copy(p, rp->diverging_offset) || erases_copy(p, shared)) {
         snprintf(loss, sizeof loss, "all records of partition %d", p->index);
         stop_last_copy(l, c, loss);
     } else if (shared < 0 || shared >= end) note_truncation(l, c, p, end, ERR_FORMAT);
-    else take_loss(l, c, p, shared);
+    else if (!keeps_long_loss(l, c, p, shared)) tail_drop(l, c, p, shared);
 }
 
 static void take_start(struct link *l, struct copy *c, const struct part *p, int64_t start)

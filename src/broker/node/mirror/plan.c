@@ -297,9 +297,10 @@ static bool plan_take_over(struct plan *p, const struct plan_topic *t, const str
         return true;
     }
     plan_say(&p->problems, "Topic %.*s exists here already, and is not mirrored. %s", TEXT(t->name),
-             related ? "The source has a copy of it, which --failback follows. That drops the records here "
-                       "that the copy lacks."
-                     : "Delete it here, or leave it out with --topic.");
+             related
+                 ? "The source has a copy of it, which --failback follows. That sets aside the records here "
+                   "that the copy lacks."
+                 : "Delete it here, or leave it out with --topic.");
     return false;
 }
 

@@ -27,7 +27,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         key = {"AccessKeyId": s3.KEY, "SecretAccessKey": s3.SECRET, "SessionToken": "token%d" % keys.issued,
                "Expiration": datetime.datetime.fromtimestamp(end, datetime.timezone(datetime.timedelta(hours=-8))).isoformat()}
         if "Action=" in self.path:
-            return "".join("<%s>%s</%s>" % (k, v, k) for k, v in key.items())
+            return "<Credentials>%s</Credentials>" % "".join("<%s>%s</%s>" % (k, v, k) for k, v in key.items())
         if self.path.startswith("/federation"):
             return json.dumps({"roleCredentials": {**{k[0].lower() + k[1:]: v for k, v in key.items()}, "expiration": int(end * 1000)}})
         return json.dumps(key)

@@ -74,7 +74,7 @@ CLUSTER_MUTANTS = [
     ("awaited-behind-backlog", "src/broker/node/replica/followers.c", "if (!x->behind) x->awaited_until_ns = now_ns +", "x->awaited_until_ns = x->behind ? 0 : now_ns +",
      200, "--congested"),
     ("votes-wait-for-writes", "src/broker/core/net/input.c", "return key != KEY_PRODUCE && (", "return key == KP_API_FETCH && (", 6, "--congested"),
-    ("replicas-not-synced", "src/kafka/conf/conf_table_server.h", 'STRING, "replicas", ONE_OF', 'STRING, "auto", ONE_OF', 20, "--defaults"),
+    ("replicas-not-synced", "src/broker/node/server/wiring.c", ": PART_SYNC_REPLICAS,", ": PART_SYNC_AUTO,", 20, "--defaults"),
     ("one-copy-by-default", "src/broker/core/ctl/copies.c", "max_i64(im->brokers_n, 1), REPLICAS)", "max_i64(im->brokers_n, 1), 1)", 20, "--defaults"),
     ("followers-not-synced", "src/broker/node/replica/fetcher.c", "p->awaited_below = d->awaited_below;", "p->awaited_below = 0;", 100, "--defaults"),
     ("outdated-replica-rejoins", "src/broker/node/fetch/read.c", "x->purge_point = p->purge_point;", "x->purge_point = 0;", 30, "--damaged"),

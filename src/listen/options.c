@@ -1,4 +1,5 @@
 #include "listen/options.h"
+#include "listen/subscription.h"
 #include "rk/conf.h"
 
 static void unknown(void *arg, const char *name)
@@ -52,6 +53,7 @@ struct properties options_consumer_properties(const struct moldau_container_opti
         properties_set(&p, "auto.offset.reset", "earliest");
     }
     properties_set(&p, "group.id", strbuf_cstr(&name));
+    subscription_hide_internal(&p, o->topics, o->topics_n);
     properties_set(&p, "enable.auto.commit", "false");
     properties_set(&p, "enable.auto.offset.store", "false");
     if (o->transactional_id) properties_set(&p, "isolation.level", "read_committed");

@@ -1,4 +1,5 @@
 #include "listen/subscription.h"
+#include "rk/properties.h"
 
 #include <stdlib.h>
 
@@ -54,6 +55,25 @@ int subscription_set_one(rd_kafka_t *rk, const char *name, const char *pattern, 
 int subscription_check(const rd_kafka_topic_partition_list_t *names, struct strbuf *why)
 {
     return subscription_set(NULL, names, why);
+}
+
+void subscription_hide_internal(struct properties *p, const char *const *names, size_t n)
+{
+    static const char *const internal[] = {"__consumer_offsets", "__transaction_state",
+                                           "__share_group_state"};
+    const char *given = properties_get(p, "topic.blacklist");
+    struct strbuf list = {0};
+    if (given) strbuf_add_cstr(&list, given);
+    for (size_t i = 0; i < NELEMS(internal); i++) {
+        bool has_pattern = false, named = false;
+        for (size_t k = 0; k < n; k++) {
+            has_pattern |= names[k][0] == '^';
+            named |= strcmp(names[k], internal[i]) == 0;
+        }
+        if (has_pattern && !named) strbuf_printf(&list, "%s^%s$", list.n ? "," : "", internal[i]);
+    }
+    if (list.n) properties_set(p, "topic.blacklist", list.s);
+    strbuf_fini(&list);
 }
 
 void subscription_entry_init(struct subscription_entry *e, const char *name)

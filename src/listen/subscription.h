@@ -31,4 +31,9 @@ enum pattern_result subscription_entry_match(const struct subscription_entry *e,
  * sentence in why. Asks the cluster, and waits timeout_ms at most unless a broker is connected. */
 bool subscription_is_too_wide(rd_kafka_t *rk, int timeout_ms, struct strbuf *why);
 
+/* Adds the internal topics to a consumer's topic.blacklist, so that a pattern among the names does not match
+ * them. A topic that is named itself stays visible. */
+struct properties;
+void subscription_hide_internal(struct properties *p, const char *const *names, size_t n);
+
 #endif

@@ -628,6 +628,7 @@ struct tracker *tracker_new(struct properties *p, struct skips *skips, survey_se
     struct tracker *t = xcalloc(1, sizeof *t);
     t->skips = skips;
     t->group = xstrdup(properties_get(p, "group.id"));
+    t->blacklist = xstrdup(properties_get(p, "topic.blacklist") ? properties_get(p, "topic.blacklist") : "");
     t->policy = policy_of(properties_get(p, "auto.offset.reset"));
     t->log_level = properties_get(p, "debug") ? RK_LOG_DEBUG : (int)rk_number_get(p, "log_level", -1);
     t->session_ms = (int32_t)rk_number_get(p, "session.timeout.ms", SESSION_MS);
@@ -681,6 +682,7 @@ void tracker_free(struct tracker *t)
     survey_free(t->survey);
     strbuf_fini(&t->subscription);
     free(t->group);
+    free(t->blacklist);
     free(t->failure);
     free(t);
 }

@@ -57,6 +57,7 @@ struct tracker {
     struct skips *skips;
     struct outages outages;
     char *group, *failure;
+    char *blacklist; /* topic.blacklist, or an empty string */
     int32_t session_ms;
     enum reset_policy policy;
     rd_kafka_topic_partition_list_t *topics;

@@ -6,6 +6,7 @@
  * therefore older than the other's commit, and it does not matter whose commit comes last. */
 #include "listen/tracker_int.h"
 #include "base/hash.h"
+#include "base/topic_name.h"
 #include "kp/describe_groups.h"
 #include "kp/join_group.h"
 #include "kp/leave_group.h"
@@ -118,6 +119,8 @@ static bool start_subscribes(void *arg, const char *topic, int32_t index)
 {
     const struct start *s = arg;
     (void)index;
+    /* A commit in a topic that subscription_hide_internal has hidden would stay as lag. */
+    if (topic_name_is_internal(slice_cstr(topic)) && strstr(s->t->blacklist, topic)) return false;
     for (int i = 0; i < s->entries_n; i++)
         if (entry_matches(&s->entries[i], topic)) return true;
     return false;

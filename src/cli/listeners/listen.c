@@ -11,6 +11,7 @@
 #include "connections/serde.h"
 #include "cli/tools.h"
 #include "listen/advice.h"
+#include "listen/subscription.h"
 #include "os/blocking.h"
 #include "connections/tracking.h"
 
@@ -134,6 +135,7 @@ static rd_kafka_conf_t *consumer_conf(const struct cli_option *o, const struct p
     if (cli_given(o, "from-beginning")) properties_set(&p, "auto.offset.reset", "earliest");
     if (!properties_get(&p, "client.id")) properties_set(&p, "client.id", "moldau-listen");
     properties_set(&p, "log_level", "2");
+    subscription_hide_internal(&p, r->topics, (size_t)r->topics_n);
     r->tracker = tracking_new(&p, skips);
     rd_kafka_conf_t *conf = client_conf(&p, false);
     properties_free(&p);

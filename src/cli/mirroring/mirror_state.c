@@ -204,8 +204,10 @@ static bool acl_concerns(const struct comparing *x, const struct kp_backup_point
            slice_eq_cstr(e->resource_name, "*") || state_topic(x->sides, e->resource_name);
 }
 
-static bool acl_is_copied(const struct comparing *x, const struct kp_backup_point_acl *e)
+/* A grant may be missing on purpose: one that was removed here is not copied again. */
+static bool acl_is_due(const struct comparing *x, const struct kp_backup_point_acl *e)
 {
+    if (e->permission != ACL_DENY) return false;
     for (int32_t i = 0; i < x->sides->topics_n; i++)
         if (state_acl_first_topic(e, &x->sides->topics[i].name, 1)) return true;
     return e->resource_type == ACL_GROUP || e->resource_type == ACL_TRANSACTIONAL_ID;
@@ -222,7 +224,7 @@ static void mirror_state_compare_cb(void *arg, const struct state_difference *d)
     if (state_copy_is_stricter(d)) return;
     if (d->subject == STATE_ACL && !acl_concerns(x, d->source.any ? d->source.acl : d->copy.acl)) return;
     difference_print("Difference: ", d);
-    x->acls_missing += d->subject == STATE_ACL && d->source.any && acl_is_copied(x, d->source.acl);
+    x->acls_missing += d->subject == STATE_ACL && d->source.any && acl_is_due(x, d->source.acl);
     x->differences++;
 }
 

@@ -360,9 +360,10 @@ static void note_truncation(struct link *l, struct copy *c, struct part *p, int6
 {
     if (rc == ERR_FORMAT) copy_fail(l, c, "the source's leader epochs contradict the copy's");
     else if (rc == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
-        copy_fail(l, c,
-                  "the source has lost records that are only in tiered storage here. Delete the topic here "
-                  "to copy it anew, and then enable tiering again");
+        copy_fail(
+            l, c,
+            "the source lacks records that are only in tiered storage here. If you need them, restore "
+            "them from the store. Delete the topic here to copy it anew, and then enable tiering again");
     else if (rc) note_refusal(l, c, p, rc == ERR_BUSY ? rc : part_failed(p, rc, "truncating"), "");
     if (rc) return;
     logline(LOG_WARN, log_directory(p->log), "the source of mirror %s does not have offsets %lld to %lld",
@@ -433,16 +434,16 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
     c->source_end = rp->high_watermark;
     /* A source that has deleted all of these offsets cannot say where the logs diverge. The records here are
      * about to go too, and must neither overlap its first batch nor leave a transaction open. */
-    if (rp->log_start_offset >= end && fails_back(l, c, p)) {
+    int64_t first = log_start_offset(p->log);
+    bool drops_all = rp->log_start_offset >= end && fails_back(l, c, p);
+    if (drops_all) {
         int64_t cut = min_i64(got.first_offset, producers_first_unstable(&p->producers));
         if (cut < end) {
             tail_drop(l, c, p, cut);
             return 0;
         }
         /* The source may never have received some of them. */
-        int64_t first = log_start_offset(p->log);
         if (first < end && !tail_is_saved(l, c, p, first)) return 0;
-        if (first < end) note_saved(c, p, first, end);
     }
     if (misses_tombstones(l, c, p, got.hole)) {
         copy_state_step(&c->state, COPY_ON_STOP);
@@ -470,6 +471,8 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
     if (starts) x.start_offset = min_i64(rp->log_start_offset, from);
     else x.from_offset = 0;
     int rc = x.batches.n || x.start_offset > log_start_offset(p->log) ? part_import(p, &x) : 0;
+    if (drops_all && first < end && (rc == 0 || log_start_offset(p->log) > first))
+        note_saved(c, p, first, end);
     if (x.batches.n) copy_note_epoch(c, got.last_epoch);
     if (begun && from > end && log_start_offset(p->log) > end) {
         c->missed = min_i64(missed_of(l, c), end) + (from - end);

@@ -408,8 +408,8 @@ static int produce_run(struct restore *r)
             free(p->positions);
         }
     }
-    if (rc == 0) rc = restore_settings_finish(r);
-    return rc ? rc : restore_groups(r);
+    if (rc == 0) rc = restore_groups(r);
+    return rc ? rc : restore_settings_finish(r);
 }
 
 const struct restore_method restore_by_producing = {produce_check, produce_run};

@@ -296,12 +296,19 @@ static void new_topic_choose(struct choosing *x, struct restore_topic *t)
         }
 }
 
+static bool has_append_time(const struct kp_backup_point_setting *v, int32_t n)
+{
+    return slice_eq_cstr(state_setting(v, n, TIME_TYPE), "LogAppendTime");
+}
+
 static void kept_warn(void *arg, const struct state_difference *d)
 {
     struct restore *r = arg;
     const struct kp_backup_point_setting *s = d->source.any ? d->source.setting : d->copy.setting;
     if (state_copy_is_stricter(d)) return;
-    if (!restore_pair_value(r->set, s->name) && (d->copy.any || !s->inherited))
+    if (r->produces && d->source.any && has_append_time(s, 1) && !restore_pair_value(r->set, s->name))
+        restore_warn_of(r, "", d, ", and gets that type after its records. To keep its own, use --set");
+    else if (!restore_pair_value(r->set, s->name) && (d->copy.any || !s->inherited))
         restore_warn_of(r, "", d, ". To change it, use --set");
 }
 
@@ -354,11 +361,6 @@ static int cluster_read(struct choosing *x)
     int rc = some_exist ? state_read_settings(r->admin, &r->present, &r->arena) : 0;
     if (rc == ERR_TOPIC_AUTHORIZATION_FAILED) restore_warn(r, "%s", strbuf_cstr(&r->admin->why));
     return rc == ERR_TOPIC_AUTHORIZATION_FAILED ? 0 : rc;
-}
-
-static bool has_append_time(const struct kp_backup_point_setting *v, int32_t n)
-{
-    return slice_eq_cstr(state_setting(v, n, TIME_TYPE), "LogAppendTime");
 }
 
 /* A topic that exists with CreateTime may be that of an interrupted run, which had yet to change it. */

@@ -15,6 +15,7 @@
 #define NS_PER_S INT64_C(1000000000)
 #define QUIET_MS 2000 /* without a write, after which a rotated file counts as finished */
 #define ARCHIVE_MS_MAX 600000
+#define EMPTY_GZIP_BYTES_MAX 300 /* with a name in its head */
 #define WINDOW_BYTES 4096 /* stored checksums depend on it */
 #define HOLE_BYTES_MIN 4  /* fewer can be part of a character in UTF-16 or UTF-32 */
 
@@ -298,7 +299,8 @@ static uint32_t gzip_number(const uint8_t *p)
     return p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
 }
 
-/* Whether a file is the open one in gzip's format, which ends with the content's CRC and size (RFC 1952). */
+/* Whether a file is the open one, or an empty one, in gzip's format, which ends with the content's CRC and
+ * size (RFC 1952). */
 static bool follow_is_archived_in(const struct follow *f, const char *path, const struct stat *st)
 {
     uint8_t trailer[8];
@@ -306,6 +308,8 @@ static bool follow_is_archived_in(const struct follow *f, const char *path, cons
     if (fd < 0) return false;
     ssize_t n = os_pread(NULL, fd, trailer, 8, st->st_size - 8);
     os_close(NULL, fd);
+    if (n == 8 && st->st_size < EMPTY_GZIP_BYTES_MAX && strstr(name_of(path), ".gz") && !load_be64(trailer))
+        return true;
     int64_t size = f->position + (int64_t)follow_unsent(f).n;
     if (n != 8 || gzip_number(trailer + 4) != (uint32_t)size) return false;
 

@@ -84,6 +84,8 @@ bool series_resembles(const struct series *s, const char *name)
     if (strcmp(s->current, "current") == 0 && name[0] == '@') return true; /* svlogd, multilog and s6-log */
     const char *dot = strrchr(s->current, '.');
     size_t n = strlen(s->current);
+    /* Where rotations add to the end of the name, app-2.log is a neighbor of app.log. */
+    bool adds_to_end = s->rotated && strncmp(s->rotated, s->current, n) == 0;
     return (strncmp(name, s->current, n) == 0 && name[n] && strchr(".-_~", name[n])) ||
-           (dot && has_number_after(name, s->current, (size_t)(dot - s->current)));
+           (dot && !adds_to_end && has_number_after(name, s->current, (size_t)(dot - s->current)));
 }

@@ -103,6 +103,17 @@ static void flush(struct console_consumer *c)
     positions_store(c, NULL);
 }
 
+/* Otherwise the next owner would print the buffered records again. */
+static void rebalance_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *parts,
+                         void *opaque)
+{
+    struct console_consumer *c = opaque;
+    if (c->out.n) flush(c);
+    rd_kafka_error_t *error = rk_rebalance(rk, err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, parts);
+    if (error) rk_say("WARN", "%s", rd_kafka_error_string(error));
+    rd_kafka_error_destroy(error);
+}
+
 /* All partitions of the topic, from the start or the end; 0 of them if it is not there. */
 static rd_kafka_topic_partition_list_t *all_partitions(struct console_consumer *c)
 {
@@ -262,6 +273,7 @@ static int run(struct console_consumer *c, const struct properties *props)
     if (rc == 0) {
         rd_kafka_conf_set_opaque(conf, c);
         rd_kafka_conf_set_error_cb(conf, error_cb);
+        rd_kafka_conf_set_rebalance_cb(conf, rebalance_cb);
         c->rk = rk_client_new(RD_KAFKA_CONSUMER, conf, error, sizeof error);
         if (!c->rk) {
             rd_kafka_conf_destroy(conf);

@@ -9,13 +9,14 @@ from broker import MOLDAU, ROOT, sh
 PATH = os.path.dirname(MOLDAU) + ":" + os.environ["PATH"]
 
 
-def install(root: str) -> str:
-    """Returns the directory of the scripts."""
+def install(root: str, commit: str = "") -> str:
+    """Returns the directory of the scripts, which are this checkout's or that commit's."""
     scripts = Path(root, "etc/confluent/docker")
     scripts.mkdir(parents=True, exist_ok=True)
     Path(root, "etc/kafka").mkdir(exist_ok=True)
     for name in "run", "configure", "configureDefaults", "ensure", "launch", "bitnami", "storage":
-        script = Path(ROOT, "packaging/container", name).read_text()
+        path = "packaging/container/" + name
+        script = sh("git", "-C", ROOT, "show", f"{commit}:{path}") if commit else Path(ROOT, path).read_text()
         (scripts / name).write_text(re.sub(r"/etc/|/mnt/|/var/lib/|\{,/opt}|(?<=,)/bitnami/", lambda m: root + m[0], script))
         (scripts / name).chmod(0o755)
     if not (scripts / "kafka-storage").exists():

@@ -83,7 +83,8 @@ void settings_with(const struct broker *zero, struct slice resource, const struc
         (void)!conf_set(out, name, (struct slice){0}, CONF_LAYER_DYNAMIC_BROKER, &ignored);
         (void)!conf_set(out, name, (struct slice){0}, layer, &ignored);
     }
-    for (size_t i = 0; i < n; i++) (void)!conf_set(out, v[i].name, v[i].value, layer, &ignored);
+    for (size_t i = 0; i < n; i++) /* adding another name takes time in proportion to their number */
+        if (conf_def_broker(v[i].name)) (void)!conf_set(out, v[i].name, v[i].value, layer, &ignored);
     strbuf_fini(&ignored);
 }
 

@@ -16,7 +16,7 @@ def server(folder, runtime, bug=None):
         equal(text.count(old), 1, "the places for the bug in " + source)
         Path(folder, "planted.c").write_text(text.replace(old, new))
         planted = [folder + "/planted.o"]
-        includes = ["-I%s/src/%s" % (ROOT, place) for place in ("", "io", "kafka", "broker")] + ["-I%s/gen" % BUILD]
+        includes = ["-I%s/src/%s" % (ROOT, place) for place in ("", "io", "kafka", "broker/core", "broker/node")] + ["-I%s/gen" % BUILD]
         sh("cc", "-std=c17", "-Og", "-g1", "-fsanitize=thread", "-D_GNU_SOURCE", "-DMOLDAU_VERIFY", *includes,
            "-c", folder + "/planted.c", "-o", *planted)
     sh("cc", "-pthread", "-o", folder + "/moldau", *runtime, *planted, BUILD + "/o/src/main.o", BUILD + "/libmoldau.a",

@@ -28,10 +28,10 @@ $(PORTABLE)/libexec/moldau: $(B)/o/src/main.o $(SERVER_A)
 $(PORTABLE)/libexec/moldau-tools: $(B)/o/src/main_tools.o $(PORTABLE_O)/tools.o $(PORTABLE_O)/imports.o $(ALL_A)
 $(PORTABLE)/libexec/moldau-experiment: $(patsubst %.c,$(B)/o/%.o,$(EXPERIMENT_C) $(WORLD_C)) $(ALL_A)
 # The programs keep the names of their functions, which resolve the stack of a crash.
-$(PORTABLE_PROGRAMS): $(PORTABLE_O)/unwind.o
+$(PORTABLE_PROGRAMS): $(PORTABLE_O)/unwind.o $(PORTABLE_O)/random.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
-	@$(CC) $(LINK_FLAGS) -Wl,--wrap=_dl_find_object -o $(B)/$(@F).unstripped $^ $(PORTABLE_LIBS)
+	@$(CC) $(LINK_FLAGS) -Wl,--wrap=_dl_find_object,--wrap=arc4random_buf -o $(B)/$(@F).unstripped $^ $(PORTABLE_LIBS)
 	@$(CROSS)objcopy --strip-debug $(B)/$(@F).unstripped $@
 $(PORTABLE)/bin/moldau: packaging/portable/moldau.sh $(PORTABLE_PROGRAMS)
 	@mkdir -p $(@D)

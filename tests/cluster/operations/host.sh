@@ -4,7 +4,8 @@
 set -eu
 HOSTS=${HOSTS:?}
 
-running() { [ -f "$1/pid" ] && grep -qs '^State:.[^Z]' "/proc/$(cat "$1/pid")/status"; }
+# The first thread can be gone while others still hold the files.
+running() { [ -f "$1/pid" ] && grep -qs '^State:.[^Z]' "/proc/$(cat "$1/pid")"/task/*/status; }
 reloads() { grep -c 'SSL: reloaded' "$1/log" || true; }
 
 start() {

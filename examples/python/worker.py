@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A long-lived handler: a JSON object a line comes in, a line goes out. Started by
-moldau listen --workers json --bootstrap-server B --topic T --group G -- python3 worker.py"""
+moldau listen --workers json --bootstrap-server B --topic T --group G --from-beginning -- python3 worker.py"""
 import json
 import sys
 

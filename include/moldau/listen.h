@@ -195,6 +195,10 @@ struct moldau_container_options {
     int64_t work_ms; /* of a record, as far as you know; 0: not known */
     bool no_advice;  /* ask and tell nothing of that */
 
+    /* Where the group starts in a topic in which it has no offset, because it is new or has expired. If such
+     * a topic has records, the container fails unless it has one of these, or auto.offset.reset. */
+    bool from_beginning, from_end;
+
     int attempts;       /* of a record, the first included; 10 */
     int64_t backoff_ms; /* 1000 */
     double backoff_factor;  /* 2 */

@@ -41,6 +41,7 @@ struct properties options_consumer_properties(const struct moldau_container_opti
     properties_set(&p, "client.id", strbuf_cstr(&name));
     for (size_t i = 0; i < o->properties_n; i++)
         properties_set(&p, o->properties[i].name, o->properties[i].value);
+    if (o->from_beginning) properties_set(&p, "auto.offset.reset", "earliest");
     if (o->concurrency > 1 && properties_get(&p, "group.instance.id")) { /* or they would fence each other */
         strbuf_reset(&name);
         strbuf_printf(&name, "%s-%d", properties_get(&p, "group.instance.id"), index);
@@ -77,6 +78,7 @@ rd_kafka_conf_t *options_tracked_conf(const struct moldau_container_options *o, 
 {
     struct properties p = options_consumer_properties(o, index, -1);
     *tracker = tracker_new(&p, skips, NULL);
+    if (o->from_end) tracker_allow_end(*tracker);
     return conf_of(&p, false, why);
 }
 

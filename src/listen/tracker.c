@@ -645,9 +645,9 @@ struct tracker *tracker_new(struct properties *p, struct skips *skips, survey_se
     return t;
 }
 
-bool tracker_begins_at_end(const struct tracker *t)
+void tracker_allow_end(struct tracker *t)
 {
-    return t->policy == RESET_UNSET || t->policy == RESET_LATEST;
+    t->from_end = true;
 }
 
 void tracker_compare_with(struct tracker *t, mark_compare_cb *compare)

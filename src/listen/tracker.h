@@ -46,7 +46,9 @@ void tracker_compare_with(struct tracker *t, mark_compare_cb *compare);
 void tracker_attach(struct tracker *t, rd_kafka_t *consumer, const struct tracker_hooks *hooks);
 /* Call it before the client is destroyed. t may be NULL. */
 void tracker_free(struct tracker *t);
-bool tracker_begins_at_end(const struct tracker *t);
+/* Lets the group begin at the end of a topic that is new to it. Without this or auto.offset.reset, the
+ * tracker fails if such a topic has records. */
+void tracker_allow_end(struct tracker *t);
 
 /* Names or ^patterns. A later tracker_poll joins the group. */
 void tracker_subscribe(struct tracker *t, const rd_kafka_topic_partition_list_t *topics);

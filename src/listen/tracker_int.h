@@ -8,7 +8,7 @@
 #include "listen/survey.h"
 #include "listen/tracker.h"
 
-/* auto.offset.reset. Unset, it means the end for a new subscription and the beginning ever after. */
+/* auto.offset.reset. Unset, it means the beginning, except for a new subscription (tracker_start.c). */
 enum reset_policy { RESET_UNSET, RESET_EARLIEST, RESET_LATEST, RESET_NONE };
 
 enum tracked_state { TRACKED_RELEASED, TRACKED_ASSIGNED, TRACKED_READING, TRACKED_SUSPECT };
@@ -60,6 +60,7 @@ struct tracker {
     char *blacklist; /* topic.blacklist, or an empty string */
     int32_t session_ms;
     enum reset_policy policy;
+    bool from_end; /* a new subscription may pass the records that exist */
     rd_kafka_topic_partition_list_t *topics;
     struct strbuf subscription; /* for stamps */
     bool subscribed, unstamped;

@@ -2,6 +2,9 @@
  * them. Those ends are committed before the consumer joins. From then on, a partition without a commit is a
  * new one, and is read from its beginning.
  *
+ * A group whose offsets have expired looks the same as a new one, and its backlog must not be passed. So if
+ * such a topic has records, the group begins only if the user has chosen the end.
+ *
  * The ends are read before the group is examined. If two first consumers start together, each one's ends are
  * therefore older than the other's commit, and it does not matter whose commit comes last. */
 #include "listen/tracker_int.h"
@@ -221,6 +224,21 @@ static void ends_report(struct tracker *t, const struct survey_partition *v, int
     }
 }
 
+/* Returns false, and fails the tracker, if only the user can say where the group begins. */
+static bool ends_are_allowed(struct tracker *t, const struct survey_partition *v, int n)
+{
+    for (int i = 0; i < n && !t->from_end; i++) {
+        if (v[i].end <= v[i].low) continue;
+        tracker_fail(t,
+                     "topic %s has records, but group %s has no offset in it: the group is new to it, or its "
+                     "offsets have expired. Choose its start with --from-beginning or --from-end (in the C "
+                     "library, from_beginning or from_end)",
+                     v[i].topic, t->group);
+        return false;
+    }
+    return true;
+}
+
 static int ends_store(struct start *s, const struct survey_result *r)
 {
     struct tracker *t = s->t;
@@ -231,6 +249,7 @@ static int ends_store(struct start *s, const struct survey_result *r)
         if (r->v[i].answered) v[n++] = r->v[i];
         else offline_n++;
     }
+    if (!ends_are_allowed(t, v, n)) return ERR_INVALID_CONFIG;
     if (offline_n && ++t->start_tries < LEADER_TRIES) return ERR_LEADER_NOT_AVAILABLE;
     if (offline_n)
         tracker_log(t, "WARN", "%d of the partitions are offline, and will be read from their beginning",
@@ -308,7 +327,7 @@ bool tracker_start(struct tracker *t)
             tracker_log(t, "INFO", "group %s gets every record that is written from now on", t->group);
         else if (rc == ERR_GROUP_AUTHORIZATION_FAILED || rc == ERR_TOPIC_AUTHORIZATION_FAILED)
             tracker_fail(t, "cannot store where group %s begins: %s", t->group, err_text(rc));
-        else
+        else if (!t->failure)
             tracker_log_outage(t, "WARN", "cannot store where group %s begins: %s; retrying", t->group,
                                err_text(rc));
     }

@@ -19,8 +19,8 @@ from wire import batch
 
 LIBRARY = BUILD + "/tests/listen/library/log"
 LISTENERS = "command", "json", "post", "share"
-AT_THE_END = *LISTENERS, "library"  # the others begin a new group at the beginning
-KINDS = *AT_THE_END, "consume", "pool", "web", "file"
+ASKING = *LISTENERS, "library"  # the others begin a new group at the beginning
+KINDS = *ASKING, "consume", "pool", "web", "file"
 NAME = re.compile(r"\b(?:rec|bad|odd)\d+\b")  # a handler gives up on bad records, and fails once on odd ones
 UNCHECKED_BYTES = 33 << 10  # the broker checks a smaller range whenever it sends it, and refuses it if it is damaged
 WAIT = 'while [ -e "$0/stalled" ]; do sleep .05; done; '
@@ -149,6 +149,10 @@ class Group:
         until("the start", lambda: self.check_running() or re.search("from now on|has its starting offsets|INFO assigned", self.log()) or self.commits())
         return self
 
+    def answer(self, start):
+        """The option that starts a group without offsets at the "beginning" or the "end", for the kinds that ask."""
+        return [] if self.kind not in ASKING else ["from-%s=" % start if self.kind == "library" else "--from-" + start]
+
     def check_running(self):
         assert all(p.running() for p in self.members), "a consumer has ended"
 
@@ -173,6 +177,10 @@ class Group:
         for m in call(self.b, 77, 1, group_ids=[self.name.encode()])["groups"][0]["members"]:
             call(self.b, 76, 1, group_id=self.name.encode(), member_id=m["member_id"], member_epoch=-1)
         call(self.b, 13, 3, group_id=self.name.encode(), members=[{"member_id": m["member_id"]} for m in self.described()["members"]])
+
+    def delete(self):
+        """Does what the expiry of its offsets would do after a week, and returns the error code."""
+        return call(self.b, 42, 1, groups_names=[self.name.encode()])["results"][0]["error_code"]
 
     def stall(self, stalled=True):
         with open(self.dir + "/stalled", "w"):

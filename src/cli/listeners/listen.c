@@ -137,6 +137,7 @@ static rd_kafka_conf_t *consumer_conf(const struct cli_option *o, const struct p
     properties_set(&p, "log_level", "2");
     subscription_hide_internal(&p, r->topics, (size_t)r->topics_n);
     r->tracker = tracking_new(&p, skips);
+    if (cli_given(o, "from-end")) tracker_allow_end(r->tracker);
     rd_kafka_conf_t *conf = client_conf(&p, false);
     properties_free(&p);
     return conf;
@@ -340,7 +341,9 @@ int listen_main(int argc, char **argv)
         USAGE_VALUE("once-by", "how to identify duplicates: key, or the name of a header",
                     .needs = "once-file", .refusal = "--once-file and --once-by must be used together"),
         USAGE_VALUE("max-records", "exit after this many records"),
-        USAGE_FLAG("from-beginning", "start with the earliest record if the group has no offset yet"),
+        USAGE_FLAG("from-beginning", "start with the earliest record if the group has no offset"),
+        USAGE_FLAG("from-end", "skip the existing records of a topic in which the group has no offset",
+                   .excludes = "from-beginning"),
         USAGE_VALUE("metrics-port",
                     "serve the counts of skipped records at http://127.0.0.1:PORT/metrics; 0 picks a port",
                     .excludes = "share",
@@ -414,14 +417,12 @@ int listen_main(int argc, char **argv)
     if (share) listen_share_check(o, &r);
     else ack_mode_of(o, &s, &r);
     set_bootstrap(&given, o);
+    if (cli_given(o, "from-end") && properties_get(&given, "auto.offset.reset"))
+        tool_usage_error("--from-end cannot be used with auto.offset.reset; remove one of them");
     l.decoder.registry = serde_registry(o, &(struct properties){0}, &given);
     (void)cli_given(o, "decimals-as-numbers"); /* it only states the default */
     r.consumer = share ? NULL : consumer_conf(o, &given, &r, &l.skips);
     r.producer = r.listen.dead_letters ? producer_conf(o, &given, &s) : NULL;
-    if (!share && tracker_begins_at_end(r.tracker))
-        listener_say(&l, "INFO",
-                     "the group continues where it left off; only if it is new does it begin at the end of "
-                     "its topics, unless you use --from-beginning");
     retry_unused(&s, r.listen.dead_letters, NULL);
     r.begin = listen_once_begin;
     r.ended = listen_once_ended;

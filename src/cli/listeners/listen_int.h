@@ -86,7 +86,7 @@ struct listen_share *listen_share_new(const struct cli_option *o, const struct p
  * and ends the process if that refuses. */
 struct share_tool;
 void listen_share_start(struct share_tool *tool, const struct properties *p, const struct runtime_options *r,
-                        const char *reset, const char *isolation);
+                        const char *reset, bool from_end, const char *isolation);
 void listen_share_returned(void *listener, struct task *t);
 /* The descriptor to wait for; shortens the wait if a timer is due sooner. */
 int listen_share_fd(const struct listen_share *s, int64_t *wait_ms);

@@ -41,8 +41,7 @@ struct listen_share *listen_share_new(const struct cli_option *o, const struct p
 {
     const char *reset =
         cli_given(o, "from-beginning") ? "earliest" : properties_get(given, "auto.offset.reset");
-    bool earliest = reset && strcmp(reset, "earliest") == 0;
-    if (reset && !earliest && strcmp(reset, "latest") != 0)
+    if (reset && strcmp(reset, "earliest") != 0 && strcmp(reset, "latest") != 0)
         tool_usage_error("auto.offset.reset=%s cannot be used with --share: choose earliest or latest",
                          reset);
     const char *isolation = properties_get(given, "isolation.level");
@@ -59,11 +58,7 @@ struct listen_share *listen_share_new(const struct cli_option *o, const struct p
     if (!s->tool.conf.client.client_id) s->tool.conf.client.client_id = "moldau-listen";
     s->tool.conf.record_limit |= !properties_get(given, "share.acquire.mode");
     s->tool.conf.creates_topics = properties_flag(given, "allow.auto.create.topics", false);
-    if (!earliest)
-        r->say(r->arg, "INFO",
-               "the share group continues where it left off; only if it is new does it begin at the end of "
-               "its topics, unless you use --from-beginning or its share.auto.offset.reset says otherwise");
-    listen_share_start(&s->tool, &s->props, r, reset, isolation);
+    listen_share_start(&s->tool, &s->props, r, reset, cli_given(o, "from-end"), isolation);
     share_tool_start(&s->tool);
     return s;
 }

@@ -1,6 +1,7 @@
 /* A share group's default start, the end, also applies to a topic that is created later or again, and is
  * looked up only at the first fetch. So the first listener stores the present ends, and then lets everything
- * else start at the beginning. As in listen/tracker_start.c, the ends are read before the group is examined.
+ * else start at the beginning. As in listen/tracker_start.c, the ends are read before the group is examined,
+ * and existing records are passed only with --from-end.
  *
  * The broker's default also delivers aborted records, so the listener sets the group's isolation level first.
  */
@@ -22,6 +23,7 @@ struct share_start {
     struct survey *survey;
     struct arena arena;
     const char *reset, *isolation; /* what the user has stated, or NULL */
+    bool from_end;
     struct strbuf why, value;
     bool unreadable; /* the login may not describe the group's settings */
     int leader_tries;
@@ -94,6 +96,13 @@ static int ends_store(struct share_start *s, const struct survey_result *r)
         if (has_start(described.groups, p)) continue;
         offline_n += !p->answered;
         if (!p->answered) continue;
+        if (p->stamp.high > p->low && !s->from_end) {
+            strbuf_printf(&s->why,
+                          "topic %s has records, but the group has no offset in it. Choose its start with "
+                          "--from-beginning or --from-end",
+                          p->topic);
+            rc = ERR_INVALID_CONFIG;
+        }
         if (p->topic != last)
             alter.topics[alter.topics_n++] =
                 (struct kp_alter_share_group_offsets_request_topic){slice_cstr(p->topic), next, 0};
@@ -101,7 +110,7 @@ static int ends_store(struct share_start *s, const struct survey_result *r)
         alter.topics[alter.topics_n - 1].partitions_n++;
         *next++ = (struct kp_alter_share_group_offsets_request_partition){p->index, p->stamp.high};
     }
-    if (offline_n && ++s->leader_tries < LEADER_TRIES) rc = ERR_LEADER_NOT_AVAILABLE;
+    if (rc == 0 && offline_n && ++s->leader_tries < LEADER_TRIES) rc = ERR_LEADER_NOT_AVAILABLE;
     if (rc == 0 && alter.topics_n)
         rc = start_call(s, &call, KP_API_ALTER_SHARE_GROUP_OFFSETS, &alter, &altered);
     if (rc == 0 && offline_n)
@@ -147,7 +156,7 @@ static int start_try(struct share_start *s, const rd_kafka_topic_partition_list_
     if (rc || (s->reset && strcmp(s->reset, "latest") == 0)) return rc;
     if (s->reset) return setting_store(s, SHARE_START_SETTING, s->reset);
 
-    survey_begin(s->survey, &(struct survey_query){.topics = topics, .wanted = any_partition});
+    survey_begin(s->survey, &(struct survey_query){.topics = topics, .full = true, .wanted = any_partition});
     while (!(r = survey_wait(s->survey, SURVEY_CALL_MS))) {
     }
     rc = share_tool_own_setting(s->tool, SHARE_START_SETTING, &s->value, &s->why);
@@ -176,10 +185,13 @@ static void refusal_explain(struct share_start *s, int rc)
 }
 
 void listen_share_start(struct share_tool *tool, const struct properties *p, const struct runtime_options *r,
-                        const char *reset, const char *isolation)
+                        const char *reset, bool from_end, const char *isolation)
 {
-    struct share_start s = {
-        .tool = tool, .survey = survey_new(p, tool_security_new), .reset = reset, .isolation = isolation};
+    struct share_start s = {.tool = tool,
+                            .survey = survey_new(p, tool_security_new),
+                            .reset = reset,
+                            .isolation = isolation,
+                            .from_end = from_end};
     rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(r->topics_n);
     int64_t hang_ups_ms = 0;
     int rc = 0;
@@ -203,11 +215,11 @@ void listen_share_start(struct share_tool *tool, const struct properties *p, con
     strbuf_fini(&s.value);
 
     if (rc == 0 && !rk_signal && !reset) r->say(r->arg, "INFO", "the share group has its starting offsets");
-    else if (s.unreadable && reset && isolation)
+    else if (s.unreadable && (reset || from_end) && isolation)
         rk_say("WARN",
                "cannot read the settings of share group %s; relying on " SHARE_START_SETTING
                "=%s and " ISOLATION_SETTING "=%s, as stated",
-               r->group, reset, isolation);
+               r->group, reset ? reset : "latest", isolation);
     else if (rc && !rk_signal) {
         refusal_explain(&s, rc);
         cli_die("Cannot set up share group %s: %s", r->group, s.why.s);

@@ -81,6 +81,8 @@ int main(int argc, char **argv)
         *v++ = 0;
         if (strcmp(argv[i], "workers") == 0) o.workers = atoi(v);
         else if (strcmp(argv[i], "defaults") == 0) o.properties_n = 0;
+        else if (strcmp(argv[i], "from-beginning") == 0) o.from_beginning = true;
+        else if (strcmp(argv[i], "from-end") == 0) o.from_end = true;
         else if (strcmp(argv[i], "transactional") == 0) o.transactional_id = v;
         else if (strcmp(argv[i], "concurrency") == 0) o.concurrency = atoi(v);
         else if (strcmp(argv[i], "work-us") == 0) work_us = atol(v);

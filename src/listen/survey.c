@@ -84,6 +84,11 @@ struct survey *survey_new(const struct properties *given, survey_security_cb *se
     return s;
 }
 
+bool survey_is_usable(const struct survey *s)
+{
+    return s->client != NULL;
+}
+
 static void survey_clear(struct survey *s)
 {
     client_cancel(&s->metadata);

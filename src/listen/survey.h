@@ -35,6 +35,8 @@ typedef int survey_security_cb(const struct properties *p, struct client_securit
  * are of use only to librdkafka, every survey fails with the reason. */
 struct survey *survey_new(const struct properties *p, survey_security_cb *security_new);
 void survey_free(struct survey *s);
+/* Returns false if the settings are of use only to librdkafka. */
+bool survey_is_usable(const struct survey *s);
 
 struct survey_query {
     /* Names, which may repeat. If one begins with ^, all topics are considered. */

@@ -26,7 +26,6 @@
 #define TOPICS_REFRESH_MS "3000"
 #define IDLE_MS 2000      /* between surveys while no record arrives */
 #define RETRY_MS 500      /* while a partition waits for one */
-#define BLIND_MS 60000    /* while only librdkafka reaches the cluster */
 #define FRESH_MS 200      /* a record is admitted without a new survey for this long */
 #define ADMIT_WAIT_MS 250 /* and otherwise waits at most this long for it */
 #define ADMIT_SHARE 20    /* which may take one part in so many of the time */
@@ -246,22 +245,27 @@ bool tracker_reads_committed(const struct tracker *t)
            strcmp(level, "read_committed") == 0;
 }
 
-bool tracker_is_blind(struct tracker *t, const struct survey_result *r)
+void tracker_survey_note(struct tracker *t, const struct survey_result *r)
 {
     const struct rd_kafka_metadata *m;
     if (!r->failure) {
         t->reached = true;
         t->strikes = 0;
-    } else if (t->strikes < STRIKES_MAX && rd_kafka_metadata(t->rk, 0, NULL, &m, ADMIT_WAIT_MS) == 0) {
-        t->strikes += m->broker_cnt > 0;
-        rd_kafka_metadata_destroy(m);
-        if (t->strikes == STRIKES_MAX)
-            tracker_log(t, "WARN",
-                        "cannot read topic IDs and leader epochs (%s); if a topic is created again or a log "
-                        "is truncated, records may be skipped unnoticed",
-                        r->failure);
+        return;
     }
-    return t->strikes == STRIKES_MAX;
+    if (t->strikes == STRIKES_MAX || rd_kafka_metadata(t->rk, 0, NULL, &m, ADMIT_WAIT_MS)) return;
+
+    t->strikes += m->broker_cnt > 0;
+    rd_kafka_metadata_destroy(m);
+    if (t->strikes < STRIKES_MAX) return;
+    if (survey_is_usable(t->survey))
+        tracker_log(t, "WARN", "cannot read topic IDs and leader epochs (%s); new partitions wait until then",
+                    r->failure);
+    else
+        tracker_fail(t,
+                     "cannot read topic IDs and leader epochs, so a replaced log would go unnoticed: %s. Give "
+                     "the servers and the login as Java's client takes them",
+                     r->failure);
 }
 
 /* After a fatal error, calls only say that there was one. */
@@ -313,23 +317,6 @@ static void result_apply(struct tracker *t, const struct survey_result *r)
     i64s_fini(&failed);
 }
 
-/* Stands in for a survey with the little that librdkafka can ask. */
-static void watermarks_apply(struct tracker *t)
-{
-    struct survey_result r = {.v = xcalloc(t->partitions.n + 1, sizeof *r.v)};
-    int64_t end_ms = os_now_mono_ms() + SURVEY_CALL_MS;
-    MAP_FOREACH(it, struct tracked, p, &t->partitions)
-    {
-        if (!tracked_waits(p) || os_now_mono_ms() > end_ms) continue;
-        struct survey_partition *now = &r.v[r.n++];
-        *now = (struct survey_partition){p->topic, p->index, .leader = -1, .stamp = STAMP_NONE};
-        now->answered =
-            rd_kafka_query_watermark_offsets(t->rk, p->topic, p->index, &now->low, &now->end, IDLE_MS) == 0;
-    }
-    result_apply(t, &r);
-    free(r.v);
-}
-
 static bool tracker_holds(void *arg, const char *topic, int32_t index)
 {
     const struct tracked *p = tracker_find(arg, topic, index);
@@ -360,15 +347,15 @@ static void tracker_survey_wait(struct tracker *t, int64_t wait_ms)
     const struct survey_result *r = t->surveying ? survey_wait(t->survey, wait_ms) : NULL;
     if (!r) return;
     t->surveying = false;
-    bool blind = tracker_is_blind(t, r), waiting = false, reading = false;
-    if (blind) watermarks_apply(t);
-    else result_apply(t, r);
+    bool waiting = false, reading = false;
+    tracker_survey_note(t, r);
+    result_apply(t, r);
     if (!r->failure && !r->n && t->policy == RESET_UNSET) tracker_keep_group(t);
     if (!r->failure && audit_is_due(&t->audit) && audit_run(&t->audit, t->rk, t->survey, t->group)) {
         tracker_log(t, "WARN", AUDIT_WARNING, t->group);
         t->subscribed = false;
     }
-    int64_t pause_ms = blind && !t->reached ? BLIND_MS : IDLE_MS;
+    int64_t pause_ms = IDLE_MS;
     MAP_FOREACH(it, struct tracked, p, &t->partitions)
     {
         if (tracked_waits(p)) pause_ms = min_i64(pause_ms, p->surveyed ? RETRY_MS : 0);

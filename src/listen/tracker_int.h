@@ -88,8 +88,8 @@ void tracked_skip(struct tracker *t, const struct tracked *p, enum skip_reason r
                   int64_t to, const char *why);
 #define TRACKED_DELETED "deleted before the group had read that far"
 bool tracker_reads_committed(const struct tracker *t);
-/* Notes whether a survey has succeeded. Returns true if only librdkafka can reach the cluster. */
-bool tracker_is_blind(struct tracker *t, const struct survey_result *r);
+/* Notes whether a survey has succeeded, and reports a cluster that only librdkafka can reach. */
+void tracker_survey_note(struct tracker *t, const struct survey_result *r);
 /* Creates the entry if necessary. */
 struct tracked *tracker_entry(struct tracker *t, const char *topic, int32_t index);
 int64_t tracked_unfinished(struct tracker *t, const struct tracked *p);

@@ -170,9 +170,8 @@ static bool tracked_move(struct tracker *t, struct tracked *p, enum change chang
         else tracker_fail(t, "%s-%d: %s, and auto.offset.reset is none", p->topic, p->index, event);
         return true;
     }
-    bool known = t->started || change == RECREATED,
-         at_end = t->policy == RESET_LATEST || (t->policy == RESET_UNSET && !known);
-    int64_t to = at_end ? now->end : now->low;
+    bool known = t->started || change == RECREATED;
+    int64_t to = t->policy == RESET_LATEST ? now->end : now->low;
     if (change == TRUNCATED) to = offset < 0 ? p->epoch_end : min_i64(offset, p->epoch_end);
     if (!tracked_resume(t, p, to)) return false;
     if (change == TRUNCATED)

@@ -306,7 +306,7 @@ bool tracker_start(struct tracker *t)
     const struct survey_result *r;
     while (!(r = survey_wait(t->survey, SURVEY_CALL_MS))) {
     }
-    bool blind = tracker_is_blind(t, r);
+    tracker_survey_note(t, r);
     if (!r->failure) { /* otherwise librdkafka reports why */
         int rc = history_read(&s);
         if (rc == 0) rc = ends_store(&s, r);
@@ -335,5 +335,5 @@ bool tracker_start(struct tracker *t)
     free(s.entries);
     map_fini(&s.committed);
     arena_fini(&s.arena);
-    return t->started || blind;
+    return t->started;
 }

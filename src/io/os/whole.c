@@ -8,11 +8,13 @@
 #include <linux/magic.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <unistd.h>
 
 #define CLAIM_WAIT_MS 2000
+#define FULL_BYTES (1 << 20)
 
 /* The bytes stay if another process has written behind them. */
 static void bytes_take_back(int fd, off_t start, size_t n)
@@ -112,11 +114,22 @@ int os_open_pipe(const char *path)
     return ERR_IO;
 }
 
+/* A disk refuses a large write while a little is left, and some file systems report no sizes at all. */
+static bool file_is_full(int fd, off_t size)
+{
+    struct statfs fs;
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && (rlim_t)size >= limit.rlim_cur) return true;
+    return fstatfs(fd, &fs) == 0 && fs.f_blocks && fs.f_bavail * (uint64_t)fs.f_bsize < FULL_BYTES;
+}
+
 bool os_output_is_lost(int fd)
 {
     struct pollfd p = {.fd = fd};
     struct stat st;
     if (poll(&p, 1, 0) > 0) return true;
+    if (fstat(fd, &st)) return false;
+    if (S_ISREG(st.st_mode)) return file_is_full(fd, st.st_size);
     /* A closed standard output has become a device that cannot be written; see os_program_init. */
-    return fstat(fd, &st) == 0 && S_ISCHR(st.st_mode) && !isatty(fd) && write(fd, "", 0) < 0;
+    return S_ISCHR(st.st_mode) && !isatty(fd) && write(fd, "", 0) < 0;
 }

@@ -18,7 +18,7 @@ int os_write_output(const char *path, struct slice bytes) MUST_USE;
 bool os_file_was_rotated(int fd, const char *path);
 /* Opens a pipe for blocking writes, or returns ERR_IO with errno, which is ENXIO while it has no reader. */
 int os_open_pipe(const char *path) MUST_USE;
-/* Returns true if a write is certain to fail, as it is when a pipe's reader has left. */
+/* Returns true if writes fail, because a pipe's reader has left or a file has no room to grow. */
 bool os_output_is_lost(int fd);
 
 #endif

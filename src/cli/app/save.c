@@ -13,8 +13,7 @@ static int failed(const struct save *s, const char *what, struct strbuf *why)
 static int save_open_file(struct save *s, struct strbuf *why)
 {
     s->fd = os_open(NULL, s->path, OS_READ | OS_WRITE | OS_CREATE | OS_APPEND);
-    if (s->fd < 0) return failed(s, "open", why);
-    return os_append_lines(s->fd, slice_cstr("")) ? failed(s, "write to", why) : 0;
+    return s->fd < 0 ? failed(s, "open", why) : 0;
 }
 
 int save_open(struct save *s, const char *path, struct strbuf *why)

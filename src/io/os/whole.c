@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define CLAIM_WAIT_MS 2000
+#define BLOCK_BYTES 4096
 #define FULL_BYTES (1 << 20)
 
 /* The bytes stay if another process has written behind them. */
@@ -73,12 +74,48 @@ int os_write_output(const char *path, struct slice bytes)
     return rc;
 }
 
-static int last_line_end(int fd)
+/* Finds where the file's last line begins. The search gives up with -1 beyond this many bytes. */
+static int last_line_find(int fd, off_t size, size_t bytes_max, off_t *out)
+{
+    char block[BLOCK_BYTES];
+    for (off_t end = size; end > 0 && (size_t)(size - end) <= bytes_max;) {
+        size_t n = min_size(sizeof block, (size_t)end);
+        end -= (off_t)n;
+        if (pread(fd, block, n, end) != (ssize_t)n) return ERR_IO;
+        const char *line_break = memrchr(block, '\n', n);
+        if (!line_break && end) continue;
+        *out = line_break ? end + (line_break - block) + 1 : 0;
+        return 0;
+    }
+    *out = size ? -1 : 0;
+    return 0;
+}
+
+/* Returns true if one of the lines begins with these bytes of the file. */
+static bool lines_repeat(struct slice lines, int fd, off_t from, size_t n)
+{
+    uint8_t *cut = xmalloc(n + 1);
+    cut[0] = '\n';
+    bool found = n < lines.n && pread(fd, cut + 1, n, from) == (ssize_t)n &&
+                 (memcmp(lines.p, cut + 1, n) == 0 || memmem(lines.p, lines.n, cut, n + 1));
+    free(cut);
+    return found;
+}
+
+/* The rest of a line that a crash has cut would pass for a record. It is removed if the lines repeat it,
+ * which needs the claim: otherwise another writer may still be at work. */
+static int last_line_end(int fd, struct slice lines, bool claimed)
 {
     struct stat st;
     char last = '\n';
+    off_t from;
     if (fstat(fd, &st) || (st.st_size && pread(fd, &last, 1, st.st_size - 1) < 0)) return ERR_IO;
-    return last == '\n' ? 0 : write_all(fd, slice_cstr("\n"), NULL);
+    if (last == '\n') return 0;
+
+    if (claimed && last_line_find(fd, st.st_size, lines.n, &from) == 0 && from >= 0 &&
+        lines_repeat(lines, fd, from, (size_t)(st.st_size - from)) && ftruncate(fd, from) == 0)
+        return 0;
+    return write_all(fd, slice_cstr("\n"), NULL);
 }
 
 int os_append_lines(int fd, struct slice lines)
@@ -90,8 +127,9 @@ int os_append_lines(int fd, struct slice lines)
     /* Without the claim, another writer's append could look like an unfinished line, and cause an empty one.
      * That is better than waiting for a process that is suspended. */
     int64_t end_ms = os_now_mono_ms() + CLAIM_WAIT_MS;
-    while (os_claim(fd, 0) == ERR_BUSY && os_now_mono_ms() < end_ms) os_sleep_ms(1);
-    int rc = last_line_end(fd);
+    bool busy;
+    while ((busy = os_claim(fd, 0) == ERR_BUSY) && os_now_mono_ms() < end_ms) os_sleep_ms(1);
+    int rc = last_line_end(fd, lines, !busy);
     if (rc == 0) rc = write_all(fd, lines, NULL);
     os_claim_end(fd, 0);
     return rc ? rc : os_fdatasync(NULL, fd);

@@ -8,8 +8,9 @@
 /* Writes all bytes, or returns ERR_IO with errno and takes them back from the end of a regular file. Before
  * each attempt it asks gives_up, which may be NULL; if that returns true, errno is EINTR. */
 int os_write_whole(int fd, struct slice bytes, bool (*gives_up)(void)) MUST_USE;
-/* The same for a file that is open for reading and appending, and that other processes may append to. It
- * first ends a line that a crash has left unfinished, and syncs a regular file. */
+/* The same for a file that is open for reading and appending, and that other processes may append to. If a
+ * crash has left its last line unfinished, that is removed if one of the lines begins with it, and else ended.
+ * A regular file is synced. */
 int os_append_lines(int fd, struct slice lines) MUST_USE;
 /* Replaces a file that the user has named, or the one that it links to. A pipe, a device or a standard stream
  * gets the bytes. */

@@ -331,7 +331,7 @@ static void cluster_blind(struct rows *r)
 {
     const struct lag_name *group;
     enum lag_gap gap = lag_cluster_gap(r->page->api->store, r->cluster, NULL, NULL, r->now_ms, &group);
-    cluster_row(r, gap >= LAG_GAP_STALE ? 2 : lag_gap_is_failure(gap) || !cluster_of(r)->measured_ms);
+    cluster_row(r, gap >= LAG_GAP_STALE ? 2 : gap != LAG_GAP_NONE || !cluster_of(r)->measured_ms);
 }
 static void cluster_age(struct rows *r)
 {

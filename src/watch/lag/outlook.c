@@ -65,7 +65,7 @@ void outlook_of(const struct lag_store *s, const struct lag_topic *t, const stru
     out->fate_unknown |=
         t && (t->retention_ms == LAG_RETENTION_REFUSED || (t->retention_ms >= 0 && at_least));
     if (u) {
-        out->fate_unknown |= t && t->sized && !unread_forecasts_steps(u, now_ms);
+        out->fate_unknown |= u->too_early || (t && t->sized && !unread_forecasts_steps(u, now_ms));
         out->fate = u->fate;
         out->lost_ms = u->lost_ms;
     }

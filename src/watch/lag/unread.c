@@ -28,12 +28,16 @@ static void place_add(struct unread *u, const struct unread_now *n)
     u->places[u->places_n++].time_ms = n->time_ms;
 }
 
+static bool speed_is_known(const struct unread *u, int64_t now_ms)
+{
+    return u->places_n && now_ms - u->places[0].at_ms >= JUDGE_MS;
+}
+
 /* When age takes the first unread record away, if the group goes on as it did. */
 static int64_t lost_by_age(const struct unread *u, const struct unread_now *n)
 {
-    if (n->retention_ms < 0 || n->time_ms < 0 || !u->places_n) return INT64_MAX;
+    if (n->retention_ms < 0 || n->time_ms < 0 || !speed_is_known(u, n->now_ms)) return INT64_MAX;
     int64_t span = n->now_ms - u->places[0].at_ms, left = n->time_ms + n->retention_ms - n->now_ms;
-    if (span < JUDGE_MS) return INT64_MAX;
     double speed = (double)(n->time_ms - u->places[0].time_ms) / (double)span;
     if (speed >= 1) return INT64_MAX;
     double in = (double)max_i64(left, 0) / (1 - speed);
@@ -100,6 +104,7 @@ enum unread_fate unread_step(struct unread *u, const struct unread_now *n)
     bool old = n->time_ms >= 0 && n->retention_ms >= 0 && n->now_ms - n->time_ms > n->retention_ms / 2;
     int64_t by_age = lost_by_age(u, n), by_steps = lost_by_steps(u, n);
     u->lost_ms = min_i64(by_age, by_steps);
+    u->too_early = old && !speed_is_known(u, n->now_ms);
     if (u->fate == UNREAD_AT_RISK) ahead += ahead / 2; /* not to and fro */
     bool soon = (old && by_age - n->now_ms <= ahead) || by_steps - n->now_ms <= ahead;
     if (n->start > n->offset && u->fate != UNREAD_LOST) {

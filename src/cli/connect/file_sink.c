@@ -46,6 +46,12 @@ static FILE *pipe_open(const struct connector *c)
     return out;
 }
 
+static bool file_is_regular(FILE *f)
+{
+    struct stat st;
+    return fstat(fileno(f), &st) == 0 && S_ISREG(st.st_mode);
+}
+
 static bool sink_open(struct sink *s)
 {
     struct stat st;
@@ -58,14 +64,14 @@ static bool sink_open(struct sink *s)
     }
     if (s->out != stdout) fclose(s->out);
     s->out = out;
-    s->is_regular = fstat(fileno(s->out), &st) == 0 && S_ISREG(st.st_mode);
+    s->is_regular = file_is_regular(out);
     return true;
 }
 
 /* After a rotation, lines would go to a file that is deleted, or soon will be. */
 static bool sink_follow_name(struct sink *s)
 {
-    if (!s->is_regular || !os_file_was_rotated(fileno(s->out), s->c->file)) return true;
+    if (!s->c->file || !s->is_regular || !os_file_was_rotated(fileno(s->out), s->c->file)) return true;
     rk_say("INFO", "[%s] %s was moved or deleted; opening it again", s->c->name, s->c->file);
     return sink_open(s);
 }
@@ -191,22 +197,34 @@ static void sink_add(struct sink *s, const rd_kafka_message_t *m)
     if (!c->failed) sink_advance(s, topic, m->partition, m->offset + 1);
 }
 
+/* Only a second signal may leave the reader with a part of a line. */
+static bool sink_gives_up_cb(void *arg, bool within_line)
+{
+    const struct sink *s = arg;
+    return within_line ? rk_signalled_twice() : *s->c->stopping;
+}
+
 static int sink_append(struct sink *s)
 {
-    if (s->c->file) return os_append_lines(fileno(s->out), strbuf_slice(&s->lines));
-    flockfile(stdout); /* other sinks may share it */
-    int rc = os_write_whole(fileno(stdout), strbuf_slice(&s->lines), NULL);
-    funlockfile(stdout);
+    int fd = fileno(s->out);
+    struct slice lines = strbuf_slice(&s->lines);
+    flockfile(s->out); /* other sinks may share standard output */
+    int rc = !s->is_regular ? os_write_lines(fd, lines, sink_gives_up_cb, s)
+             : s->c->file   ? os_append_lines(fd, lines)
+                            : os_write_whole(fd, lines, NULL);
+    funlockfile(s->out);
     return rc;
 }
 
 static bool sink_write(struct sink *s)
 {
+    const char *name = s->c->file ? s->c->file : "standard output";
     if (!s->broken && s->lines.n) s->broken = !sink_follow_name(s);
-    if (!s->broken && s->lines.n && sink_append(s)) {
-        connector_fail(s->c, "Cannot write %s: %s", s->c->file ? s->c->file : "standard output", os_why());
-        s->broken = true;
-    }
+    int rc = !s->broken && s->lines.n ? sink_append(s) : 0;
+    if (rc == ERR_BUSY)
+        rk_say("WARN", "[%s] Stopping without a commit, because %s is blocked", s->c->name, name);
+    else if (rc) connector_fail(s->c, "Cannot write %s: %s", name, os_why());
+    s->broken |= rc != 0;
     strbuf_reset(&s->lines);
     return !s->broken;
 }
@@ -247,7 +265,7 @@ void file_sink_rebalance_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_to
 void file_sink_run(void *arg)
 {
     struct connector *c = arg;
-    struct sink s = {.c = c, .out = stdout};
+    struct sink s = {.c = c, .out = stdout, .is_regular = file_is_regular(stdout)};
     if (c->file && !sink_open(&s)) return;
     c->sink = &s;
     s.positions = rd_kafka_topic_partition_list_new(8);

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #define CLAIM_WAIT_MS 2000
+#define BLOCKED_MS 1000
 #define BLOCK_BYTES 4096
 #define FULL_BYTES (1 << 20)
 
@@ -52,6 +54,24 @@ int os_write_whole(int fd, struct slice bytes, bool (*gives_up)(void))
     if (write_all(fd, bytes, gives_up)) return ERR_IO;
     return bytes.n && fstatfs(fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC && os_flush(NULL, fd) ? ERR_IO
                                                                                                   : 0;
+}
+
+/* A pipe that is ready takes PIPE_BUF bytes without blocking, and whole. */
+int os_write_lines(int fd, struct slice lines, bool (*gives_up)(void *arg, bool within_line), void *arg)
+{
+    struct pollfd p = {.fd = fd, .events = POLLOUT};
+    for (size_t done = 0; done < lines.n;) {
+        if (poll(&p, 1, BLOCKED_MS) <= 0) {
+            if (gives_up(arg, done && lines.p[done - 1] != '\n')) return ERR_BUSY;
+            continue;
+        }
+        struct slice part = slice_of(lines.p + done, min_size(lines.n - done, PIPE_BUF));
+        const uint8_t *line_break = memrchr(part.p, '\n', part.n);
+        if (line_break) part.n = (size_t)(line_break - part.p) + 1;
+        if (write_all(fd, part, NULL)) return ERR_IO;
+        done += part.n;
+    }
+    return 0;
 }
 
 int os_write_output(const char *path, struct slice bytes)

@@ -12,6 +12,10 @@ int os_write_whole(int fd, struct slice bytes, bool (*gives_up)(void)) MUST_USE;
  * crash has left its last line unfinished, that is removed if one of the lines begins with it, and else ended.
  * A regular file is synced. */
 int os_append_lines(int fd, struct slice lines) MUST_USE;
+/* Writes to a pipe or a device, or returns ERR_IO with errno. Each second that it is blocked, it asks gives_up,
+ * and returns ERR_BUSY if that returns true. */
+int os_write_lines(int fd, struct slice lines, bool (*gives_up)(void *arg, bool within_line),
+                   void *arg) MUST_USE;
 /* Replaces a file that the user has named, or the one that it links to. A pipe, a device or a standard stream
  * gets the bytes. */
 int os_write_output(const char *path, struct slice bytes) MUST_USE;

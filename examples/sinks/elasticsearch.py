@@ -3,9 +3,7 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 import urllib.parse
-from collections.abc import Iterator
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -14,11 +12,11 @@ from batches import Record, Rejected, Rounded, post, run, settings
 BAD_DOCUMENT = {"document_parsing_exception", "mapper_parsing_exception", "strict_dynamic_mapping_exception", "illegal_argument_exception"}
 # These are illegal arguments too, but no document is to blame.
 BAD_INDEX = re.compile(r"no write index is defined|pipeline with id \[.*\] does not exist|Validation Failed")
-FIELDS_MAX = 1000  # an index maps no more by default
-WHOLE_TYPES = {"byte", "short", "integer", "long", "unsigned_long"}
+# Otherwise a field whose first value is whole becomes an integer, and searches and sums drop the fractions of later values.
+NEW_INDEX = {"settings": {"index.mapping.coerce": False},
+             "mappings": {"dynamic_templates": [{kind: {"match_mapping_type": kind, "mapping": {"type": "double"}}} for kind in ("long", "double")]}}
 
 URL, INDEX = settings()
-checked_fields: set[str] = set()
 
 
 def iso_time(ms: int) -> str:
@@ -61,48 +59,24 @@ def create(named: list[tuple[str, Record]]) -> list[Record]:
     return [r for (_, r), item in zip(named, items) if item["status"] == 409]
 
 
-def fields_with_fractions(name: str, value: object) -> Iterator[str]:
-    if isinstance(value, dict):
-        for part, item in value.items():
-            yield from fields_with_fractions(f"{name}.{part}", item)
-    elif isinstance(value, list):
-        for item in value:
-            yield from fields_with_fractions(name, item)
-    elif isinstance(value, float) and not value.is_integer():
-        yield name
-
-
-def is_mapped_as_integer(name: str) -> bool:
-    path = "/{}/_mapping/field/{}".format(*(urllib.parse.quote(part, safe="") for part in (INDEX, name)))
-    status, text = post(URL, path, "application/json", "", "GET")
-    if status != 200:
-        raise OSError(f"status {status}")
-    return any(leaf.get("type") in WHOLE_TYPES for index in json.loads(text).values()
-               for leaf in index["mappings"].get(name, {}).get("mapping", {}).values())
-
-
-def warn_of_dropped_fractions(batch: list[Record]) -> None:
-    """The server indexes 4.5 as 4 without an error if the field's first value was a whole number."""
-    new = sorted({name for r in batch for name in fields_with_fractions("value", r.value)} - checked_fields)
-    for name in new[:FIELDS_MAX - len(checked_fields)]:
-        checked_fields.add(name)
-        try:
-            if is_mapped_as_integer(name):
-                print(f"Searches and sums drop the fractions of {name!r}, because {INDEX} maps it as an integer. "
-                      "Reindex into an index that maps it as a double.", file=sys.stderr)
-        except Exception as e:  # the batch is stored, and must not be tried again
-            print(f"Cannot check whether searches keep the fractions of {name!r}: {e}", file=sys.stderr)
-            return
+def ensure_index() -> None:
+    """It runs for each batch, since the server would create a deleted index again with its own defaults."""
+    path = "/" + urllib.parse.quote(INDEX, safe="")
+    if post(URL, path, "application/json", "", "HEAD")[0] != 404:
+        return  # a login that may only write cannot ask
+    status, text = post(URL, path, "application/json", json.dumps(NEW_INDEX), "PUT")
+    if status != 200 and "resource_already_exists_exception" not in text:
+        raise OSError(f"cannot create the index: status {status}: {text}")
 
 
 def store(batch: list[Record]) -> None:
+    ensure_index()
     if taken := create([(r.place, r) for r in batch]):
         stored = request("/_mget", [{"docs": [{"_index": INDEX, "_id": r.place} for r in taken]}])["docs"]
         if errors := [d["error"] for d in stored if "error" in d]:
             raise OSError(errors[0])
         if others := [r for r, d in zip(taken, stored) if any(d.get("_source", {}).get(k) != v for k, v in document(r).items())]:
             create([(f"{r.place}:{r.fingerprint}", r) for r in others])
-    warn_of_dropped_fractions(batch)
 
 
 run(store)

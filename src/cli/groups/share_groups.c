@@ -100,6 +100,29 @@ static void report_group(struct group_tool *t, const struct group_state *g,
                "epoch", g->epoch, "target_epoch", g->target_epoch, "members", members, "offsets", offsets);
 }
 
+static void start_error_print(struct group_tool *t, struct slice id, const struct group_offset *x)
+{
+    if (!x->error) return;
+    fflush(stdout);
+    fprintf(stderr, "Error: Cannot describe %.*s-%d in share group '%.*s': %s\n", SHOWN(x->tp.topic),
+            x->tp.part, SHOWN(id), group_error_text(x->error));
+    t->refused = true;
+}
+
+/* Older brokers report no lag at all, so only a partition's leader can show that a missing one is a failure. */
+static int start_errors_print(struct group_tool *t, struct slice id, const struct group_offsets *starts)
+{
+    struct group_offsets ends = {0};
+    for (int32_t i = 0; i < starts->n; i++) {
+        const struct group_offset *x = &starts->v[i];
+        start_error_print(t, id, x);
+        if (x->committed >= 0 && x->answer < 0) group_offset_add(&t->a, &ends, x->tp);
+    }
+    int rc = ends.n ? offsets_of_partitions(&t->a, &ends, TIME_LATEST) : 0;
+    for (int32_t i = 0; rc == 0 && i < ends.n; i++) start_error_print(t, id, &ends.v[i]);
+    return rc;
+}
+
 static int groups_describe(struct group_tool *t)
 {
     bool state = cli_given(t->o, "state"), offsets = !state && !cli_given(t->o, "members");
@@ -115,6 +138,8 @@ static int groups_describe(struct group_tool *t)
         else if (offsets) print_starts(t, g.id, &starts);
         else if (state) print_state(t, &g);
         else if (g.members_n) print_members(t, &g);
+        rc = start_errors_print(t, g.id, &starts);
+        if (rc) return rc;
     }
     return 0;
 }

@@ -412,6 +412,7 @@ static void close_member(struct member *m)
 static void run(void *arg)
 {
     struct member *m = arg;
+    char *cluster_id = NULL;
     member_self = m;
     m->told_idle_ms = os_now_mono_ms();
     m->want_poll = true;
@@ -431,8 +432,11 @@ static void run(void *arg)
         if (container_stopped(&m->core)) break;
         if (m->core.state == CONTAINER_BACKOFF) wait_round(m);
         else if (!m->core.stopping && audit_is_due(&m->audit)) check_assignment(m);
+        else if (m->want_poll && !m->tracker && !m->fatal && rk_cluster_has_changed(m->rk, &cluster_id))
+            member_fatal(m, RK_OTHER_CLUSTER);
         else if (m->want_poll) poll_round(m);
     }
+    free(cluster_id);
     close_member(m);
 }
 

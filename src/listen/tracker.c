@@ -295,6 +295,18 @@ static rd_kafka_topic_partition_list_t *commits_fetch(struct tracker *t, const s
     return NULL;
 }
 
+/* A stamp's scope depends only on the topic's name and the cluster's ID. */
+static bool cluster_is_same(struct tracker *t, const struct survey_result *r)
+{
+    for (int i = 0; i < r->n; i++) {
+        const struct tracked *p = tracker_entry(t, r->v[i].topic, r->v[i].index);
+        if (!r->v[i].answered || !p->stamp.scope || p->stamp.scope == r->v[i].stamp.scope) continue;
+        tracker_fail(t, RK_OTHER_CLUSTER);
+        return false;
+    }
+    return true;
+}
+
 /* After a failed request, the leader's other partitions are left for the next survey: each could block. */
 static void result_apply(struct tracker *t, const struct survey_result *r)
 {
@@ -349,7 +361,7 @@ static void tracker_survey_wait(struct tracker *t, int64_t wait_ms)
     t->surveying = false;
     bool waiting = false, reading = false;
     tracker_survey_note(t, r);
-    result_apply(t, r);
+    if (cluster_is_same(t, r)) result_apply(t, r);
     if (!r->failure && !r->n && t->policy == RESET_UNSET) tracker_keep_group(t);
     if (!r->failure && audit_is_due(&t->audit) && audit_run(&t->audit, t->rk, t->survey, t->group)) {
         tracker_log(t, "WARN", AUDIT_WARNING, t->group);
@@ -467,6 +479,7 @@ static void trails_hand_over(struct tracker *t, const rd_kafka_topic_partition_l
     rd_kafka_topic_partition_list_t *commits = rd_kafka_topic_partition_list_new(1);
     survey_begin(t->survey, &q);
     const struct survey_result *r = survey_wait(t->survey, IDLE_MS);
+    if (r && !cluster_is_same(t, r)) r = NULL;
     for (int i = 0; r && i < r->n; i++) {
         const struct survey_partition *now = &r->v[i];
         if (now->answered && !tracked_retract(t, tracker_entry(t, now->topic, now->index), now, commits))
@@ -580,7 +593,7 @@ bool tracker_admit(struct tracker *t, const rd_kafka_message_t *m)
     if (!m->err && now_ms >= t->admit_due_ms) {
         int seeks_n = p->seeks_n;
         tracker_refresh(t);
-        if (p->state != TRACKED_READING || p->seeks_n != seeks_n) return false;
+        if (t->failure || p->state != TRACKED_READING || p->seeks_n != seeks_n) return false;
     }
     if (m->offset != p->next) logs_read(t);
     if (p->state != TRACKED_READING) return false;

@@ -136,6 +136,7 @@ class Group:
         return [MOLDAU, *{"command": ["listen", *common, "--", "sh", "-c", COMMAND, self.dir],
                           "share": ["listen", *common, "--share", "--", "sh", "-c", COMMAND, self.dir],
                           "json": ["listen", *common, "--workers", "json", "--", "sh", "-c", WORKER, self.dir],
+                          "console": ["console-consumer", *common, "--from-beginning"],
                           "consume": ["app", "consume", *common], "pool": ["app", "consume", *common, "--workers", "2"]}[self.kind]]
 
     def join(self, *options):

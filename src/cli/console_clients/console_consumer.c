@@ -232,6 +232,7 @@ static bool ends_it(struct console_consumer *c, const rd_kafka_message_t *m)
 static int consume(struct console_consumer *c, struct strbuf *why)
 {
     int64_t since = os_now_mono_ms();
+    char *cluster_id = NULL;
     int rc = 0;
     while (rc == 0 && !rk_signal && !c->closed && !c->denied && !c->refused &&
            (c->messages_max < 0 || c->seen < c->messages_max)) {
@@ -249,6 +250,12 @@ static int consume(struct console_consumer *c, struct strbuf *why)
                 break;
             }
             m = rd_kafka_consumer_poll(c->rk, (int)wait);
+            if (rk_cluster_has_changed(c->rk, &cluster_id)) {
+                rk_say("ERROR", "Terminating consumer process: " RK_OTHER_CLUSTER);
+                c->refused = true;
+                if (m) rd_kafka_message_destroy(m);
+                break;
+            }
         }
         if (!m) continue;
         if (m->err == 0) {
@@ -260,6 +267,7 @@ static int consume(struct console_consumer *c, struct strbuf *why)
         rd_kafka_message_destroy(m);
     }
     flush(c);
+    free(cluster_id);
     return rc;
 }
 

@@ -112,6 +112,12 @@ static void metadata_answered(struct client_call *call, int rc)
         share_consumer_trouble(c, rc, strbuf_slice(&call->why));
         return;
     }
+    struct slice id = c->metadata_resp.cluster_id;
+    if (!c->cluster_id.n) c->cluster_id = arena_slice_dup(&c->arena, id);
+    if (id.n && !slice_eq(id, c->cluster_id)) {
+        consumer_fail(c, ERR_INCONSISTENT_CLUSTER_ID, slice_cstr("another cluster has taken over the address"));
+        return;
+    }
     client_learn(c->control, &c->metadata_resp);
     client_learn(c->data, &c->metadata_resp);
     for (int32_t i = 0; i < c->metadata_resp.topics_n; i++) sources_learn(c, &c->metadata_resp.topics[i]);

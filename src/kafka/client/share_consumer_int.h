@@ -59,6 +59,7 @@ struct share_consumer {
     struct kp_share_group_heartbeat_response beat_resp;
     struct kp_metadata_request metadata_req;
     struct kp_metadata_response metadata_resp;
+    struct slice cluster_id; /* of the first response */
     int64_t eager_ms; /* the next heartbeat's delay while nothing is assigned */
     bool assigned, closing, closed;
     int leaves_n; /* attempts to leave the group */

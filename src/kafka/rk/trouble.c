@@ -41,3 +41,13 @@ bool rk_reset_read(const char *facility, const char *text, struct rk_reset *out)
     out->partition = (int32_t)text_leading_i64(bracket + 1, 0);
     return text_i64(slice_of(digits, strspn(digits, "0123456789")), &out->offset);
 }
+
+bool rk_cluster_has_changed(rd_kafka_t *rk, char **first_id)
+{
+    char *id = rd_kafka_clusterid(rk, 0);
+    if (!id) return false;
+    if (!*first_id) *first_id = xstrdup(id);
+    bool changed = strcmp(id, *first_id) != 0;
+    rd_kafka_mem_free(rk, id);
+    return changed;
+}

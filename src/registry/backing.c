@@ -1,6 +1,6 @@
 /*   backing_read --------> [locate, find epoch] ---------------> fetch, until the high watermark -> done
  *   backing_append_take -> [count brokers, create, then as a read] ^
- *                          [describe] -> produce ------------------'
+ *                          [describe] -> look for rivals -> produce '
  *
  * Several registries can share the topic without electing a leader, because an append is a compare-and-swap.
  * They all act as the same idempotent producer, and derive its ID and next sequence number from the last
@@ -8,7 +8,10 @@
  * duplicate or as out of order. A decision that was based on an outdated catalog therefore never reaches the
  * log, where compaction would prefer it to the earlier record with its key.
  *
- * The broker acknowledges a duplicate as if it had appended it, so only reading back shows who won. */
+ * The broker acknowledges a duplicate as if it had appended it, so only reading back shows who won.
+ *
+ * Confluent's registry elects a leader through a group instead, and its writes do not fail after ours. So
+ * nothing is appended while that group has members. */
 #include "registry/backing.h"
 #include "base/logline.h"
 #include "client/producer.h"
@@ -16,6 +19,7 @@
 #include "kp/create_topics.h"
 #include "kp/describe_cluster.h"
 #include "kp/describe_configs.h"
+#include "kp/describe_groups.h"
 #include "kp/metadata.h"
 #include "kp/offset_for_leader_epoch.h"
 
@@ -29,6 +33,9 @@
 #define REPLICAS_MAX 3
 #define SKIPS_LOGGED_MAX 100
 #define RESOURCE_TOPIC 2
+/* The defaults of Confluent's registry. */
+#define RIVAL_TOPIC "_schemas"
+#define RIVAL_GROUP "schema-registry"
 
 typedef void step_cb(struct backing *b);
 
@@ -45,6 +52,7 @@ struct backing {
     int64_t epoch_start;             /* where the log ended when it became the leader */
     int32_t brokers_n, registered_n; /* the live ones, and with those that are down */
     int16_t replicas_n;              /* of the topic that is being created */
+    bool rivals_hidden;              /* since then, the login was refused a look at their group */
     bool compacted;                  /* checked since the leader was found */
 
     int64_t offset; /* of the next record */
@@ -68,6 +76,7 @@ struct backing {
 
 static void backing_fetch(struct backing *b);
 static void backing_create(struct backing *b, int32_t brokers_n);
+static void rivals_give_up(struct backing *b);
 
 /* ---- calls ---- */
 
@@ -116,6 +125,7 @@ static void backing_call_cb(struct client_call *call, int rc)
     if (rc == 0) b->next(b);
     else if (rc == ERR_UNSUPPORTED_VERSION && call->key == KP_API_DESCRIBE_CLUSTER)
         backing_create(b, b->brokers_n);
+    else if (rc == ERR_GROUP_AUTHORIZATION_FAILED) rivals_give_up(b);
     else backing_fail_reach(b, rc, strbuf_cstr(&call->why));
 }
 
@@ -283,19 +293,24 @@ static void backing_located(struct backing *b)
         b->leader = t->partitions->leader_id;
         /* Without it, a former leader would go on serving what it has as a follower. */
         b->reader.partitions->leader_epoch = t->partitions->leader_epoch;
-        b->compacted = false;
+        b->compacted = b->rivals_hidden = false;
         b->epoch_start = 0;
         if (t->partitions->leader_epoch > 0) backing_find_epoch(b, t->partitions->leader_epoch);
         else backing_fetch(b);
     }
 }
 
-static void backing_locate(struct backing *b)
+static void backing_ask_topic(struct backing *b, const char *topic, step_cb *next)
 {
     struct kp_metadata_request *q = NEW(b, kp_metadata_request);
     *q = (struct kp_metadata_request){.topics = NEW(b, kp_metadata_request_topic), .topics_n = 1};
-    q->topics->name = slice_cstr(b->topic);
-    backing_call(b, CLIENT_ANY, KP_API_METADATA, q, NEW(b, kp_metadata_response), backing_located);
+    q->topics->name = slice_cstr(topic);
+    backing_call(b, CLIENT_ANY, KP_API_METADATA, q, NEW(b, kp_metadata_response), next);
+}
+
+static void backing_locate(struct backing *b)
+{
+    backing_ask_topic(b, b->topic, backing_located);
 }
 
 void backing_read(struct backing *b)
@@ -326,13 +341,64 @@ static void backing_produce(struct backing *b)
     producer_flush(p);
 }
 
+static void rivals_give_up(struct backing *b)
+{
+    logline(LOG_INFO, b->topic,
+            "may not describe group " RIVAL_GROUP ", so a running registry of Confluent's would go unnoticed");
+    b->rivals_hidden = true;
+    backing_produce(b);
+}
+
+static int16_t rivals_code(const struct client_call *call)
+{
+    const struct kp_describe_groups_response *r = call->resp;
+    return (int16_t)(call->key == KP_API_DESCRIBE_GROUPS && r->groups_n == 1 ? r->groups->error_code : 0);
+}
+
+static void rivals_described(struct backing *b)
+{
+    const struct kp_describe_groups_response *r = b->call.resp;
+    if (!backing_expect(b, r->groups_n == 1)) return;
+    int16_t code = r->groups->error_code;
+    if (code == KERR_GROUP_AUTHORIZATION_FAILED) rivals_give_up(b);
+    else if (code && code != KERR_GROUP_ID_NOT_FOUND) backing_fail_code(b, "find other writers of", code);
+    else if (r->groups->members_n && slice_eq_cstr(r->groups->protocol_type, "sr"))
+        backing_fail(b, BACKING_REFUSED, "write to",
+                     "Confluent's registry is running in group " RIVAL_GROUP
+                     ", and could give out the same IDs; stop it first");
+    else backing_produce(b);
+}
+
+static void rivals_located(struct backing *b)
+{
+    const struct kp_metadata_response *r = b->call.resp;
+    if (!backing_expect(b, r->topics_n == 1)) return;
+    if (r->topics->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        backing_produce(b);
+        return;
+    }
+
+    struct kp_describe_groups_request *q = NEW(b, kp_describe_groups_request);
+    b->call.name = slice_cstr(RIVAL_GROUP);
+    *q = (struct kp_describe_groups_request){.groups = &b->call.name, .groups_n = 1};
+    backing_call(b, CLIENT_GROUP, KP_API_DESCRIBE_GROUPS, q, NEW(b, kp_describe_groups_response),
+                 rivals_described);
+}
+
+/* A cluster without the groups' topic has no group, and asking for a coordinator would create it. */
+static void rivals_find(struct backing *b)
+{
+    if (b->rivals_hidden || strcmp(b->topic, RIVAL_TOPIC) != 0) backing_produce(b);
+    else backing_ask_topic(b, "__consumer_offsets", rivals_located);
+}
+
 static void backing_described(struct backing *b)
 {
     const struct kp_describe_configs_response *r = b->call.resp;
     if (!backing_expect(b, r->results_n == 1)) return;
     b->compacted = r->results->configs_n == 1 && slice_eq_cstr(r->results->configs->value, "compact");
     if (r->results->error_code) backing_fail_code(b, "read the settings of", r->results->error_code);
-    else if (b->compacted) backing_produce(b);
+    else if (b->compacted) rivals_find(b);
     else
         backing_fail(b, BACKING_REFUSED, "write to",
                      "it needs cleanup.policy=compact, or retention would delete schemas");
@@ -414,7 +480,7 @@ void backing_append_take(struct backing *b, struct changes *changes, int64_t tim
     b->sent_seen = 0;
     if (b->leader < 0) backing_count_brokers(b);
     else if (!b->compacted) backing_describe(b);
-    else backing_produce(b);
+    else rivals_find(b);
 }
 
 /* ---- the object ---- */
@@ -429,6 +495,7 @@ struct backing *backing_new(struct client *client, const char *topic, struct cat
     arena_init(&b->arena);
     client_call_init(&b->call);
     b->call.done = backing_call_cb;
+    b->call.code = rivals_code;
     b->call.arg = b;
     b->call.timeout_ms = TIMEOUT_MS;
     reader_init(&b->reader, client, (struct reader_conf){.timeout_ms = TIMEOUT_MS});

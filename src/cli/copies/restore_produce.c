@@ -2,6 +2,9 @@
  *
  * A partition's n-th such record gets offset n. That translates a group's position exactly, and lets an
  * interrupted restore go on at the partition's end, once its records have been compared with the backup's.
+ *
+ * Every restore acts as the same idempotent producer, and a record's sequence number is its offset. So if two
+ * run at once, the broker appends each record only once, and refuses a run that has fallen behind.
  */
 #include "copies/pull.h"
 #include "copies/restore.h"
@@ -11,6 +14,7 @@
 
 #include <stdlib.h>
 
+#define PRODUCER_ID ((int64_t)0x4d53 << 48) /* brokers assign IDs from 0 upwards */
 #define BATCH_BYTES (512 << 10)
 #define QUEUED_BYTES_MAX ((size_t)8 << 20)
 #define UNPACKED_BYTES_MAX ((size_t)256 << 20)
@@ -67,7 +71,10 @@ static int topic_flush(struct admin *a, struct topic_producer *t)
     while (cluster_retries(a, rc, &since_ms));
     t->queued = t->needs_codec = false;
     strbuf_reset(&a->why);
-    if (rc)
+    if (rc && t->producer.error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER)
+        strbuf_printf(&a->why, "another restore is writing to %.*s. Run this one again when that has ended",
+                      SLICE_ARGS(t->topic->name));
+    else if (rc)
         strbuf_printf(&a->why, "%.*s-%d cannot be written: %s", SLICE_ARGS(t->topic->name),
                       t->producer.failed_partition, t->producer.why);
     if (rc || !t->disturbed) return rc;
@@ -383,6 +390,7 @@ static void producer_open(struct restore *r, struct restore_topic *t, struct top
     for (int32_t i = 0; i < t->from->parts_n; i++) {
         struct produced *p = t->from->parts[i].arg;
         t->ranges[i].end = p->present;
+        producer_resume(&out->producer, PRODUCER_ID, i, (int32_t)(p->present & INT32_MAX));
         positions_sort(p);
     }
 }

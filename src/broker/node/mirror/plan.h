@@ -49,7 +49,7 @@ struct plan {
     int owned_n;
     int64_t wall_ms;
     bool sync;        /* a promotion may follow this round */
-    bool acls_uncopied; /* so a new copy might lack a denial */
+    bool acls_uncopied; /* so a new copy might lack a denial, or have a revoked right */
     bool defers;      /* a change of an ACL waits for the next round */
     int64_t *revoked; /* hashes of the copied ACLs that were removed at the source */
     int32_t revoked_n;

@@ -100,6 +100,8 @@ struct acl_diff {
     struct slice *kept; /* the sorted names of the topics for which topic_stays */
     int32_t kept_n;
     bool returns;          /* this is a failback to topics that are still here */
+    struct slice *waiting; /* the sorted names of those that it has not begun */
+    int32_t waiting_n;
     struct slice *foreign; /* the sorted names of the topics that are not this mirror's */
     struct slice *moved;   /* those of them that were copied here, or that it selects */
     int32_t foreign_n, moved_n;
@@ -210,6 +212,27 @@ static void acl_withhold(struct acl_diff *x, const struct state_difference *d)
     x->out->revoked[x->out->revoked_n++] = acl_hash(d->source.acl);
 }
 
+/* The users of any topic may need a group or a transactional id. */
+static bool acl_may_serve(const struct kp_backup_point_acl *e, const struct slice *topics, int32_t n)
+{
+    return e->resource_type == ACL_TOPIC ? state_acl_first_topic(e, topics, n) != NULL : n > 0;
+}
+
+/* Of a right that only one side of a failback has, and that no mirror has followed, nothing tells whether it
+ * was granted there or revoked on the other side. */
+static bool acl_is_in_doubt(const struct acl_diff *x, const struct kp_backup_point_acl *e)
+{
+    return x->out && e->permission == ACL_ALLOW && resource_is_copied(e->resource_type) &&
+           acl_may_serve(e, x->waiting, x->waiting_n);
+}
+
+static void acl_doubt_report(struct acl_diff *x)
+{
+    x->plan->acls_uncopied = true;
+    plan_say_difference(&x->plan->problems, "The failback waits: ", x->difference,
+                        ", and may have been revoked. Grant or revoke it on both sides");
+}
+
 static void acl_missing(struct acl_diff *x, const struct state_difference *d)
 {
     struct plan *p = x->plan;
@@ -223,6 +246,7 @@ static void acl_missing(struct acl_diff *x, const struct state_difference *d)
         plan_say(&p->problems, "An ACL of %.*s on %.*s is not valid here.", TEXT(e.principal),
                  TEXT(e.resource_name));
     else if (was_removed_here(x, s)) acl_withhold(x, d);
+    else if (acl_is_in_doubt(x, s)) acl_doubt_report(x);
     else if (acl_spares_namesake(x, s))
         plan_say_difference(&p->details, "Not copied: ", d, ", because the topic here is not a copy");
     else if (acl_spares_kept(x, s))
@@ -261,12 +285,6 @@ static bool acl_is_orphan(const struct acl_diff *x, const struct acl_id *id)
     struct uuid uuid;
     memcpy(uuid.b, id->b, sizeof id->b);
     return mirror_acl_is_copied(uuid) && !acl_has_mirror(x->plan, id);
-}
-
-/* The users of any topic may need a group or a transactional id. */
-static bool acl_may_serve(const struct kp_backup_point_acl *e, const struct slice *topics, int32_t n)
-{
-    return e->resource_type == ACL_TOPIC ? state_acl_first_topic(e, topics, n) != NULL : n > 0;
 }
 
 /* Whether an orphan that the source has may follow it. Its removal must neither open a foreign topic, nor
@@ -379,6 +397,7 @@ static bool acl_surplus(void *arg, const struct acl_id *id, const struct acl *en
                                                 : ", and protects a topic that is not mirrored");
     else if (follows && e->permission == ACL_DENY) denial_remove(x, id, e);
     else if (follows) acl_remove(x, id);
+    else if (!acl_has_mirror(p, id) && acl_is_in_doubt(x, e)) acl_doubt_report(x);
     else plan_say_difference(&p->details, "Left alone: ", x->difference, "");
     return true;
 }
@@ -477,8 +496,13 @@ static void topics_classify(struct acl_diff *x)
     state_names_sort(x->kept, x->kept_n);
     state_names_sort(x->retired, x->retired_n);
     state_names_sort(x->live, x->live_n);
-    for (int i = 0; p->mirror.failback && i < p->topics_n; i++)
-        x->returns |= plan_is_related(p, &p->topics[i]);
+    x->waiting = arena_zalloc(p->arena, (size_t)p->topics_n, sizeof *x->waiting);
+    for (int i = 0; p->mirror.failback && i < p->topics_n; i++) {
+        const struct plan_topic *t = &p->topics[i];
+        if (!plan_is_related(p, t)) continue;
+        x->returns = true;
+        if (!topic_has_mirror(p, image_topic(p->im, t->name))) x->waiting[x->waiting_n++] = t->name;
+    }
 }
 
 /* ---- guards ----

@@ -360,8 +360,9 @@ static void take_acls(struct round *r)
         return;
     }
     plan_acls(&r->plan, resp, &local->acls, local->on && !disabled ? &r->acls.findings : NULL);
-    r->plan.acls_uncopied = !local->on && resp->resources_n;
-    if (r->plan.acls_uncopied)
+    bool unenforced = !local->on && resp->resources_n;
+    r->plan.acls_uncopied |= unenforced;
+    if (unenforced)
         plan_say(&r->plan.problems,
                  "The source has ACLs, but this cluster has no authorizer, so no new topic is copied. Switch "
                  "authorization on here, or give --no-acls.");

@@ -183,6 +183,7 @@ struct outside {
     struct os_msg drain;
     struct timer drain_poll;
     struct os *os;
+    bool ended; /* the monitor is gone */
 };
 /* Consumers finish their records before the monitor exits. */
 static void drain_poll(struct timer *t, struct shard *s)
@@ -211,6 +212,11 @@ static void on_notice(void *arg, struct lag_message *m)
         strbuf_fini(&text);
     }
     sender_take(o->sender, m);
+}
+static void on_sent(void *arg, const struct lag_message *m, enum lag_delivery delivery)
+{
+    struct outside *o = arg;
+    if (!o->ended) lag_notify_sent(&o->monitor.notify, m, delivery);
 }
 static void on_minute(void *arg, int64_t now_ms)
 {
@@ -262,7 +268,8 @@ static int secure(const struct lag_config *c, struct client_security **out, stru
 static int run(struct shard *shard, const struct lag_config *config, struct client_security **security,
                struct scale_conf *services, struct strbuf *why)
 {
-    struct outside o = {.os = shard->os, .sender = sender_new(shard, config, why)};
+    struct outside o = {.os = shard->os};
+    o.sender = sender_new(shard, config, on_sent, &o, why);
     struct monitor_world world = {.notice = o.sender ? on_notice : NULL,
                                   .notice_arg = &o,
                                   .minute = on_minute,
@@ -287,6 +294,7 @@ static int run(struct shard *shard, const struct lag_config *config, struct clie
                 services_start(o.services);
             } else os_on_stop_signal(shard->os, &stopped);
             cli_check_used();
+            record_begin(o.record, &o.monitor);
             shard_run(shard);
             serve_stop(&serve);
             record_end(o.record, &o.monitor);
@@ -294,6 +302,7 @@ static int run(struct shard *shard, const struct lag_config *config, struct clie
         services_free(o.services);
         o.services = NULL;
         cloudwatch_free(o.cloudwatch);
+        o.ended = true;
         monitor_fini(&o.monitor);
         record_free(o.record);
     }

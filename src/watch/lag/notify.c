@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "base/logline.h"
+#include "kp/kp.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,25 +12,33 @@
 #define LIST_MS 10000 /* between two looks for new groups */
 #define NEVER INT64_MIN
 #define BLIND_GROUP "(lag monitor)"
+#define RESTART_MS 180000 /* after which a forecast of losses is possible again */
+#define SAVED_VERSION 1
 
-enum about { ABOUT_LAG, ABOUT_DATA, ABOUT_N };
+enum about { ABOUT_LAG, ABOUT_DATA, ABOUT_N, ABOUT_BLINDNESS = ABOUT_N };
+struct told {      /* what one notifier knows of an incident */
+    int64_t ms;    /* when it was last told; NEVER: it is to be told */
+    int pending_n; /* messages that are neither delivered nor lost yet */
+    enum { TOLD_NOTHING, TOLD_OPEN, TOLD_CLOSING } state;
+};
 struct incident {
     int64_t start_ms; /* NEVER: there is none */
+    int64_t held_ms;  /* after a restart, it stays open until then unless the lag is 0 */
     char id[UUID_HEX_BYTES];
-    int64_t *told_ms; /* a notifier: when it was last told of it; NEVER: not yet */
+    struct told *told; /* for each notifier */
 };
 struct watch { /* of one group */
     struct heap_node due;
     int cluster;
     struct lag_name *group;
     struct incident incidents[ABOUT_N];
-    bool lost;         /* the last judgment of its data was a loss */
-    int64_t told_ms[]; /* theirs */
+    bool lost;          /* the last judgment of its data was a loss */
+    bool restored;      /* and the group has not been seen since */
+    struct told told[]; /* theirs */
 };
 /* A notifier's lists decide which groups' gaps concern it, so each has its own incident. */
 struct blindness {
     struct incident incident;
-    int64_t told_ms;
     enum lag_gap gap; /* the worst that was reported */
     int64_t worse_ms; /* since when there is a worse one, or NEVER */
 };
@@ -66,6 +75,12 @@ static void watch_free(struct lag_notify *n, struct watch *w)
     free(w);
 }
 
+static void incident_end(struct lag_notify *n, struct incident *x)
+{
+    *x = (struct incident){.start_ms = NEVER, .told = x->told};
+    for (int i = 0; i < n->api->config->notifiers_n; i++) x->told[i] = (struct told){.ms = NEVER};
+}
+
 void lag_notify_init(struct lag_notify *n, struct lag_api *api, uint64_t seed, int64_t now_ms)
 {
     const struct lag_config *c = api->config;
@@ -80,7 +95,10 @@ void lag_notify_init(struct lag_notify *n, struct lag_api *api, uint64_t seed, i
 
     size_t pairs = (size_t)c->clusters_n * (size_t)c->notifiers_n;
     n->blindness = xcalloc(pairs + 1, sizeof *n->blindness);
-    for (size_t i = 0; i < pairs; i++) n->blindness[i].incident.start_ms = NEVER;
+    for (size_t i = 0; i < pairs; i++) {
+        n->blindness[i].incident.told = xcalloc((size_t)c->notifiers_n, sizeof(struct told));
+        incident_end(n, &n->blindness[i].incident);
+    }
     n->blindness_due_ms = pairs && !api->judge.burrow ? now_ms : INT64_MAX;
 }
 
@@ -90,6 +108,8 @@ void lag_notify_fini(struct lag_notify *n)
     watch_free(n, w);
     map_fini(&n->watches);
     heap_fini(&n->due);
+    for (int i = 0; i < n->api->config->clusters_n * n->api->config->notifiers_n; i++)
+        free(n->blindness[i].incident.told);
     free(n->blindness);
 }
 
@@ -98,26 +118,34 @@ int64_t lag_notify_deadline(const struct lag_notify *n)
     return min_i64(min_i64(n->list_ms, n->blindness_due_ms), heap_first_key(&n->due));
 }
 
+static struct watch *watch_find(struct lag_notify *n, int cluster, struct slice group)
+{
+    const struct watch_key key = {cluster, group};
+    return map_get(&n->watches, watch_hash(n, &key), &key, watch_is);
+}
+
 /* New groups are looked at first at some moment of the next interval, so that all are spread over it. */
+static struct watch *watch_ensure(struct lag_notify *n, int cluster, struct slice group, int64_t now_ms)
+{
+    int notifiers_n = n->api->config->notifiers_n;
+    struct watch *w = watch_find(n, cluster, group);
+    if (w) return w;
+    w = xcalloc(1, sizeof *w + ABOUT_N * (size_t)notifiers_n * sizeof *w->told);
+    w->cluster = cluster;
+    w->group = lag_name_get(n->api->store, group);
+    for (int i = 0; i < ABOUT_N; i++) {
+        w->incidents[i].told = w->told + i * notifiers_n;
+        incident_end(n, &w->incidents[i]);
+    }
+    map_put(&n->watches, watch_hash(n, &(struct watch_key){cluster, group}), w);
+    heap_set(&n->due, &w->due, now_ms + (int64_t)prng_below(&n->prng, (uint64_t)n->interval_ms));
+    return w;
+}
+
 static void watch_groups(struct lag_notify *n, int cluster, int64_t now_ms)
 {
-    const struct lag_config *c = n->api->config;
     MAP_FOREACH(it, const struct lag_group, g, &n->api->store->clusters[cluster].groups)
-    {
-        struct watch_key key = {cluster, lag_name_slice(g->name)};
-        uint64_t hash = watch_hash(n, &key);
-        if (map_get(&n->watches, hash, &key, watch_is)) continue;
-        struct watch *w = xcalloc(1, sizeof *w + ABOUT_N * (size_t)c->notifiers_n * sizeof *w->told_ms);
-        w->cluster = cluster;
-        w->group = g->name;
-        lag_name_hold(w->group);
-        for (int i = 0; i < ABOUT_N; i++)
-            w->incidents[i] =
-                (struct incident){.start_ms = NEVER, .told_ms = w->told_ms + i * c->notifiers_n};
-        for (int i = 0; i < ABOUT_N * c->notifiers_n; i++) w->told_ms[i] = NEVER;
-        map_put(&n->watches, hash, w);
-        heap_set(&n->due, &w->due, now_ms + (int64_t)prng_below(&n->prng, (uint64_t)n->interval_ms));
-    }
+    watch_ensure(n, cluster, lag_name_slice(g->name), now_ms);
 }
 
 /* ---- texts ---- */
@@ -223,15 +251,17 @@ void lag_message_free(struct lag_message *m)
     free(m);
 }
 
-static void tell(struct lag_notify *n, const struct incident *x, const struct finding *f, int notifier,
+/* Returns true if a message is on its way. */
+static bool tell(struct lag_notify *n, const struct incident *x, const struct finding *f, int notifier,
                  bool close, int64_t now_ms, struct list *messages)
 {
     const struct lag_conf_notifier *to = &n->api->config->notifiers[notifier];
-    if (strcmp(to->class_name, "null") == 0) return;
+    if (strcmp(to->class_name, "null") == 0) return false;
     struct lag_message *m = xcalloc(1, sizeof *m);
     struct strbuf why = {0};
     m->to = to;
     m->close = close;
+    m->cluster = f->cluster;
     memcpy(m->id, x->id, sizeof m->id);
     strbuf_printf(&m->about, "%s/%s", n->api->store->clusters[f->cluster].name, (const char *)f->name.p);
     struct lag_notice notice = {.cluster = n->api->store->clusters[f->cluster].name,
@@ -244,7 +274,8 @@ static void tell(struct lag_notify *n, const struct incident *x, const struct fi
                                 .result = f->group,
                                 .data = f->data,
                                 .lost_ms = f->lost_ms};
-    if (!make_message(m, &notice, now_ms, &why)) {
+    bool made = make_message(m, &notice, now_ms, &why) == 0;
+    if (made) {
         list_push_back(messages, &m->node);
     } else {
         logline(LOG_ERROR, "lag", "notifier %s could not report group %s: %s, line %s", to->name,
@@ -253,6 +284,7 @@ static void tell(struct lag_notify *n, const struct incident *x, const struct fi
         lag_message_free(m);
     }
     strbuf_fini(&why);
+    return made;
 }
 
 /* ---- decisions ---- */
@@ -260,8 +292,39 @@ static void tell(struct lag_notify *n, const struct incident *x, const struct fi
 static void incident_begin(struct lag_notify *n, struct incident *x, int64_t now_ms)
 {
     struct uuid u = prng_uuid(&n->prng);
+    incident_end(n, x);
     uuid_format_hex(u.b, x->id);
     x->start_ms = now_ms;
+}
+
+static void incident_report(struct lag_notify *n, struct incident *x, const struct finding *f, int notifier,
+                            int64_t now_ms, struct list *messages)
+{
+    x->told[notifier].state = TOLD_OPEN;
+    x->told[notifier].pending_n += tell(n, x, f, notifier, false, now_ms, messages);
+    n->changed = true;
+}
+
+static void incident_end_if_closed(struct lag_notify *n, struct incident *x)
+{
+    for (int i = 0; i < n->api->config->notifiers_n; i++)
+        if (x->told[i].state != TOLD_NOTHING) return;
+    incident_end(n, x);
+}
+
+/* The incident ends when the last of these messages is delivered. */
+static void incident_close(struct lag_notify *n, struct incident *x, const struct finding *f, int64_t now_ms,
+                           struct list *messages)
+{
+    for (int i = 0; i < n->api->config->notifiers_n; i++) {
+        struct told *told = &x->told[i];
+        if (told->state != TOLD_OPEN) continue;
+        bool sent = n->api->config->notifiers[i].send_close && tell(n, x, f, i, true, now_ms, messages);
+        told->state = sent ? TOLD_CLOSING : TOLD_NOTHING;
+        told->ms = NEVER;
+        n->changed = true;
+    }
+    incident_end_if_closed(n, x);
 }
 
 static bool notifier_is_due(const struct lag_conf_notifier *to, enum judge_status status, int64_t told_ms,
@@ -279,25 +342,23 @@ static void found(struct lag_notify *n, struct watch *w, struct incident *x, con
         w->due.key; /* when this look was due, so that a late one does not make the next too early */
     bool well = f->status <= JUDGE_OK; /* also when the group is gone */
     if (well && f->group->gap) return;
-    bool begins = !well && x->start_ms == NEVER, ends = well && x->start_ms != NEVER;
-    if (begins) incident_begin(n, x, now_ms);
+    if (!well && x->start_ms == NEVER) incident_begin(n, x, now_ms);
+    if (well && x->start_ms != NEVER) {
+        if (now_ms >= x->held_ms || !f->group->total_lag) incident_close(n, x, f, now_ms, messages);
+        return;
+    }
 
     /* With a threshold of 1, a healthy group is reported too, outside any incident. */
     const struct incident none = {.start_ms = now_ms};
-    bool reportable = !well || (f->status == JUDGE_OK && !*f->data);
+    if (well && (f->status != JUDGE_OK || *f->data)) return;
     for (int i = 0; i < c->notifiers_n; i++) {
         const struct lag_conf_notifier *to = &c->notifiers[i];
-        bool closes = ends && to->send_close && x->told_ms[i] != NEVER;
-        if (begins || ends) x->told_ms[i] = NEVER;
-        if (closes) {
-            tell(n, x, f, i, true, now_ms, messages);
-        } else if (reportable && notifier_is_due(to, f->status, x->told_ms[i], at_ms) &&
-                   lag_lists_want(&to->lists, f->name)) {
-            x->told_ms[i] = at_ms;
-            tell(n, well ? &none : x, f, i, false, now_ms, messages);
-        }
+        if (!notifier_is_due(to, f->status, x->told[i].ms, at_ms) || !lag_lists_want(&to->lists, f->name))
+            continue;
+        x->told[i].ms = at_ms;
+        if (well) tell(n, &none, f, i, false, now_ms, messages);
+        else incident_report(n, x, f, i, now_ms, messages);
     }
-    if (ends) x->start_ms = NEVER;
 }
 
 static const struct unread *unread_of(const struct lag_group *g, const struct judge_partition *p)
@@ -334,7 +395,7 @@ static void data_judged(struct lag_notify *n, struct watch *w, const struct judg
     /* A loss must not wait for send-interval, or the incident could close as if the warning had been all. */
     struct incident *x = &w->incidents[ABOUT_DATA];
     if (fate == UNREAD_LOST && !w->lost)
-        for (int i = 0; i < n->api->config->notifiers_n; i++) x->told_ms[i] = NEVER;
+        for (int i = 0; i < n->api->config->notifiers_n; i++) x->told[i].ms = NEVER;
     found(n, w, x, &f, now_ms, messages);
     w->lost = fate == UNREAD_LOST;
     free(copy.partitions);
@@ -346,6 +407,7 @@ static void judged(struct lag_notify *n, struct watch *w, const struct judge_gro
         .cluster = w->cluster, .name = lag_name_slice(w->group), .group = g, .status = g->status, .data = ""};
     if (g->loading) return;
     if (!n->api->judge.burrow) data_judged(n, w, g, now_ms, messages);
+    else incident_end(n, &w->incidents[ABOUT_DATA]); /* one from before a restart */
     found(n, w, &w->incidents[ABOUT_LAG], &lag, now_ms, messages);
 }
 
@@ -362,7 +424,7 @@ static void blindness_check(struct lag_notify *n, int cluster, int notifier, int
     if (b->incident.start_ms == NEVER) {
         if (!blind) return;
         incident_begin(n, &b->incident, now_ms);
-        b->told_ms = b->worse_ms = NEVER;
+        b->worse_ms = NEVER;
         b->gap = LAG_GAP_NONE;
     }
 
@@ -379,17 +441,137 @@ static void blindness_check(struct lag_notify *n, int cluster, int notifier, int
     const struct finding f = {
         .cluster = cluster, .name = slice_cstr(BLIND_GROUP), .blind = why.s, .group = &result, .data = ""};
 
+    struct told *told = &b->incident.told[notifier];
     if (!blind) {
-        if (to->send_close && b->told_ms != NEVER)
-            tell(n, &b->incident, &f, notifier, true, now_ms, messages);
-        b->incident.start_ms = NEVER;
-    } else if ((is_news || b->gap) && notifier_is_due(to, JUDGE_ERR, is_news ? NEVER : b->told_ms, now_ms)) {
+        b->gap = LAG_GAP_NONE;
+        incident_close(n, &b->incident, &f, now_ms, messages);
+    } else if ((is_news || b->gap) && notifier_is_due(to, JUDGE_ERR, is_news ? NEVER : told->ms, now_ms)) {
         b->gap = lag_gap_worse(b->gap, gap);
-        b->told_ms = now_ms;
-        tell(n, &b->incident, &f, notifier, false, now_ms, messages);
+        told->ms = now_ms;
+        incident_report(n, &b->incident, &f, notifier, now_ms, messages);
     }
     strbuf_fini(&why);
 }
+
+static struct incident *incident_of(struct lag_notify *n, const struct lag_message *m, int notifier)
+{
+    struct incident *x = &n->blindness[m->cluster * n->api->config->notifiers_n + notifier].incident;
+    if (!*m->id) return NULL;
+    if (strcmp(x->id, m->id) == 0) return x;
+
+    const char *group = m->about.s + strlen(n->api->store->clusters[m->cluster].name) + 1;
+    struct watch *w = watch_find(n, m->cluster, slice_cstr(group));
+    for (int i = 0; w && i < ABOUT_N; i++)
+        if (strcmp(w->incidents[i].id, m->id) == 0) return &w->incidents[i];
+    return NULL;
+}
+
+void lag_notify_sent(struct lag_notify *n, const struct lag_message *m, enum lag_delivery delivery)
+{
+    int notifier = (int)(m->to - n->api->config->notifiers);
+    struct incident *x = incident_of(n, m, notifier);
+    if (!x) return;
+    struct told *told = &x->told[notifier];
+    n->changed = true;
+    if (!m->close) {
+        told->pending_n--;
+        if (delivery != LAG_DELIVERED) told->ms = NEVER;
+    } else if (told->state == TOLD_CLOSING) {
+        /* A receiver may refuse to close what it has closed by itself, and would keep the incident for ever. */
+        told->state = delivery == LAG_LOST ? TOLD_OPEN : TOLD_NOTHING;
+        incident_end_if_closed(n, x);
+    }
+}
+
+/* ---- restarts ----
+ * After a version byte, there is an entry for each notifier that knows of an incident: the names of the
+ * cluster, the group and the notifier; what it is about; its ID and start; when it was told; and a detail. */
+
+static void incident_save(const struct lag_notify *n, const struct incident *x, int cluster,
+                          struct slice group, enum about about, int detail, struct kp_writer *out)
+{
+    for (int i = 0; i < n->api->config->notifiers_n; i++) {
+        if (x->told[i].state == TOLD_NOTHING) continue;
+        kp_write_bytes(out, 0, slice_cstr(n->api->store->clusters[cluster].name));
+        kp_write_bytes(out, 0, group);
+        kp_write_bytes(out, 0, slice_cstr(n->api->config->notifiers[i].name));
+        kp_write_i8(out, (int8_t)about);
+        kp_write_bytes(out, 0, slice_cstr(x->id));
+        kp_write_i64(out, x->start_ms);
+        kp_write_i64(out, x->told[i].pending_n ? NEVER : x->told[i].ms);
+        kp_write_i8(out, (int8_t)detail);
+    }
+}
+
+void lag_notify_save(struct lag_notify *n, struct kp_writer *out)
+{
+    const struct lag_config *c = n->api->config;
+    kp_write_i8(out, SAVED_VERSION);
+    for (int i = 0; i < c->clusters_n * c->notifiers_n; i++)
+        incident_save(n, &n->blindness[i].incident, i / c->notifiers_n, slice_cstr(BLIND_GROUP),
+                      ABOUT_BLINDNESS, (int)n->blindness[i].gap, out);
+    MAP_FOREACH(it, const struct watch, w, &n->watches)
+    for (int i = 0; i < ABOUT_N; i++)
+        incident_save(n, &w->incidents[i], w->cluster, lag_name_slice(w->group), (enum about)i, w->lost, out);
+    n->changed = false;
+}
+
+/* An entry for a cluster or a notifier that is no longer configured is dropped. */
+static void incident_restore(struct lag_notify *n, struct kp_reader *in, int64_t now_ms)
+{
+    const struct lag_config *c = n->api->config;
+    int cluster = lag_store_cluster(n->api->store, kp_read_bytes(in, 0)), notifier = 0;
+    struct slice group = kp_read_bytes(in, 0), name = kp_read_bytes(in, 0);
+    int8_t about = kp_read_i8(in);
+    struct slice id = kp_read_bytes(in, 0);
+    int64_t start_ms = kp_read_i64(in), told_ms = kp_read_i64(in);
+    int8_t detail = kp_read_i8(in);
+    while (notifier < c->notifiers_n && !slice_eq_cstr(name, c->notifiers[notifier].name)) notifier++;
+    if (in->err || cluster < 0 || notifier == c->notifiers_n || about < 0 || about > ABOUT_BLINDNESS ||
+        id.n != UUID_HEX_BYTES - 1 || start_ms < 0 || detail < 0 || detail > LAG_GAP_LOGIN)
+        return;
+
+    struct incident *x;
+    if (about == ABOUT_BLINDNESS) {
+        struct blindness *b = &n->blindness[cluster * c->notifiers_n + notifier];
+        b->gap = (enum lag_gap)detail;
+        b->worse_ms = NEVER;
+        x = &b->incident;
+    } else {
+        struct watch *w = watch_ensure(n, cluster, group, now_ms);
+        w->lost = detail;
+        w->restored = true;
+        x = &w->incidents[about];
+    }
+    memcpy(x->id, id.p, id.n);
+    x->start_ms = start_ms;
+    x->held_ms = now_ms + RESTART_MS + n->api->judge.patience_ms;
+    x->told[notifier] = (struct told){.ms = told_ms < 0 ? NEVER : min_i64(told_ms, now_ms), .state = TOLD_OPEN};
+}
+
+void lag_notify_restore(struct lag_notify *n, struct slice bytes, int64_t now_ms)
+{
+    struct kp_reader in = kp_reader_of(bytes);
+    if (kp_read_i8(&in) != SAVED_VERSION) return;
+    while (!in.err && kp_left(&in)) incident_restore(n, &in, now_ms);
+}
+
+static bool wants_no_group(const void *arg, struct slice group)
+{
+    (void)arg, (void)group;
+    return false;
+}
+
+/* After a restart, a group is gone only if the cluster's groups have all been read. */
+static bool watch_is_awaited(struct lag_notify *n, struct watch *w, int64_t now_ms)
+{
+    const struct lag_name *other;
+    w->restored = w->restored && !lag_store_group(n->api->store, w->cluster, lag_name_slice(w->group), now_ms) &&
+                  lag_cluster_gap(n->api->store, w->cluster, wants_no_group, NULL, now_ms, &other);
+    return w->restored;
+}
+
+/* ---- time ---- */
 
 /* The clock was set back: all that waits would wait for so much longer. */
 static void clock_check(struct lag_notify *n, int64_t now_ms)
@@ -397,14 +579,15 @@ static void clock_check(struct lag_notify *n, int64_t now_ms)
     if (now_ms >= n->list_ms - LIST_MS || n->list_ms == INT64_MAX) return;
     n->list_ms = now_ms;
     for (int i = 0; i < n->api->config->clusters_n * n->api->config->notifiers_n; i++) {
-        n->blindness[i].told_ms = min_i64(n->blindness[i].told_ms, now_ms);
+        struct told *told = &n->blindness[i].incident.told[i % n->api->config->notifiers_n];
+        told->ms = min_i64(told->ms, now_ms);
     }
     if (n->blindness_due_ms != INT64_MAX) n->blindness_due_ms = now_ms;
     MAP_FOREACH(it, struct watch, w, &n->watches)
     {
         heap_set(&n->due, &w->due, now_ms + (int64_t)prng_below(&n->prng, (uint64_t)n->interval_ms));
         for (int i = 0; i < ABOUT_N * n->api->config->notifiers_n; i++)
-            w->told_ms[i] = min_i64(w->told_ms[i], now_ms);
+            w->told[i].ms = min_i64(w->told[i].ms, now_ms);
     }
 }
 
@@ -423,9 +606,11 @@ void lag_notify_tick(struct lag_notify *n, int64_t now_ms, struct list *messages
     while (heap_first_key(&n->due) <= now_ms) {
         struct watch *w = CONTAINER_OF(heap_first(&n->due), struct watch, due);
         struct watch_key key = {w->cluster, lag_name_slice(w->group)};
-        const struct judge_group *g = lag_api_judge(n->api, w->cluster, key.group, now_ms);
-        judged(n, w, g, now_ms, messages);
-        if (g->status != JUDGE_NOTFOUND) {
+        const struct judge_group *g =
+            watch_is_awaited(n, w, now_ms) ? NULL : lag_api_judge(n->api, w->cluster, key.group, now_ms);
+        if (g) judged(n, w, g, now_ms, messages);
+        if (!g || g->status != JUDGE_NOTFOUND || w->incidents[ABOUT_LAG].start_ms != NEVER ||
+            w->incidents[ABOUT_DATA].start_ms != NEVER) {
             /* In step with its intervals, unless the clock or the caller has jumped. */
             int64_t next_ms = w->due.key + n->interval_ms;
             heap_set(&n->due, &w->due, next_ms > now_ms ? next_ms : now_ms + n->interval_ms);

@@ -11,6 +11,8 @@
  * Only a measurement closes an incident. If measuring fails for longer than the evaluator's patience, that is
  * an incident of the cluster.
  *
+ * A message counts only once it is delivered. Otherwise it is made again when its group is next judged.
+ *
  * A group is judged as often as the most frequent notifier's interval says, groups spread over it. */
 #ifndef MOLDAU_LAG_NOTIFY_H
 #define MOLDAU_LAG_NOTIFY_H
@@ -29,6 +31,7 @@ struct lag_notify {
     int64_t list_ms;     /* when groups are looked for again */
     struct blindness *blindness; /* for each cluster, one for each notifier */
     int64_t blindness_due_ms;
+    bool changed; /* since lag_notify_save */
 };
 /* api's configuration has the notifiers; it outlives this. */
 void lag_notify_init(struct lag_notify *n, struct lag_api *api, uint64_t seed, int64_t now_ms);
@@ -38,6 +41,7 @@ struct lag_message {
     struct list node;
     const struct lag_conf_notifier *to; /* class_name: http or email; its timeouts, headers, passwords */
     bool close;
+    int cluster;
     char id[37];         /* of the incident, as in its texts */
     struct strbuf about; /* CLUSTER/GROUP */
     const char *method;  /* http */
@@ -49,6 +53,14 @@ struct lag_message {
  * in the log. */
 void lag_notify_tick(struct lag_notify *n, int64_t now_ms, struct list *messages);
 void lag_message_free(struct lag_message *m);
+enum lag_delivery { LAG_DELIVERED, LAG_REFUSED, LAG_LOST }; /* refused: the message itself is at fault */
+/* Call it once for each message, unless the monitor stops first. */
+void lag_notify_sent(struct lag_notify *n, const struct lag_message *m, enum lag_delivery delivery);
+
+/* The open incidents, as bytes. Restore them before the first tick; the bytes may come from anywhere. */
+struct kp_writer;
+void lag_notify_save(struct lag_notify *n, struct kp_writer *out);
+void lag_notify_restore(struct lag_notify *n, struct slice bytes, int64_t now_ms);
 /* When lag_notify_tick has something to do again; INT64_MAX without notifiers. */
 int64_t lag_notify_deadline(const struct lag_notify *n);
 

@@ -69,6 +69,10 @@ static void notices(struct timer *t, struct shard *s)
     struct monitor *m = CONTAINER_OF(t, struct monitor, notices);
     int64_t now = monitor_now_ms(m);
     struct list found;
+    if (m->restoring) {
+        timer_set_ms(s, t, NOT_READY_MS);
+        return;
+    }
     list_init(&found);
     lag_notify_tick(&m->notify, now, &found);
     int64_t next = lag_notify_deadline(&m->notify);

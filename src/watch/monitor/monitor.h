@@ -33,6 +33,7 @@ struct monitor {
     int64_t settled_ms; /* monotonic: from then on, no cluster is waited for */
     struct timer upkeep, notices;
     struct lag_notify notify;
+    bool restoring; /* incidents, so no notice is made yet */
     struct monitor_world world;
     char host[256];
 };

@@ -3,6 +3,7 @@
  *   first minute: load -> loaded -> each tenth minute, and at the end: save_begin -> save_some -> ... -> over
  */
 #include "monitor/record.h"
+#include "kp/kp.h"
 #include "lag/keep.h"
 
 #include <stdlib.h>
@@ -10,6 +11,8 @@
 #define SAVE_MINUTES 10
 #define SLICE_BYTES (256 << 10)
 #define SLICE_STATES 256
+#define INCIDENTS_MS 1000 /* between two looks for changed incidents */
+#define INCIDENTS_TOPIC "incidents" /* their state has neither a cluster nor a group */
 
 struct record {
     struct shard *shard;
@@ -18,6 +21,7 @@ struct record {
     int loading;    /* clusters that are being loaded */
     bool *restored; /* for each cluster; the others keep their saved states */
     int minutes; /* since the last save */
+    struct timer incidents;
     /* ---- a save ---- */
     bool saving;
     int64_t save_ms;
@@ -80,6 +84,42 @@ static void load(struct record *r)
         r->loading++;
         history_load(r->history, slice_cstr(r->monitor->store.clusters[i].name), loaded_one, loaded, r);
     }
+}
+
+/* ---- incidents, which are saved as soon as they change ---- */
+static void incidents_save(struct record *r)
+{
+    struct kp_writer bytes = {0};
+    if (!r->monitor->notify.changed) return;
+    lag_notify_save(&r->monitor->notify, &bytes);
+    const struct slice none = slice_cstr("");
+    const struct history_state state = {none, none, slice_cstr(INCIDENTS_TOPIC), none, kp_writer_slice(&bytes)};
+    history_save(r->history, monitor_now_ms(r->monitor), &state, 1, NULL, NULL);
+    kp_writer_fini(&bytes);
+}
+static void incidents_check(struct timer *t, struct shard *s)
+{
+    incidents_save(CONTAINER_OF(t, struct record, incidents));
+    timer_set_ms(s, t, INCIDENTS_MS);
+}
+static void incidents_take(void *arg, const struct history_state *s)
+{
+    struct monitor *m = ((struct record *)arg)->monitor;
+    lag_notify_restore(&m->notify, s->bytes, monitor_now_ms(m));
+}
+static void incidents_loaded(void *arg)
+{
+    struct record *r = arg;
+    r->monitor->restoring = false;
+    r->incidents.fire = incidents_check;
+    timer_set_ms(r->shard, &r->incidents, INCIDENTS_MS);
+}
+void record_begin(struct record *r, struct monitor *m)
+{
+    if (!r || !m->config->notifiers_n) return;
+    r->monitor = m;
+    m->restoring = true;
+    history_load(r->history, slice_cstr(""), incidents_take, incidents_loaded, r);
 }
 
 /* ---- saving ---- */
@@ -242,6 +282,9 @@ void record_end(struct record *r, struct monitor *m)
     turn_until_done(r);
     r->monitor = m;
     save_begin(r);
+    turn_until_done(r);
+    timer_cancel(r->shard, &r->incidents);
+    incidents_save(r);
     turn_until_done(r);
 }
 void record_free(struct record *r)

@@ -12,6 +12,8 @@ void record_points(struct history_batch *b, const struct lag_store *s, int clust
 struct record;
 /* NULL: the configuration wants none. */
 struct record *record_new(struct shard *s, const struct lag_config *config);
+/* Restores the open incidents, and from then on saves them. Call record_end afterwards. r may be NULL. */
+void record_begin(struct record *r, struct monitor *m);
 /* Each minute, and from the first one on. */
 void record_minute(struct record *r, struct monitor *m, int64_t now_ms);
 void record_decided(struct record *r, int64_t now_ms, const char *source, const char *subject,

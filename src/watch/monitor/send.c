@@ -33,6 +33,8 @@ struct outlet {
 struct sender {
     struct shard *shard;
     struct http_client *client;
+    sender_done_cb *done;
+    void *arg;
     bool ending;
     int outlets_n;
     struct outlet outlets[];
@@ -119,11 +121,14 @@ static void outlet_next(struct outlet *o)
     else mail_compose(o, m);
     http_send(o->sender->client, &o->request);
 }
-static void outlet_drop_first(struct outlet *o)
+static void message_end(struct sender *s, struct lag_message *m, enum lag_delivery delivery)
 {
-    struct list *first = o->waiting.next;
-    list_remove(first);
-    lag_message_free(LIST_ENTRY(first, struct lag_message, node));
+    if (!s->ending) s->done(s->arg, m, delivery);
+    lag_message_free(m);
+}
+static void outlet_drop_first(struct outlet *o, enum lag_delivery delivery)
+{
+    message_end(o->sender, LIST_ENTRY(list_pop_front(&o->waiting), struct lag_message, node), delivery);
     o->waiting_n--;
     o->tries = 0;
 }
@@ -149,6 +154,12 @@ static bool retry_helps(const struct http_request *q)
     return !backoff_status_is_final(q->status);
 }
 
+/* An expired login, for one, is not the message's fault. */
+static bool message_is_at_fault(const struct http_request *q)
+{
+    return !retry_helps(q) && q->status != 401 && q->status != 403 && q->status != 407;
+}
+
 static void outlet_sent(struct http_request *q)
 {
     struct outlet *o = CONTAINER_OF(q, struct outlet, request);
@@ -161,10 +172,10 @@ static void outlet_sent(struct http_request *q)
     if (answered) snprintf(q->why, sizeof q->why, "the server returned %d", q->status);
     if (answered && (q->mail || q->status / 100 == 2)) {
         logline(LOG_DEBUG, o->to->name, "reported incident %s", id);
-        outlet_drop_first(o);
+        outlet_drop_first(o, LAG_DELIVERED);
     } else if (!retry_helps(q) || o->tries >= TRIES || os_mono_ns(shard->os) - o->since_ns > OLD_NS) {
         outlet_lost(o, id, q->why);
-        outlet_drop_first(o);
+        outlet_drop_first(o, answered && message_is_at_fault(q) ? LAG_REFUSED : LAG_LOST);
     } else timer_set_ms(shard, &o->again, o->tries == 1 ? AGAIN_MS : 5 * AGAIN_MS);
     outlet_next(o);
 }
@@ -180,7 +191,7 @@ void sender_take(struct sender *s, struct lag_message *m)
     while (o->to != m->to) o++;
     if (o->waiting_n >= QUEUE_MAX) {
         outlet_lost(o, m->id, "too many notifications are queued");
-        lag_message_free(m);
+        message_end(s, m, LAG_LOST);
         return;
     }
     list_push_back(&o->waiting, &m->node);
@@ -188,7 +199,8 @@ void sender_take(struct sender *s, struct lag_message *m)
     outlet_next(o);
 }
 
-struct sender *sender_new(struct shard *shard, const struct lag_config *config, struct strbuf *why)
+struct sender *sender_new(struct shard *shard, const struct lag_config *config, sender_done_cb *done,
+                          void *arg, struct strbuf *why)
 {
     int n = config->notifiers_n, speaking = 0;
     for (int i = 0; i < n; i++) speaking += strcmp(config->notifiers[i].class_name, "null") != 0;
@@ -199,6 +211,8 @@ struct sender *sender_new(struct shard *shard, const struct lag_config *config, 
         return NULL;
     }
     s->shard = shard;
+    s->done = done;
+    s->arg = arg;
     s->outlets_n = n;
     for (int i = 0; i < n; i++) {
         struct outlet *o = &s->outlets[i];
@@ -216,7 +230,7 @@ void sender_free(struct sender *s)
     http_client_free(s->client);
     for (struct outlet *o = s->outlets; o < s->outlets + s->outlets_n; o++) {
         timer_cancel(s->shard, &o->again);
-        while (o->waiting_n) outlet_drop_first(o);
+        while (o->waiting_n) outlet_drop_first(o, LAG_LOST);
         http_request_fini(&o->request);
         strbuf_fini(&o->server);
         strbuf_fini(&o->from);

@@ -4,7 +4,7 @@
  *
  * Each notifier has one message under way. A message is given up after
  * TRIES attempts, at once if it was refused for good, or when it is older than a minute. What has been given
- * up is told in the log, a line a minute. */
+ * up is told in the log, a line a minute, and to the owner, who may send it again. */
 #ifndef MOLDAU_SEND_H
 #define MOLDAU_SEND_H
 
@@ -12,9 +12,12 @@
 #include "shard/shard.h"
 
 struct sender;
+/* May be called inside sender_take, but not once sender_free has begun. */
+typedef void sender_done_cb(void *arg, const struct lag_message *m, enum lag_delivery delivery);
 
 /* NULL, with nothing in why: nobody is to be told anything. NULL and why: libcurl is not there. */
-struct sender *sender_new(struct shard *s, const struct lag_config *config, struct strbuf *why);
+struct sender *sender_new(struct shard *s, const struct lag_config *config, sender_done_cb *done, void *arg,
+                          struct strbuf *why);
 /* Drops the queued messages, and waits up to two seconds for those under way. */
 void sender_free(struct sender *s);
 /* Takes the message over. */

@@ -155,6 +155,14 @@ bool sasl_key_unknown(const struct sasl *s)
     return s->key_unknown;
 }
 
+void sasl_step_undo(struct sasl *s)
+{
+    ASSERT(s->key_unknown);
+    s->key_unknown = false;
+    s->step = 0;
+    strbuf_reset(&s->complaint);
+}
+
 bool secret_eq(const struct openssl *o, struct slice a, struct slice b)
 {
     return a.n == b.n && (a.n == 0 || o->CRYPTO_memcmp(a.p, b.p, a.n) == 0);

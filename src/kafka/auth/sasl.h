@@ -83,6 +83,8 @@ bool sasl_by_token(const struct sasl *s);
 const char *sasl_complaint(const struct sasl *s);
 /* A token names a key that is not among token_keys: it may have come since they were read. */
 bool sasl_key_unknown(const struct sasl *s);
+/* Undoes that step, so that its message can be tried again with other keys. */
+void sasl_step_undo(struct sasl *s);
 
 /* The keys that are kept of a salted password (RFC 5802, 3); each as long as the mechanism's digest. */
 size_t scram_keys(const struct openssl *o, enum sasl_mechanism m, struct slice salted, uint8_t stored[64],

@@ -228,6 +228,8 @@ static void let_in(struct req *r, int64_t now_ms, struct strbuf *out)
 }
 
 #define LOGIN_THREADS_MAX 8 /* of a shard */
+#define KEY_WAIT_MS 5000
+#define KEY_POLL_MS 20
 
 /* One message of the client. While a mechanism takes its time on the pool, the conversation is not the
  * connection's: what the client says meanwhile does not meet it. */
@@ -239,18 +241,60 @@ struct step {
     struct slice in;
     struct strbuf out, why;
     enum sasl_result got;
+    struct timer key_poll;
+    int64_t key_due_ms; /* 0: it has not waited for a key */
 };
 static void step_run(struct os_job *j)
 {
     struct step *x = CONTAINER_OF(j, struct step, job);
     x->got = sasl_step(x->sasl, &x->world, x->in, &x->out, &x->why);
 }
+static void step_done(struct os_job *j, void *owner);
+
+/* A provider may sign with a new key from the moment that it publishes it, and clients take a refusal for
+ * final. So such a token waits for the keys to be fetched, and is then checked once more. */
+static void key_wait_end(struct req *r)
+{
+    struct step *x = r->cancel_arg;
+    r->cancel = NULL;
+    timer_cancel(r->net->shard, &x->key_poll);
+    sasl_step_undo(x->sasl);
+    strbuf_reset(&x->out);
+    strbuf_reset(&x->why);
+    x->world.token_keys = r->net->token_keys[r->conn->listener->index];
+    x->world.access_keys = r->net->iam ? &r->net->iam->keys : NULL;
+    x->world.cluster_arn = NULL; /* only a JWT waits */
+    step_run(&x->job);
+    step_done(&x->job, r->net->shard);
+}
+static void key_poll_cb(struct timer *t, struct shard *s)
+{
+    struct step *x = CONTAINER_OF(t, struct step, key_poll);
+    struct jwks *keys = x->r->net->token_keys[x->r->conn->listener->index];
+    if (keys && atomic_load(&keys->asked) && os_mono_ms(s->os) < x->key_due_ms) timer_set_ms(s, t, KEY_POLL_MS);
+    else key_wait_end(x->r);
+}
+static void key_wait_begin(struct step *x)
+{
+    struct req *r = x->r;
+    ask_for_key(r);
+    x->key_due_ms = os_mono_ms(r->net->shard->os) + KEY_WAIT_MS;
+    x->key_poll.fire = key_poll_cb;
+    r->cancel = key_wait_end;
+    r->cancel_arg = x;
+    timer_set_ms(r->net->shard, &x->key_poll, KEY_POLL_MS);
+}
+
 static void step_done(struct os_job *j, void *owner)
 {
     struct step *x = CONTAINER_OF(j, struct step, job);
     struct req *r = x->r;
     struct login *l = r->conn->login;
     (void)owner;
+    if (sasl_key_unknown(x->sasl) && !x->key_due_ms && !r->conn->closing) {
+        key_wait_begin(x);
+        return;
+    }
     r->net->login_threads_n -= j->lengthy;
     if (r->conn->closing || l->sasl) {
         sasl_free(x->sasl);
@@ -259,7 +303,6 @@ static void step_done(struct os_job *j, void *owner)
                slice_cstr(""), 0);
     } else {
         l->sasl = x->sasl;
-        if (sasl_key_unknown(l->sasl)) ask_for_key(r);
         if (x->got == SASL_DONE) let_in(r, x->world.now_ms, &x->out);
         else if (x->got == SASL_MORE) {
             if (*sasl_complaint(l->sasl)) {

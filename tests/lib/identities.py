@@ -59,7 +59,7 @@ class Provider(http.server.ThreadingHTTPServer):
     def __init__(self, directory, **secrets):
         super().__init__(("127.0.0.1", 0), TokenRequest)
         self.key, self.secrets, self.asked, self.life = Key("provider"), secrets, [], 3600
-        self.url = f"http://127.0.0.1:{self.server_port}/token"
+        self.url, self.statuses = f"http://127.0.0.1:{self.server_port}/token", []  # it fails with those first
         self.keys = "file:" + replace(directory + "/keys.json", json.dumps({"keys": [self.key.public]}))
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -74,7 +74,9 @@ class TokenRequest(http.server.BaseHTTPRequestHandler):
         self.server.asked.append(form)
         name, _, secret = base64.b64decode(self.headers.get("Authorization", "Basic ")[6:]).decode().partition(":")
         assertion = form.get("assertion") or form.get("client_assertion")
-        if assertion or self.server.secrets.get(name) == secret:
+        if self.server.statuses:
+            status, body = self.server.statuses.pop(), {}
+        elif assertion or self.server.secrets.get(name) == secret:
             token = self.server.key.token(sub=claims(assertion)["sub"] if assertion else name, exp=int(time.time()) + self.server.life)
             status, body = 200, {"access_token": token}
         else:

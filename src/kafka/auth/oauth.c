@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "base/percent.h"
 #include "base/url.h"
+#include "os/blocking.h"
 #include "tls/tls.h"
 
 #include <ctype.h>
@@ -205,6 +206,24 @@ static int response_read(struct slice body, int rc, int64_t now_ms, struct oauth
     return rc;
 }
 
+/* As Kafka's client, it repeats a request that the server has put off. */
+static int server_ask(const struct aws_ask *q, const struct setting_source *s, struct strbuf *body,
+                      struct strbuf *why)
+{
+    int64_t pause_ms = max_i64((int64_t)settings_number(s, "sasl.login.retry.backoff.ms", 100), 1),
+            end_ms = os_now_mono_ms() + (int64_t)settings_number(s, "sasl.login.retry.backoff.max.ms", 10000);
+    struct strbuf cause = {0};
+    int rc;
+    for (; (rc = aws_ask(q, body, &cause)) == ERR_BUSY && os_now_mono_ms() + pause_ms < end_ms; pause_ms *= 2) {
+        os_sleep_ms(pause_ms);
+        strbuf_reset(body);
+        strbuf_reset(&cause);
+    }
+    strbuf_add_slice(why, strbuf_slice(&cause));
+    strbuf_fini(&cause);
+    return rc ? ERR_IO : 0;
+}
+
 static int token_from_server(struct os *os, const struct setting_source *s, const struct jaas *j,
                              int64_t now_ms, struct oauth_token *out, struct strbuf *why)
 {
@@ -220,7 +239,7 @@ static int token_from_server(struct os *os, const struct setting_source *s, cons
                                   .trust = strbuf_slice(&trust),
                                   .connect_ms = (long)settings_number(s, "sasl.login.connect.timeout.ms", 0),
                                   .read_ms = (long)settings_number(s, "sasl.login.read.timeout.ms", 0)};
-        rc = aws_ask(&q, &body, why);
+        rc = server_ask(&q, s, &body, why);
         rc = response_read(strbuf_slice(&body), rc, now_ms, out, why);
     }
     wipe(&form);

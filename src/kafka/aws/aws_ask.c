@@ -2,6 +2,7 @@
 #include "base/percent.h"
 #include "aws/aws_error.h"
 #include "aws/aws_sign.h"
+#include "base/backoff.h"
 #include "base/date.h"
 #include "aws/aws_xml.h"
 #include "libs/jansson.h"
@@ -61,6 +62,7 @@ int aws_ask(const struct aws_ask *q, struct strbuf *body, struct strbuf *why)
     int rc = request_run(&h, why) ? 0 : ERR_IO;
     if (rc && h.result == HTTP_ANSWERED) strbuf_printf(why, " returned status %d", h.status);
     else if (rc) strbuf_printf(why, ": %s", h.why);
+    if (rc && h.result == HTTP_ANSWERED && backoff_status_is_transient(h.status)) rc = ERR_BUSY;
     strbuf_add_slice(body, strbuf_slice(&h.response));
     http_request_fini(&h);
     return rc;

@@ -20,7 +20,7 @@ struct aws_ask {
     struct slice trust;       /* certificates in PEM; empty: the system's */
     long connect_ms, read_ms; /* 0: the defaults */
 };
-/* The answer's body; ERR_IO with why, which names no secret. */
+/* The answer's body; ERR_IO with why, which names no secret, or ERR_BUSY if the status is a transient one. */
 int aws_ask(const struct aws_ask *q, struct strbuf *body, struct strbuf *why) MUST_USE;
 
 /* One search for credentials. The functions that take it return AWS_PASSING or ERR_INVALID_CONFIG, and

@@ -185,7 +185,7 @@ static int of_profile(struct aws_search *s, const char *name, int depth, struct 
     else if (role && web) rc = of_web_identity(s, web, role, session, out);
     else if (role && !itself) rc = of_role(s, name, role, depth, out);
     else if (sso) rc = of_sso(s, name, out);
-    else if (process) rc = of_process(s, process, out);
+    else if (process && !aws_profile_has_shared_key(&s->files, name)) rc = of_process(s, process, out);
     else if (id && secret) {
         take(out, copy(id), copy(secret), get(s, name, "aws_session_token"));
         rc = 0;
@@ -202,6 +202,16 @@ static int of_profile(struct aws_search *s, const char *name, int depth, struct 
 }
 
 /* ---- the order ---- */
+static bool profile_assumes_role(struct aws_search *s)
+{
+    char *role = get(s, s->profile, "role_arn"), *source = get(s, s->profile, "source_profile"),
+         *kind = get(s, s->profile, "credential_source");
+    bool assumes = role && (source || kind);
+    free(role), free(source), free(kind);
+    return assumes;
+}
+
+/* As in botocore, a profile's role comes before the web identity that EKS gives every pod. */
 static int of_environment(struct aws_search *s, struct aws_key *out)
 {
     const char *id = getenv("AWS_ACCESS_KEY_ID"), *secret = getenv("AWS_SECRET_ACCESS_KEY"),
@@ -215,7 +225,8 @@ static int of_environment(struct aws_search *s, struct aws_key *out)
                                           : "AWS_WEB_IDENTITY_TOKEN_FILE is set without AWS_ROLE_ARN");
         return ERR_INVALID_CONFIG;
     }
-    return web && role ? of_web_identity(s, web, role, getenv("AWS_ROLE_SESSION_NAME"), out) : ERR_NOENT;
+    if (!web || profile_assumes_role(s)) return ERR_NOENT;
+    return of_web_identity(s, web, role, getenv("AWS_ROLE_SESSION_NAME"), out);
 }
 /* ERR_NOENT: there is nothing to be found there; other errors end the search, as something is there and
  * wrong. */

@@ -57,9 +57,24 @@ static int indent_of(const struct strbuf *file, struct slice name)
     return (int)((const char *)name.p - p);
 }
 
+/* Without a kind, the section has only the name. As botocore reads [KIND NAME], any blanks separate the two,
+ * and the name may be quoted. */
+static bool section_is(struct slice section, const char *kind, const char *name)
+{
+    if (!kind) return slice_eq_cstr(section, name);
+    size_t from = strlen(kind), to = section.n;
+    if (to <= from || memcmp(section.p, kind, from) != 0 || !isblank(section.p[from])) return false;
+    while (from < to && isblank(section.p[from])) from++;
+    while (to > from && isblank(section.p[to - 1])) to--;
+    bool quoted = to - from >= 2 && section.p[from] == section.p[to - 1] &&
+                  (section.p[from] == '"' || section.p[from] == '\'');
+    return slice_eq_cstr(slice_of(section.p + from + quoted, to - from - (quoted ? 2 : 0)), name);
+}
+
 /* The last row counts, as with Python's reader. Rows that are indented under "NAME =" belong to that service,
  * and do not count if another service is given. */
-static char *find(const struct strbuf *file, const char *section, const char *service, const char *setting)
+static char *find(const struct strbuf *file, const char *kind, const char *name, const char *service,
+                  const char *setting)
 {
     struct ini i;
     struct slice parent = {0};
@@ -69,42 +84,41 @@ static char *find(const struct strbuf *file, const char *section, const char *se
         bool nested = row == INI_SETTING && parent.n && indent_of(file, i.name) > indent_of(file, parent);
         if (!nested) parent = i.value.n ? (struct slice){0} : i.name;
         if (nested && service && !slice_eq_cstr(parent, service)) continue;
-        if (row != INI_SETTING || !slice_eq_cstr(i.section, section) || !ini_is(&i, setting)) continue;
+        if (row != INI_SETTING || !section_is(i.section, kind, name) || !ini_is(&i, setting)) continue;
         free(found);
         found = i.value.n ? xstrndup(i.value.p, i.value.n) : NULL;
     }
     return found;
 }
-static char *find_of(const struct strbuf *file, const char *kind, const char *name, const char *service,
-                     const char *setting)
-{
-    char section[512];
-    snprintf(section, sizeof section, "%s %s", kind, name);
-    return find(file, section, service, setting);
-}
 static char *profile_find(const struct aws_profiles *p, const char *profile, const char *service,
                           const char *setting)
 {
-    char *found = find(&p->credentials, profile, service, setting);
-    if (!found) found = find_of(&p->config, "profile", profile, service, setting);
-    if (!found && strcmp(profile, "default") == 0) found = find(&p->config, profile, service, setting);
+    char *found = find(&p->credentials, NULL, profile, service, setting);
+    if (!found) found = find(&p->config, "profile", profile, service, setting);
+    if (!found && strcmp(profile, "default") == 0) found = find(&p->config, NULL, profile, service, setting);
     return found;
 }
 
-static bool has_section(const struct strbuf *file, const char *section)
+static bool has_section(const struct strbuf *file, const char *kind, const char *name)
 {
     struct ini i;
     ini_init(&i, strbuf_slice(file));
     while (ini_next(&i) != INI_END)
-        if (slice_eq_cstr(i.section, section)) return true;
+        if (section_is(i.section, kind, name)) return true;
     return false;
 }
 
 bool aws_profile_exists(const struct aws_profiles *p, const char *profile)
 {
-    char section[512];
-    snprintf(section, sizeof section, "profile %s", profile);
-    return has_section(&p->credentials, profile) || has_section(&p->config, section);
+    return has_section(&p->credentials, NULL, profile) || has_section(&p->config, "profile", profile);
+}
+
+bool aws_profile_has_shared_key(const struct aws_profiles *p, const char *profile)
+{
+    char *id = find(&p->credentials, NULL, profile, NULL, "aws_access_key_id");
+    bool found = id != NULL;
+    free(id);
+    return found;
 }
 
 char *aws_profile_get(const struct aws_profiles *p, const char *profile, const char *setting)
@@ -127,7 +141,7 @@ void aws_profiles_each(const struct aws_profiles *p, const char *setting, aws_va
 }
 char *aws_session_get(const struct aws_profiles *p, const char *session, const char *setting)
 {
-    return find_of(&p->config, "sso-session", session, NULL, setting);
+    return find(&p->config, "sso-session", session, NULL, setting);
 }
 const char *aws_variable(const char *name)
 {
@@ -142,7 +156,7 @@ char *aws_profile_endpoint(const struct aws_profiles *p, const char *profile, co
     const char *given = aws_variable(aws_variable(name) ? name : "AWS_ENDPOINT_URL");
     if (given) return xstrdup(given);
     char *section = aws_profile_get(p, profile, "services");
-    char *found = section ? find_of(&p->config, "services", section, service, "endpoint_url") : NULL;
+    char *found = section ? find(&p->config, "services", section, service, "endpoint_url") : NULL;
     free(section);
     return found ? found : profile_find(p, profile, service, "endpoint_url");
 }

@@ -16,6 +16,8 @@ void aws_profiles_fini(struct aws_profiles *p);
 /* Returns false if a section's header is not closed, so that its keys would count for the section before. */
 bool aws_profiles_check(const struct aws_profiles *p, struct strbuf *why);
 bool aws_profile_exists(const struct aws_profiles *p, const char *profile);
+/* Whether its key is in the credentials file. */
+bool aws_profile_has_shared_key(const struct aws_profiles *p, const char *profile);
 /* On the heap; NULL: it has no such setting. */
 char *aws_profile_get(const struct aws_profiles *p, const char *profile, const char *setting);
 /* Calls cb with the setting's value in every profile. */

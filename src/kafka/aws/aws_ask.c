@@ -99,6 +99,8 @@ int aws_service_url(const struct aws_search *s, const char *service, const char 
                     struct strbuf *out)
 {
     char *at = aws_profile_endpoint(&s->files, s->profile, service);
+    if (!at && !aws_profile_allows_default_endpoint(&s->files, s->profile, service, s->why))
+        return ERR_INVALID_CONFIG;
     int rc = at || !region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] ? 0 : ERR_INVALID_CONFIG;
     if (at) strbuf_add(out, at, strlen(at) - (at[strlen(at) - 1] == '/'));
     else if (rc) strbuf_printf(s->why, "%.60s is not the name of a region", region);

@@ -21,6 +21,8 @@ TEST(a_service_is_at_its_configured_endpoint_or_in_the_domain_of_its_region)
     static const char *const cases[][3] = {
         {"", "cn-north-1", "https://sts.cn-north-1.amazonaws.com.cn"},
         {"", "example.org/", ""},
+        {"[default]\nuse_fips_endpoint = true\n", "us-east-1", ""},
+        {"[default]\nuse_fips_endpoint = true\nendpoint_url = http://fips\n", "us-east-1", "http://fips"},
         {"[default]\ns3 =\n  endpoint_url = http://s3\n", "eu-west-1", "https://sts.eu-west-1.amazonaws.com"},
         {"[default]\ns3 =\n  a = b\nendpoint_url = http://all/\n", "r", "http://all"},
         {"[default]\nendpoint_url = http://all\nservices = x\n[services x]\nsts =\n  endpoint_url = "
@@ -28,6 +30,7 @@ TEST(a_service_is_at_its_configured_endpoint_or_in_the_domain_of_its_region)
          "s3 =\n  endpoint_url = http://s3\n",
          "r", "http://sts"},
     };
+    unsetenv("AWS_USE_FIPS_ENDPOINT");
     unsetenv("AWS_ENDPOINT_URL");
     unsetenv("AWS_ENDPOINT_URL_STS");
     for (size_t i = 0; i < NELEMS(cases); i++) {

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #define FILE_BYTES_MAX (1 << 20)
 
@@ -159,6 +160,19 @@ char *aws_profile_endpoint(const struct aws_profiles *p, const char *profile, co
     char *found = section ? find(&p->config, "services", section, service, "endpoint_url") : NULL;
     free(section);
     return found ? found : profile_find(p, profile, service, "endpoint_url");
+}
+bool aws_profile_allows_default_endpoint(const struct aws_profiles *p, const char *profile, const char *service,
+                                         struct strbuf *why)
+{
+    const char *given = aws_variable("AWS_USE_FIPS_ENDPOINT");
+    char *value = given ? xstrdup(given) : aws_profile_get(p, profile, "use_fips_endpoint");
+    bool fips = value && strcasecmp(value, "true") == 0;
+    free(value);
+    if (!fips) return true;
+    strbuf_printf(why, "%s is not supported; put the FIPS endpoint into AWS_ENDPOINT_URL_",
+                  given ? "AWS_USE_FIPS_ENDPOINT" : "use_fips_endpoint");
+    for (const char *c = service; *c; c++) strbuf_add_char(why, (char)toupper(*c));
+    return false;
 }
 char *aws_profile_ca_bundle(const struct aws_profiles *p, const char *profile)
 {

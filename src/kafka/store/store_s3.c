@@ -446,7 +446,7 @@ static enum store_addressing addressing_of(const char *style, const char *endpoi
 }
 
 /* Looks where the AWS CLI looks, in its order. */
-static void settings_find(struct s3_store *s)
+static int settings_find(struct s3_store *s, struct strbuf *why)
 {
     const char *profile = aws_profile_default(), *region = s->conf.region;
     struct aws_profiles files;
@@ -459,10 +459,12 @@ static void settings_find(struct s3_store *s)
     if (s->conf.addressing == STORE_BUCKET_ANYWHERE)
         s->conf.addressing = addressing_of(
             setting_take(s, NULL, aws_profile_get(&files, profile, "addressing_style")), s->conf.endpoint);
+    bool allowed = s->conf.endpoint || aws_profile_allows_default_endpoint(&files, profile, "s3", why);
     aws_profiles_fini(&files);
     if (s->conf.key_id)
         s->key = (struct aws_key){.id = xstrdup(s->conf.key_id),
                                   .secret = xstrdup(s->conf.secret ? s->conf.secret : "")};
+    return allowed ? 0 : ERR_INVALID_CONFIG;
 }
 
 /* OpenSSL refuses MD5 in FIPS mode. */
@@ -543,8 +545,8 @@ int store_s3_open(struct os *os, const struct store_conf *conf, struct store **o
     struct s3_store *s = xcalloc(1, sizeof *s);
     s->store = (struct store){.backend = &backend, .os = os, .url = conf->url};
     s->conf = *conf;
-    settings_find(s);
-    int rc = address_find(s, why);
+    int rc = settings_find(s, why);
+    if (rc == 0) rc = address_find(s, why);
     if (rc == 0) rc = openssl_load(&s->openssl, why);
     if (rc == 0) s->has_md5 = md5_is_offered(&s->openssl);
     if (rc == 0) rc = http_load(why);

@@ -312,7 +312,7 @@ static int cached_load(struct remote *r, struct cached *e, enum path_kind kind)
     e->in_subject = kind == PATH_GUESSED_SUBJECT && subject &&
                     strcmp(colon ? colon + 1 : subject, strrchr(r->path.s, '=') + 1) == 0;
     if (kind == PATH_GUESSED_SUBJECT &&
-        (status == 404 || (status == 403 && (r->has_context || guess_is_in_default_context(r))))) {
+        (rc == ERR_NOENT || (status == 403 && (r->has_context || guess_is_in_default_context(r))))) {
         strbuf_reset(&e->why);
         octets_truncate(&r->path, strcspn(r->path.s, "?"));
         rc = json_call(r, NULL, &response, &e->why);

@@ -185,10 +185,11 @@ int remote_http_call(struct remote_http *h, const char *path, const char *reques
     for (size_t tried = 0; os_now_mono_ms() >= h->retry_ms;) {
         int status;
         rc = request_send(h, path, request, &status);
-        if (status && !backoff_status_is_transient(status)) break;
+        bool unrouted = status == 404 && rc != ERR_NOENT; /* or the registry lacks this call */
+        if (status && !unrouted && !backoff_status_is_transient(status)) break;
         h->current = (h->current + 1) % h->urls_n;
         if (++tried < h->urls_n) continue;
-        h->retry_ms = os_now_mono_ms() + REMOTE_RETRY_MS;
+        if (!unrouted) h->retry_ms = os_now_mono_ms() + REMOTE_RETRY_MS;
         break;
     }
     strbuf_add_slice(rc ? why : body, strbuf_slice(rc ? &h->failure : &h->request.response));

@@ -40,6 +40,13 @@ def value_of(r: Record) -> str | None:
     return r.text and ESCAPE.sub(lambda m: json.dumps(json.loads(f'"{m[0]}"'), ensure_ascii=False)[1:-1], r.text)
 
 
+def is_outage(e: psycopg.Error) -> bool:
+    """Some of those errors would meet every record."""
+    return (isinstance(e, psycopg.errors.CheckViolation) and not e.diag.constraint_name  # the table has no partition for the row yet
+            or isinstance(e, psycopg.errors.SequenceGeneratorLimitExceeded)
+            or e.diag.source_function in ("GetNewTransactionId", "GetNewMultiXactId"))  # no writes until a vacuum, to avoid a wraparound
+
+
 def store(batch: list[Record]) -> None:
     global connection
     if connection is None or connection.closed:
@@ -50,8 +57,8 @@ def store(batch: list[Record]) -> None:
             new = cursor.execute(NOTE, [TABLE, *map(list, zip(*records)), [r.timestamp_ms for r in records.values()], TABLE]).fetchall()
             cursor.executemany(WRITE, [(r.timestamp_ms, key_of(r), value_of(r)) for r in (records[place] for place in new)])
     except REFUSALS as e:
-        if isinstance(e, psycopg.errors.CheckViolation) and not e.diag.constraint_name:
-            raise  # the table has no partition for the row yet
+        if is_outage(e):
+            raise
         raise Rejected(e) from e
     except psycopg.errors.ReadOnlySqlTransaction:
         connection.close()  # after a failover, the next one may reach the primary

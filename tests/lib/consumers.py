@@ -11,6 +11,7 @@ import tempfile
 import threading
 import time
 import urllib.request
+from pathlib import Path
 
 from broker import BUILD, MOLDAU, equal, failed, free_port, until
 from messages import Asker
@@ -24,8 +25,9 @@ KINDS = *ASKING, "consume", "pool", "web", "file"
 NAME = re.compile(r"\b(?:rec|bad|odd)\d+\b")  # a handler gives up on bad records, and fails once on odd ones
 UNCHECKED_BYTES = 33 << 10  # the broker checks a smaller range whenever it sends it, and refuses it if it is damaged
 WAIT = 'while [ -e "$0/stalled" ]; do sleep .05; done; '
-COMMAND = WAIT + 'read -r v; case $v$MOLDAU_ATTEMPT in bad*) exit 65;; odd*1) exit 1;; esac; echo "$v" >>"$0/out"'
-WORKER = 'while read -r v; do ' + WAIT + """case $v in *'"bad'*) echo dead;; *'"odd'*'"attempt":1}') exit 1;;
+DOWN = 'if read -r code 2>/dev/null <"$0/down"; then echo >>"$0/refused"; %s; fi; '  # an outage of the handlers' destination
+COMMAND = WAIT + DOWN % 'exit "$code"' + 'v=$(head -c 1000); case $v$MOLDAU_ATTEMPT in bad*) exit 65;; odd*1) exit 1;; esac; echo "$v" >>"$0/out"'
+WORKER = 'while read -r v; do ' + WAIT + DOWN % '[ "$code" = 75 ] && echo wait || echo retry; continue' + """case $v in *'"bad'*) echo dead;; *'"odd'*'"attempt":1}') exit 1;;
          *) v=${v#*'"value":'}; echo "${v%%,*}" >>"$0/out"; echo ok;; esac; done"""
 
 
@@ -95,6 +97,9 @@ class Endpoint(http.server.BaseHTTPRequestHandler):
         while os.path.exists(folder + "/stalled"):
             time.sleep(0.05)
         status = 400 if value[:3] == "bad" else 500 if value[:3] == "odd" and self.headers["X-Moldau-Attempt"] == "1" else 204
+        with contextlib.suppress(OSError), open(folder + "/down") as f, open(folder + "/refused", "a") as refused:
+            status = int(f.read())
+            print(file=refused)
         with contextlib.suppress(OSError), open(folder + "/out", "a", buffering=1) as f:
             f.write((value + "\n") * (status == 204))
             self.send_response(status)
@@ -188,6 +193,14 @@ class Group:
             if not stalled:
                 os.unlink(self.dir + "/stalled")
 
+    def break_destination(self, code):
+        """Handlers exit or answer with this code, until it is None."""
+        if code is None:
+            Path(self.dir, "down").unlink(missing_ok=True)
+        else:
+            Path(self.dir, "next").write_text("%d\n" % code)
+            Path(self.dir, "next").rename(self.dir + "/down")
+
     def commits(self):
         """{(topic, partition): (offset, metadata)}"""
         r = call(self.b, 9, 5, group_id=self.name.encode(), topics=None)
@@ -235,6 +248,7 @@ class Group:
 
     def __exit__(self, *exc):
         self.stall(False)
+        self.break_destination(None)
         finish(*self.members, abruptly=failed(exc))
         if failed(exc):
             print("    %s| " % self.kind + self.log()[-5000:].replace("\n", "\n    %s| " % self.kind))

@@ -151,7 +151,8 @@ def differences(wanted, got, renumbered=False):
             out["topic", name] = len(ours.logs), len(theirs.logs)
         for i, (a, b) in enumerate(zip(ours.logs, theirs.logs, strict=False)):
             if not same_records(a, b, ours.compacted, renumbered):
-                out["records", "%s-%d" % (name, i)] = a, b
+                lacks = not ours.compacted and not set(a.ahead_of(0)) <= set(b.ahead_of(0)) or not a.table().items() <= b.table().items()
+                out["missing records" if lacks else "records", "%s-%d" % (name, i)] = a, b
                 out.update({("skipped", key[0]): (key, missed) for key in wanted.positions if key[1:] == (name, i) and (missed := skipped(wanted, got, key))})
                 continue
             for key in wanted.positions.keys() | got.positions.keys():
@@ -188,10 +189,10 @@ def is_named(kind, name, line):
         return kind == "opened"
     if kind in ("gained", "denied"):
         return names_an_acl(line, kind, name)
-    return kind not in ("skipped", "opened", "metadata") and re.search(r"\b%s\b" % name, line) and re.search(EXCUSES.get(kind, "(?i)" + kind), line)
+    return kind not in ("missing records", "skipped", "opened", "metadata") and re.search(r"\b%s\b" % name, line) and re.search(EXCUSES.get(kind, "(?i)" + kind), line)
 
 
 def unnamed(found, said):
-    """The differences that no warning or note names. None excuses a skipped record."""
+    """The differences that no warning or note names. None excuses a missing or a skipped record."""
     notes = [line for line in said.splitlines() if re.match(r"\s*(Warning|Note|Not copied)", line)]
     return {(kind, name): details for (kind, name), details in found.items() if not any(is_named(kind, name, line) for line in notes)}

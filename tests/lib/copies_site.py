@@ -41,7 +41,7 @@ COMMON = {"authorizer_class_name": "org.apache.kafka.metadata.authorizer.Standar
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 LOGINS = {"sasl_enabled_mechanisms": "PLAIN", "listener_security_protocol_map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
           "listener_name_login_plain_sasl_jaas_config": PLAIN + 'user_guest="x" user_clerk="x" user_intern="x";'}
-DEAD_LETTERS = "orders-dead"  # which no view has
+DEAD_LETTERS = "orders-dlt"  # which no view has
 PASSING = {3, 5, 6, 7, 9, 14, 15, 16, 19, 41, 51, 74, 75, 78, 88, 100}
 TOPIC, GROUP = 2, 32
 ANY, LITERAL, PREFIXED = 1, 3, 4
@@ -50,9 +50,9 @@ serials = itertools.count()
 zstd = ctypes.CDLL("libzstd.so.1")
 
 
-def fresh_value(kind=b"v", padding=0):
-    """Its name is unique, and no part of its padding repeats."""
-    return b'{"name": "%s%d", "padding": "%s"}' % (kind, next(serials), os.urandom(padding // 2).hex().encode())
+def fresh_value(kind=b"v", padding=0, blanks=0):
+    """Its name is unique, and no part of its padding repeats, except for the blanks."""
+    return b'{"name": "%s%d", "padding": "%s"}' % (kind, next(serials), os.urandom(padding // 2).hex().encode() + b" " * blanks)
 
 
 def with_zstd(function, data, *more):

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -14,6 +15,34 @@ static int fd;
 static enum moldau_result outage_result = MOLDAU_RETRY;
 static long work_us, fail_every;
 static const char *dead_value = "", *forward_to, *outage_file;
+
+/* Runs a script as `moldau listen` would. Only keys and headers without quotes get through. */
+static enum moldau_result script_run(void *arg, const struct moldau_record *r, struct moldau_call *call)
+{
+    const struct moldau_header *trace = moldau_header(r, "trace");
+    char line[1000];
+    (void)arg, (void)call;
+    FILE *value = tmpfile();
+    if (!value) return MOLDAU_WAIT;
+    if (r->value_n) fwrite(r->value, 1, r->value_n, value);
+    fflush(value);
+    snprintf(line, sizeof line,
+             "MOLDAU_TOPIC=%s MOLDAU_KEY='%.*s' MOLDAU_TIMESTAMP=%lld MOLDAU_ATTEMPT=%d MOLDAU_HEADER_trace='%.*s' "
+             "exec sh -c \"$SCRIPT\" \"$FOLDER\" </dev/fd/%d",
+             r->topic, (int)r->key_n, r->key ? (const char *)r->key : "", (long long)r->timestamp_ms, r->attempt,
+             trace ? (int)trace->value_n : 0, trace ? (const char *)trace->value : "", fileno(value));
+    int status = system(line); // NOLINT(cert-env33-c)
+    fclose(value);
+    int code = WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+    return code == 0 ? MOLDAU_OK : code == 65 ? MOLDAU_DEAD : code == 75 ? MOLDAU_WAIT : MOLDAU_RETRY;
+}
+
+/* Like `moldau listen`, it exits with 1 after a failure. */
+static void script_event(void *arg, const struct moldau_event_info *e)
+{
+    (void)arg;
+    if (e->event == MOLDAU_FAILED) kill(getpid(), SIGTERM);
+}
 
 static enum moldau_result handle(void *arg, const struct moldau_record *r, struct moldau_call *call)
 {
@@ -83,7 +112,12 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "defaults") == 0) o.properties_n = 0;
         else if (strcmp(argv[i], "from-beginning") == 0) o.from_beginning = true;
         else if (strcmp(argv[i], "from-end") == 0) o.from_end = true;
-        else if (strcmp(argv[i], "transactional") == 0) o.transactional_id = v;
+        else if (strcmp(argv[i], "folder") == 0) setenv("FOLDER", v, 1);
+        else if (strcmp(argv[i], "script") == 0) {
+            setenv("SCRIPT", v, 1);
+            o.on_record = script_run;
+            o.on_event = script_event;
+        } else if (strcmp(argv[i], "transactional") == 0) o.transactional_id = v;
         else if (strcmp(argv[i], "concurrency") == 0) o.concurrency = atoi(v);
         else if (strcmp(argv[i], "work-us") == 0) work_us = atol(v);
         else if (strcmp(argv[i], "fail-every") == 0) fail_every = atol(v);
@@ -116,7 +150,8 @@ int main(int argc, char **argv)
     sigwait(&set, &sig);
     int64_t records, skips = moldau_container_skips(c, &records);
     if (skips > 0) printf("%lld skips of %lld records\n", (long long)skips, (long long)records);
+    bool failed = o.on_record == script_run && moldau_container_failure(c);
     moldau_container_free(c);
     printf("Bye\n");
-    return 0;
+    return failed;
 }

@@ -262,10 +262,11 @@ void tracker_survey_note(struct tracker *t, const struct survey_result *r)
         tracker_log(t, "WARN", "cannot read topic IDs and leader epochs (%s); new partitions wait until then",
                     r->failure);
     else
-        tracker_fail(t,
-                     "cannot read topic IDs and leader epochs, so a replaced log would go unnoticed: %s. Give "
-                     "the servers and the login as Java's client takes them",
-                     r->failure);
+        tracker_fail(
+            t,
+            "cannot read topic IDs and leader epochs, so a replaced log would go unnoticed: %s. Give "
+            "the servers and the login as Java's client takes them",
+            r->failure);
 }
 
 /* After a fatal error, calls only say that there was one. */

@@ -344,7 +344,8 @@ static void backing_produce(struct backing *b)
 static void rivals_give_up(struct backing *b)
 {
     logline(LOG_INFO, b->topic,
-            "may not describe group " RIVAL_GROUP ", so a running registry of Confluent's would go unnoticed");
+            "may not describe group " RIVAL_GROUP
+            ", so a running registry of Confluent's would go unnoticed");
     b->rivals_hidden = true;
     backing_produce(b);
 }

@@ -109,7 +109,8 @@ static void start_error_print(struct group_tool *t, struct slice id, const struc
     t->refused = true;
 }
 
-/* Older brokers report no lag at all, so only a partition's leader can show that a missing one is a failure. */
+/* Older brokers report no lag at all, so only a partition's leader can show that a missing one is a failure.
+ */
 static int start_errors_print(struct group_tool *t, struct slice id, const struct group_offsets *starts)
 {
     struct group_offsets ends = {0};

@@ -9,11 +9,11 @@
  * each attempt it asks gives_up, which may be NULL; if that returns true, errno is EINTR. */
 int os_write_whole(int fd, struct slice bytes, bool (*gives_up)(void)) MUST_USE;
 /* The same for a file that is open for reading and appending, and that other processes may append to. If a
- * crash has left its last line unfinished, that is removed if one of the lines begins with it, and else ended.
- * A regular file is synced. */
+ * crash has left its last line unfinished, that is removed if one of the lines begins with it, and else
+ * ended. A regular file is synced. */
 int os_append_lines(int fd, struct slice lines) MUST_USE;
-/* Writes to a pipe or a device, or returns ERR_IO with errno. Each second that it is blocked, it asks gives_up,
- * and returns ERR_BUSY if that returns true. */
+/* Writes to a pipe or a device, or returns ERR_IO with errno. Each second that it is blocked, it asks
+ * gives_up, and returns ERR_BUSY if that returns true. */
 int os_write_lines(int fd, struct slice lines, bool (*gives_up)(void *arg, bool within_line),
                    void *arg) MUST_USE;
 /* Replaces a file that the user has named, or the one that it links to. A pipe, a device or a standard stream

@@ -214,7 +214,8 @@ static int server_ask(const struct aws_ask *q, const struct setting_source *s, s
             end_ms = os_now_mono_ms() + (int64_t)settings_number(s, "sasl.login.retry.backoff.max.ms", 10000);
     struct strbuf cause = {0};
     int rc;
-    for (; (rc = aws_ask(q, body, &cause)) == ERR_BUSY && os_now_mono_ms() + pause_ms < end_ms; pause_ms *= 2) {
+    for (; (rc = aws_ask(q, body, &cause)) == ERR_BUSY && os_now_mono_ms() + pause_ms < end_ms;
+         pause_ms *= 2) {
         os_sleep_ms(pause_ms);
         strbuf_reset(body);
         strbuf_reset(&cause);

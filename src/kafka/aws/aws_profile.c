@@ -161,8 +161,8 @@ char *aws_profile_endpoint(const struct aws_profiles *p, const char *profile, co
     free(section);
     return found ? found : profile_find(p, profile, service, "endpoint_url");
 }
-bool aws_profile_allows_default_endpoint(const struct aws_profiles *p, const char *profile, const char *service,
-                                         struct strbuf *why)
+bool aws_profile_allows_default_endpoint(const struct aws_profiles *p, const char *profile,
+                                         const char *service, struct strbuf *why)
 {
     const char *given = aws_variable("AWS_USE_FIPS_ENDPOINT");
     char *value = given ? xstrdup(given) : aws_profile_get(p, profile, "use_fips_endpoint");

@@ -31,8 +31,8 @@ char *aws_profile_endpoint(const struct aws_profiles *p, const char *profile, co
 /* The same for the path of the certificates to trust. */
 char *aws_profile_ca_bundle(const struct aws_profiles *p, const char *profile);
 /* Returns false, with why, if the user asks for FIPS endpoints, whose names a service must be given. */
-bool aws_profile_allows_default_endpoint(const struct aws_profiles *p, const char *profile, const char *service,
-                                         struct strbuf *why);
+bool aws_profile_allows_default_endpoint(const struct aws_profiles *p, const char *profile,
+                                         const char *service, struct strbuf *why);
 /* Returns NULL if the environment variable is unset or empty. */
 const char *aws_variable(const char *name);
 /* AWS_PROFILE, AWS_DEFAULT_PROFILE, or "default". */

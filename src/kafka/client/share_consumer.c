@@ -115,7 +115,8 @@ static void metadata_answered(struct client_call *call, int rc)
     struct slice id = c->metadata_resp.cluster_id;
     if (!c->cluster_id.n) c->cluster_id = arena_slice_dup(&c->arena, id);
     if (id.n && !slice_eq(id, c->cluster_id)) {
-        consumer_fail(c, ERR_INCONSISTENT_CLUSTER_ID, slice_cstr("another cluster has taken over the address"));
+        consumer_fail(c, ERR_INCONSISTENT_CLUSTER_ID,
+                      slice_cstr("another cluster has taken over the address"));
         return;
     }
     client_learn(c->control, &c->metadata_resp);

@@ -15,9 +15,10 @@ bool rk_ends_consumer(rd_kafka_resp_err_t err);
  * so a consumer that only logs the error skips records. */
 bool rk_is_corrupt(const rd_kafka_message_t *m);
 
-#define RK_OTHER_CLUSTER "another cluster has taken over the address, and this consumer's offsets do not apply there"
-/* Returns true if the client has reached another cluster than before. *first_id begins as NULL, and the caller
- * frees it. */
+#define RK_OTHER_CLUSTER                                                                                     \
+    "another cluster has taken over the address, and this consumer's offsets do not apply there"
+/* Returns true if the client has reached another cluster than before. *first_id begins as NULL, and the
+ * caller frees it. */
 bool rk_cluster_has_changed(rd_kafka_t *rk, char **first_id);
 
 struct rk_reset {

@@ -477,7 +477,8 @@ void lag_notify_sent(struct lag_notify *n, const struct lag_message *m, enum lag
         told->pending_n--;
         if (delivery != LAG_DELIVERED) told->ms = NEVER;
     } else if (told->state == TOLD_CLOSING) {
-        /* A receiver may refuse to close what it has closed by itself, and would keep the incident for ever. */
+        /* A receiver may refuse to close what it has closed by itself, and would keep the incident for ever.
+         */
         told->state = delivery == LAG_LOST ? TOLD_OPEN : TOLD_NOTHING;
         incident_end_if_closed(n, x);
     }
@@ -546,7 +547,8 @@ static void incident_restore(struct lag_notify *n, struct kp_reader *in, int64_t
     memcpy(x->id, id.p, id.n);
     x->start_ms = start_ms;
     x->held_ms = now_ms + RESTART_MS + n->api->judge.patience_ms;
-    x->told[notifier] = (struct told){.ms = told_ms < 0 ? NEVER : min_i64(told_ms, now_ms), .state = TOLD_OPEN};
+    x->told[notifier] =
+        (struct told){.ms = told_ms < 0 ? NEVER : min_i64(told_ms, now_ms), .state = TOLD_OPEN};
 }
 
 void lag_notify_restore(struct lag_notify *n, struct slice bytes, int64_t now_ms)
@@ -566,7 +568,8 @@ static bool wants_no_group(const void *arg, struct slice group)
 static bool watch_is_awaited(struct lag_notify *n, struct watch *w, int64_t now_ms)
 {
     const struct lag_name *other;
-    w->restored = w->restored && !lag_store_group(n->api->store, w->cluster, lag_name_slice(w->group), now_ms) &&
+    w->restored = w->restored &&
+                  !lag_store_group(n->api->store, w->cluster, lag_name_slice(w->group), now_ms) &&
                   lag_cluster_gap(n->api->store, w->cluster, wants_no_group, NULL, now_ms, &other);
     return w->restored;
 }

@@ -46,7 +46,7 @@ struct unread {
     int64_t step_read;       /* how far the group read between the last two */
     int64_t room;            /* between it and the group after that step */
     enum unread_fate fate;
-    bool too_early;        /* the record is old enough to be at risk, but the group's speed is not known yet */
+    bool too_early; /* the record is old enough to be at risk, but the group's speed is not known yet */
     int64_t lost_since_ms; /* when the log start was first seen past the group */
     bool sudden;           /* and it had not been at risk */
     int64_t lost_ms; /* when the first unread record will be gone; INT64_MAX: it will be read before */

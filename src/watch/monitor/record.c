@@ -11,7 +11,7 @@
 #define SAVE_MINUTES 10
 #define SLICE_BYTES (256 << 10)
 #define SLICE_STATES 256
-#define INCIDENTS_MS 1000 /* between two looks for changed incidents */
+#define INCIDENTS_MS 1000           /* between two looks for changed incidents */
 #define INCIDENTS_TOPIC "incidents" /* their state has neither a cluster nor a group */
 
 struct record {
@@ -93,7 +93,8 @@ static void incidents_save(struct record *r)
     if (!r->monitor->notify.changed) return;
     lag_notify_save(&r->monitor->notify, &bytes);
     const struct slice none = slice_cstr("");
-    const struct history_state state = {none, none, slice_cstr(INCIDENTS_TOPIC), none, kp_writer_slice(&bytes)};
+    const struct history_state state = {none, none, slice_cstr(INCIDENTS_TOPIC), none,
+                                        kp_writer_slice(&bytes)};
     history_save(r->history, monitor_now_ms(r->monitor), &state, 1, NULL, NULL);
     kp_writer_fini(&bytes);
 }

@@ -27,10 +27,12 @@ static enum moldau_result script_run(void *arg, const struct moldau_record *r, s
     if (r->value_n) fwrite(r->value, 1, r->value_n, value);
     fflush(value);
     snprintf(line, sizeof line,
-             "MOLDAU_TOPIC=%s MOLDAU_KEY='%.*s' MOLDAU_TIMESTAMP=%lld MOLDAU_ATTEMPT=%d MOLDAU_HEADER_trace='%.*s' "
+             "MOLDAU_TOPIC=%s MOLDAU_KEY='%.*s' MOLDAU_TIMESTAMP=%lld MOLDAU_ATTEMPT=%d "
+             "MOLDAU_HEADER_trace='%.*s' "
              "exec sh -c \"$SCRIPT\" \"$FOLDER\" </dev/fd/%d",
-             r->topic, (int)r->key_n, r->key ? (const char *)r->key : "", (long long)r->timestamp_ms, r->attempt,
-             trace ? (int)trace->value_n : 0, trace ? (const char *)trace->value : "", fileno(value));
+             r->topic, (int)r->key_n, r->key ? (const char *)r->key : "", (long long)r->timestamp_ms,
+             r->attempt, trace ? (int)trace->value_n : 0, trace ? (const char *)trace->value : "",
+             fileno(value));
     int status = system(line); // NOLINT(cert-env33-c)
     fclose(value);
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : 1;

@@ -271,7 +271,8 @@ static void key_poll_cb(struct timer *t, struct shard *s)
 {
     struct step *x = CONTAINER_OF(t, struct step, key_poll);
     struct jwks *keys = x->r->net->token_keys[x->r->conn->listener->index];
-    if (keys && atomic_load(&keys->asked) && os_mono_ms(s->os) < x->key_due_ms) timer_set_ms(s, t, KEY_POLL_MS);
+    if (keys && atomic_load(&keys->asked) && os_mono_ms(s->os) < x->key_due_ms)
+        timer_set_ms(s, t, KEY_POLL_MS);
     else key_wait_end(x->r);
 }
 static void key_wait_begin(struct step *x)

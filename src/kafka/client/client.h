@@ -104,6 +104,13 @@ void client_cancel(struct client_call *call);
 /* A call that is under way times out in the next turn. */
 void client_expire(struct client_call *call);
 
+/* Whether a request that failed with rc may succeed later. */
+static inline bool client_error_passes(int rc)
+{
+    return rc == ERR_IO || rc == ERR_EOF || rc == ERR_BROKER_NOT_AVAILABLE ||
+           (rc && kafka_error_retriable(err_kafka(rc)));
+}
+
 /* Takes over what a metadata response of this cluster says of nodes, controller and leaders. */
 struct kp_metadata_response;
 void client_learn(struct client *c, const struct kp_metadata_response *m);

@@ -4,17 +4,15 @@
 #include "base/grow.h"
 #include "client/client_int.h"
 #include "kp/fetch.h"
-#include "kp/legacy.h"
 #include "kp/list_offsets.h"
+#include "kp/offset_for_leader_epoch.h"
 
 #include <stdlib.h>
 
-#define VERSION_WITH_NAMES 12   /* later versions identify topics by ID */
 #define DEBUGGING_CONSUMER (-2) /* the replica ID that may read from followers */
 #define REMOTE_WAIT_MS 10000
 #define BYTES_MAX (50 << 20)
 #define PARTITION_BYTES_MAX (1 << 20)
-#define UNPACKED_BYTES_MAX (64 << 20)
 
 /* ---- responses ---- */
 static void results_clear(struct reader *r)
@@ -71,7 +69,7 @@ static void fetch_receive(struct reader *r, const struct kp_fetch_response *m)
     int at = 0;
     r->error = m->error_code;
     r->throttled = m->throttle_time_ms > 0;
-    r->node_knows_ids = r->call.version > VERSION_WITH_NAMES;
+    r->node_knows_ids = r->call.version > READER_VERSION_WITH_NAMES;
     if (r->in_session) {
         session_receive(&r->session, m, partition_fetched);
         return;
@@ -98,13 +96,29 @@ static void seek_receive(struct reader *r, const struct kp_list_offsets_response
         }
 }
 
+static void epochs_receive(struct reader *r, const struct kp_offset_for_leader_epoch_response *m)
+{
+    int at = 0;
+    for (int32_t k = 0; k < m->topics_n; k++)
+        for (int32_t i = 0; i < m->topics[k].partitions_n; i++) {
+            const struct kp_offset_for_leader_epoch_response_epoch_end_offset *d =
+                &m->topics[k].partitions[i];
+            struct reader_partition *p =
+                partition_receive(r, m->topics[k].topic, (struct uuid){0}, d->partition, d->error_code, &at);
+            if (!p) continue;
+            p->diverging_epoch = d->leader_epoch;
+            p->diverging_offset = d->end_offset;
+        }
+}
+
 /* Runs for every response, and returns the error code that decides whether the client retries. */
 static int16_t request_receive(const struct client_call *call)
 {
     struct reader *r = call->arg;
     results_clear(r);
     if (call->key == KP_API_FETCH) fetch_receive(r, call->resp);
-    else seek_receive(r, call->resp);
+    else if (call->key == KP_API_LIST_OFFSETS) seek_receive(r, call->resp);
+    else epochs_receive(r, call->resp);
     return call->to != CLIENT_LEADER ? 0 : r->error ? r->error : r->partitions->error;
 }
 
@@ -173,7 +187,7 @@ void reader_fetch(struct reader *r, reader_done_cb *done)
     r->call.version_max = -1;
     for (int i = 0; i < r->partitions_n; i++) {
         const struct reader_partition *p = &r->partitions[i];
-        if (uuid_is_zero(p->topic_id) || r->conf.any_replica) r->call.version_max = VERSION_WITH_NAMES;
+        if (uuid_is_zero(p->topic_id) || r->conf.any_replica) r->call.version_max = READER_VERSION_WITH_NAMES;
         kp_fetch_request_partition_init(&parts[i]);
         parts[i].partition = p->index;
         parts[i].fetch_offset = p->offset;
@@ -211,6 +225,28 @@ void reader_seek(struct reader *r, int64_t time_ms, reader_done_cb *done)
                  done);
 }
 
+void reader_ask_epochs(struct reader *r, reader_done_cb *done)
+{
+    arena_reset(&r->arena);
+    struct kp_offset_for_leader_epoch_request *q = arena_alloc(&r->arena, sizeof *q);
+    struct kp_offset_for_leader_epoch_request_partition *parts =
+        arena_zalloc(&r->arena, (size_t)r->partitions_n, sizeof *parts);
+    *q = (struct kp_offset_for_leader_epoch_request){
+        .replica_id = -1, .topics = arena_zalloc(&r->arena, (size_t)r->partitions_n, sizeof *q->topics)};
+    r->call.version_max = -1;
+    for (int i = 0; i < r->partitions_n; i++) {
+        const struct reader_partition *p = &r->partitions[i];
+        parts[i] =
+            (struct kp_offset_for_leader_epoch_request_partition){p->index, p->leader_epoch, p->last_epoch};
+        if (!i || !slice_eq(p->topic, p[-1].topic))
+            q->topics[q->topics_n++] =
+                (struct kp_offset_for_leader_epoch_request_topic){p->topic, &parts[i], 0};
+        q->topics[q->topics_n - 1].partitions_n++;
+    }
+    request_send(r, KP_API_OFFSET_FOR_LEADER_EPOCH, q,
+                 arena_alloc(&r->arena, sizeof(struct kp_offset_for_leader_epoch_response)), done);
+}
+
 int reader_wait(struct reader *r)
 {
     while (reader_busy(r)) shard_turn(r->client->shard, INT64_MAX);
@@ -237,6 +273,12 @@ void reader_init(struct reader *r, struct client *client, struct reader_conf con
     r->call.arg = r;
 }
 
+void reader_forget(struct reader *r)
+{
+    client_call_forget(&r->call);
+    kp_writer_fini(&r->scratch);
+}
+
 void reader_fini(struct reader *r)
 {
     client_call_fini(&r->call);
@@ -246,7 +288,7 @@ void reader_fini(struct reader *r)
     free(r->partitions);
 }
 
-/* ---- batches and records ---- */
+/* ---- batches ---- */
 /* An aborted transaction lasts from its first offset to its producer's next marker. */
 static bool batch_is_hidden(struct reader_partition *p, const struct batch_head *h)
 {
@@ -261,55 +303,28 @@ static bool batch_is_hidden(struct reader_partition *p, const struct batch_head 
     return marker;
 }
 
-static size_t unpacked_bytes_max(const struct reader *r)
+static void batch_pass(struct reader_partition *p, struct reader_batch *b)
 {
-    return r->conf.unpacked_bytes_max ? r->conf.unpacked_bytes_max : UNPACKED_BYTES_MAX;
+    b->hidden = batch_is_hidden(p, &b->head);
+    p->rest = slice_of(p->rest.p + b->bytes.n, p->rest.n - b->bytes.n);
 }
 
-/* Replaces all fetched bytes at once, so that the batches stay contiguous. */
-static void partition_convert(struct reader_partition *p)
+bool reader_peek_batch(struct reader_partition *p, struct reader_batch *b)
 {
-    struct kp_writer batches = {0};
-    p->inconvertible = legacy_convert(p->rest, unpacked_bytes_max(p->reader), &batches) != 0;
-    p->rest = arena_slice_dup(&p->reader->arena, kp_writer_slice(&batches));
-    kp_writer_fini(&batches);
-}
-
-bool reader_next_batch(struct reader_partition *p, struct reader_batch *b)
-{
-    *b = (struct reader_batch){.reader = p->reader, .first_offset = p->offset};
-    if (!p->opened && legacy_is_in(p->rest)) partition_convert(p);
-    p->opened = true;
-    do {
+    for (;; batch_pass(p, b)) {
+        *b = (struct reader_batch){.reader = p->reader, .first_offset = p->offset};
         int rc = batch_head_parse(p->rest, &b->head);
         p->malformed = rc && (rc != ERR_EOF || p->inconvertible);
         if (rc) return false;
         b->bytes = slice_of(p->rest.p, (size_t)b->head.bytes);
-        b->hidden = batch_is_hidden(p, &b->head);
-        p->rest = slice_of(p->rest.p + b->bytes.n, p->rest.n - b->bytes.n);
-    } while (b->head.last_offset < p->offset);
+        if (b->head.last_offset >= p->offset) return true;
+    }
+}
+
+bool reader_take_batch(struct reader_partition *p, struct reader_batch *b)
+{
+    if (!reader_peek_batch(p, b)) return false;
+    batch_pass(p, b);
     p->offset = b->head.last_offset + 1;
     return true;
-}
-
-static int batch_open(struct reader_batch *b)
-{
-    struct reader *r = b->reader;
-    if (!batch_crc_ok(b->bytes.p, b->head.bytes)) return ERR_FORMAT;
-    if (b->head.count == 0) return 0; /* compaction left only the head, which may still name a codec */
-    kp_writer_reset(&r->scratch);
-    int rc = batch_body(b->bytes.p, &b->head, unpacked_bytes_max(r), &r->scratch, &b->body);
-    if (rc == 0) record_iter_init(&b->records, &b->head, b->body);
-    return rc;
-}
-
-bool reader_next_record(struct reader_batch *b, struct record *out)
-{
-    if (!b->opened && !b->hidden) b->err = batch_open(b);
-    b->opened = true;
-    if (b->err) return false;
-    while (record_next(&b->records, out))
-        if (out->offset >= b->first_offset) return true;
-    b->err = b->records.err;
-    return false;
 }

@@ -6,8 +6,8 @@
  *         for (struct record record; reader_next_record(&b, &record);) ...
  *
  * Taking a batch advances the partition's offset, so the next fetch continues behind it. A reader has one
- * request under way, to one broker; use a reader for each broker to read several at once. It belongs to its
- * client's shard, and must not move after reader_init. */
+ * request under way, to one broker. It belongs to its client's shard, and must not move after reader_init.
+ * To follow many leaders, or to notice a log that has changed, use cursor.h. */
 #ifndef MOLDAU_READER_H
 #define MOLDAU_READER_H
 
@@ -16,6 +16,7 @@
 #include "kp/batch.h"
 
 #define READER_LEADER (-1)
+#define READER_VERSION_WITH_NAMES 12               /* later versions of Fetch identify topics by ID */
 enum { READER_LATEST = -1, READER_EARLIEST = -2 }; /* the special times of reader_seek */
 
 /* The caller may change these settings between requests. */
@@ -105,6 +106,8 @@ struct reader {
 void reader_init(struct reader *r, struct client *client, struct reader_conf conf);
 /* Cancels a request that is under way, without calling its callback. */
 void reader_fini(struct reader *r);
+/* Frees the last response and its decompressed records. */
+void reader_forget(struct reader *r);
 /* Adds a partition while no request is under way. Add those of one topic together. The name is borrowed, and
  * the result is valid until the next reader_add. */
 struct reader_partition *reader_add(struct reader *r, struct slice topic, int32_t index, int64_t offset);
@@ -114,6 +117,9 @@ void reader_fetch(struct reader *r, reader_done_cb *done);
  * of ListOffsets. A partition's offset becomes -1 if it has no such record, and stays as it is on an error.
  */
 void reader_seek(struct reader *r, int64_t time_ms, reader_done_cb *done);
+/* Starts to ask where each partition's last_epoch ends. The results are diverging_epoch and diverging_offset,
+ * which are -1 if the leader does not know that epoch. */
+void reader_ask_epochs(struct reader *r, reader_done_cb *done);
 /* Runs the client's loop until the request has ended, and returns r->rc. Other readers progress meanwhile. */
 int reader_wait(struct reader *r);
 static inline bool reader_busy(const struct reader *r)
@@ -124,6 +130,12 @@ static inline bool reader_busy(const struct reader *r)
 /* Takes the next fetched batch and moves p->offset past its offset range. Returns false if no whole batch is
  * left. A truncated last batch is not an error: the next fetch starts with it. */
 bool reader_next_batch(struct reader_partition *p, struct reader_batch *b);
+/* The two steps of reader_next_batch. Only the first, which converts old messages, needs the codecs. Without
+ * it, such messages count as malformed. */
+void reader_convert(struct reader_partition *p);
+bool reader_take_batch(struct reader_partition *p, struct reader_batch *b);
+/* Returns the head and the bytes of the batch that reader_take_batch would take. */
+bool reader_peek_batch(struct reader_partition *p, struct reader_batch *b);
 /* Takes the batch's next record, skipping those below the offset that was being read. The first call verifies
  * the checksum and decompresses. Returns false at the end, or with b->err set. The record's bytes are valid
  * as long as the batch, but only until a record is taken from another batch of this reader. */

@@ -12,7 +12,7 @@
  * compared all the same. Older ones whose files were removed or cannot be read are not written again, and
  * a note counts them. */
 #include "copies/archive_files.h"
-#include "copies/archive_marks.h"
+#include "copies/pull.h"
 #include "base/map.h"
 #include "base/percent.h"
 #include "base/text.h"
@@ -338,19 +338,28 @@ static bool round_is_full(const struct archive *x)
            (x->bytes + x->index.bytes >= ROUND_BYTES || x->files.n >= ROUND_FILES_MAX);
 }
 
-static int fetched_take(void *arg, struct pull_part *part, struct reader_partition *fetched)
+static void deletion_report(struct archive *x, const struct cursor *part, int64_t from)
 {
-    struct archive *x = arg;
+    int64_t unseen = max_i64(from, x->parts[part->index].passed);
+    if (part->offset <= unseen || x->round == ROUND_COMPARE) return;
+    x->overtaken |= !state_topic_is_transient(slice_cstr(x->topic));
+    say_as("archive", "the cluster deleted offsets %lld to %lld of %s-%d, which may not be archived",
+           (long long)unseen, (long long)part->offset - 1, x->topic, part->index);
+}
+
+static int part_event_cb(struct pull *pull, struct cursor *part, const struct cursor_event *e)
+{
+    struct archive *x = pull->arg;
     struct mark last = {.offset = -1};
-    int64_t unseen = max_i64(part->offset, x->parts[part->index].passed);
-    int rc = fetched->error ? pull_skip_removed(&x->pull, part, fetched) : 0;
-    if (rc == 0 && fetched->offset > unseen && x->round != ROUND_COMPARE) {
-        x->overtaken |= !state_topic_is_transient(slice_cstr(x->topic));
-        say_as("archive", "the cluster deleted offsets %lld to %lld of %s-%d, which may not be archived",
-               (long long)unseen, (long long)fetched->offset - 1, x->topic, part->index);
-    }
+    /* Records beyond the high watermark are at worst compared with the files again. */
+    if (e->kind == CURSOR_END && part->compared && part->compared->result == MARK_DUE)
+        part->compared->result = MARK_LOST;
+    if (e->kind == CURSOR_DELETED) deletion_report(x, part, e->offset);
+    else if (e->kind != CURSOR_BATCHES) return pull_event(pull, part, e);
+
+    int rc = 0;
     for (struct reader_batch b;
-         rc == 0 && fetched->offset < part->limit && !round_is_full(x) && reader_next_batch(fetched, &b);) {
+         rc == 0 && part->offset < part->limit && !round_is_full(x) && cursor_next_batch(part, &b);) {
         for (struct record r; rc == 0 && reader_next_record(&b, &r) && r.offset < part->limit;)
             rc = record_add(x, part->index, &r);
         if (b.head.base_offset < part->limit) last = mark_of_batch(&b.head);
@@ -360,7 +369,7 @@ static int fetched_take(void *arg, struct pull_part *part, struct reader_partiti
                                  (long long)b.head.base_offset, x->topic, part->index);
     }
     if (last.offset >= 0 && x->round != ROUND_REPEAT) marks_add(&x->marks[part->index], last);
-    fetched->offset = min_i64(fetched->offset, part->limit);
+    cursor_move(part, min_i64(part->offset, part->limit));
     return rc;
 }
 
@@ -407,17 +416,14 @@ static int files_write(struct archive *x)
 /* ---- rounds ---- */
 static int deletion_check(struct archive *x)
 {
-    return x->pull.parts->gone ? cluster_refused(&x->admin, KERR_UNKNOWN_TOPIC_ID,
-                                                 slice_cstr("it was deleted"), "topic %s", x->topic)
-                               : 0;
+    return x->pull.parts->closed ? cluster_refused(&x->admin, KERR_UNKNOWN_TOPIC_ID,
+                                                   slice_cstr("it was deleted"), "topic %s", x->topic)
+                                 : 0;
 }
 
 static void range_enqueue(struct archive *x, size_t partition, int64_t from, int64_t to)
 {
-    struct pull_part *part = &x->pull.parts[partition];
-    part->offset = from;
-    part->limit = min_i64(to, x->parts[partition].end);
-    pull_enqueue(&x->pull, part);
+    pull_range(&x->pull.parts[partition], from, min_i64(to, x->parts[partition].end));
 }
 
 static int round_fetch(struct archive *x, enum round_kind kind)
@@ -425,8 +431,8 @@ static int round_fetch(struct archive *x, enum round_kind kind)
     int rc = 0;
     files_drop(x);
     x->round = kind;
-    while (rc == 0 && !pull_is_done(&x->pull) && !round_is_full(x))
-        rc = pull_round(&x->pull, fetched_take, x);
+    while (rc == 0 && cursors_are_busy(&x->pull.set) && !round_is_full(x)) rc = pull_round(&x->pull);
+    cursors_cancel(&x->pull.set);
     return rc ? rc : deletion_check(x);
 }
 
@@ -444,13 +450,34 @@ static int round_repeat(struct archive *x)
     return rc;
 }
 
-/* A mark vouches for those before it only if the log was not truncated between their fetches. */
+/* Sets the result of every mark that is due. A fetch can have a partition only once. */
+static int marks_check(struct archive *x)
+{
+    struct cursors *set = &x->pull.set;
+    int rc = 0;
+    set->conf.read_committed = false;
+    for (bool any = true; rc == 0 && any;) {
+        for (size_t i = 0; i < x->pull.parts_n; i++) {
+            struct marks *m = &x->marks[i];
+            int k = 0;
+            while (k < m->n && m->v[k].result != MARK_DUE) k++;
+            if (k < m->n) cursor_compare(&x->pull.parts[i], &m->v[k]);
+        }
+        any = cursors_are_busy(set);
+        rc = cursors_finish(set);
+    }
+    set->conf.read_committed = true;
+    return rc ? rc : deletion_check(x);
+}
+
+/* A mark vouches for those before it only if the log was not truncated between their fetches. A cursor would
+ * miss that behind a gateway that keeps its connections and hides the epochs. */
 static int round_confirm(struct archive *x)
 {
     for (size_t i = 0; i < x->pull.parts_n; i++)
         for (int k = (int)max_i64(x->parts[i].stored_marks_n - 1, 0); k < x->marks[i].n - 1; k++)
             x->marks[i].v[k].result = MARK_DUE;
-    int rc = marks_check(&x->pull, x->marks);
+    int rc = marks_check(x);
     for (size_t i = 0; i < x->pull.parts_n; i++)
         for (int k = 0; rc == 0 && k < x->marks[i].n; k++)
             if (x->marks[i].v[k].result == MARK_LOST)
@@ -469,7 +496,7 @@ static bool round_plan(struct archive *x)
         part->stored_marks_n = x->marks[i].n;
         range_enqueue(x, i, part->from, part->from < part->passed ? part->passed : INT64_MAX);
     }
-    return !pull_is_done(&x->pull);
+    return cursors_are_busy(&x->pull.set);
 }
 
 /* Finds out whether the store has files in the round's range that the last state does not account for. */
@@ -547,10 +574,10 @@ static int marks_verify(struct archive *x)
     struct marks *end = x->marks + x->pull.parts_n;
     for (struct marks *m = x->marks; m < end; m++)
         if (m->n) m->v[m->n - 1].result = MARK_DUE;
-    int rc = marks_check(&x->pull, x->marks);
+    int rc = marks_check(x);
     for (struct marks *m = x->marks; m < end; m++)
         for (int k = 0; k < m->n - 1 && m->v[m->n - 1].result != MARK_SAME; k++) m->v[k].result = MARK_DUE;
-    return rc ? rc : marks_check(&x->pull, x->marks);
+    return rc ? rc : marks_check(x);
 }
 
 /* Goes back to the last mark that the source still has. */
@@ -605,30 +632,31 @@ static int partitions_find(struct archive *x)
     if (rc) return rc;
     size_t n = (size_t)t->partitions_n;
     x->pull = (struct pull){.admin = &x->admin,
-                            .read_committed = true,
                             .parts = arena_zalloc(&x->arena, n, sizeof *x->pull.parts),
-                            .parts_n = n};
+                            .parts_n = n,
+                            .event = part_event_cb,
+                            .arg = x};
     strbuf_reset(&x->line);
     percent_add(&x->line, m.cluster_id); /* JSON cannot hold every byte */
     x->cluster_id = arena_printf(&x->arena, "%s", strbuf_cstr(&x->line));
     parts_grow(x, n);
     for (size_t i = 0; i < n; i++)
-        x->pull.parts[i] = (struct pull_part){.topic = name, .topic_id = t->topic_id, .index = (int32_t)i};
-    rc = pull_open(&x->pull);
-    if (rc == 0) rc = pull_list(&x->pull, x->pull.parts, n, READER_EARLIEST);
+        x->pull.parts[i] = (struct cursor){.topic = name, .topic_id = t->topic_id, .index = (int32_t)i};
+    pull_open(&x->pull);
+    rc = pull_list(&x->pull, READER_EARLIEST);
     for (size_t i = 0; i < n; i++) x->parts[i].from = x->parts[i].to = max_i64(x->pull.parts[i].listed, 0);
     return rc;
 }
 
 static int ends_find(struct archive *x)
 {
-    x->pull.read_committed = false;
-    int rc = x->once ? pull_list(&x->pull, x->pull.parts, x->pull.parts_n, READER_LATEST) : 0;
-    x->pull.read_committed = true;
+    x->pull.set.conf.read_committed = false;
+    int rc = x->once ? pull_list(&x->pull, READER_LATEST) : 0;
+    x->pull.set.conf.read_committed = true;
     for (size_t i = 0; i < x->pull.parts_n; i++) x->parts[i].end = x->pull.parts[i].listed;
-    if (rc == 0) rc = pull_list(&x->pull, x->pull.parts, x->pull.parts_n, READER_LATEST);
+    if (rc == 0) rc = pull_list(&x->pull, READER_LATEST);
     for (size_t i = 0; i < x->pull.parts_n; i++) {
-        const struct pull_part *part = &x->pull.parts[i];
+        const struct cursor *part = &x->pull.parts[i];
         if (rc == 0 && x->once && part->listed < x->parts[i].end)
             say_as("archive",
                    "%s-%d has an open transaction, so offsets %lld to %lld are left for a later run",
@@ -671,6 +699,7 @@ static int catch_up(struct archive *x)
     if (rc == 0 && x->changed) rc = state_forget_old(x);
     assumptions_report(x);
     files_drop(x);
+    pull_close(&x->pull);
     for (size_t i = 0; i < x->parts_n; i++) free(x->marks[i].v);
     cluster_forget(&x->admin);
     arena_fini(&x->arena);

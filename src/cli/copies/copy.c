@@ -11,7 +11,6 @@
 #include "copies/copy_int.h"
 #include "base/url.h"
 #include "os/blocking.h"
-#include "state/mark.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -25,7 +24,7 @@
 #define AUDIT_EVERY_MS_MAX 600000
 #define AUDIT_INDEXES_MAX 200 /* in one run */
 
-static struct kp_backup_point_partition *stored_of(const struct pull_part *part)
+static struct kp_backup_point_partition *stored_of(const struct cursor *part)
 {
     return ((const struct run_part *)part->arg)->stored;
 }
@@ -62,21 +61,18 @@ static void topic_continue(struct run *r, struct kp_backup_point_topic *t)
             x->replaced.lost = 0; /* that was reported with its point */
         }
         x->stored->read_ms = 0;
-        r->pull.parts[r->pull.parts_n++] = (struct pull_part){.topic = t->name,
-                                                              .topic_id = t->id,
-                                                              .index = i,
-                                                              .epoch = -1,
-                                                              .may_be_hidden = !copied,
-                                                              .impatient = x->read_ms != 0,
-                                                              .arg = x};
+        x->may_be_hidden = !copied;
+        x->impatient = x->read_ms != 0;
+        r->pull.parts[r->pull.parts_n++] =
+            (struct cursor){.topic = t->name, .topic_id = t->id, .index = i, .arg = x};
     }
 }
 
 /* The point has the partition as far as it was copied. */
-static void part_give_up(struct pull *pull, struct pull_part *part, const char *why)
+static void part_give_up(struct run *r, struct cursor *part, const char *why)
 {
-    struct run *r = CONTAINER_OF(pull, struct run, pull);
     struct run_part *x = part->arg;
+    cursor_close(part);
     if (!x->read_ms) x->read_ms = x->is_known && r->copy->point.time_ms ? r->copy->point.time_ms : -1;
     if (x->replaced.stream) *x->stored = x->replaced;
     if (!x->stored->stream) backup_stream_start(&r->copy->writer, x->stored, 0, os_now_wall_ms());
@@ -153,7 +149,8 @@ static int topics_find(struct run *r)
     r->pull.parts = arena_zalloc(&r->arena, n, sizeof *r->pull.parts);
     for (int32_t i = 0; i < r->point.topics_n; i++) topic_continue(r, &r->point.topics[i]);
     run_offsets_find(r, &m);
-    return pull_open(&r->pull);
+    pull_open(&r->pull);
+    return 0;
 }
 
 /* ---- streams ---- */
@@ -186,7 +183,7 @@ static void stream_replace(struct run *r, struct run_part *x, int64_t offset)
     backup_stream_start(&r->copy->writer, x->stored, offset, os_now_wall_ms());
 }
 
-static void truncation_say(const struct pull_part *part)
+static void truncation_say(const struct cursor *part)
 {
     say_as("backup",
            "the source has truncated %.*s-%d, so it is copied anew. Earlier points keep the old records.",
@@ -194,11 +191,11 @@ static void truncation_say(const struct pull_part *part)
 }
 
 /* A point starts where the source's log does, so the source still has every lost record that it needs. */
-static bool stream_loss_report(struct run *r, const struct pull_part *part)
+static bool stream_loss_report(struct run *r, const struct cursor *part)
 {
     const struct kp_backup_point_partition *p = stored_of(part);
     const char *loss = backup_audit_loss(&r->copy->audit, p->stream, max_i64(p->start_offset, part->listed));
-    if (!loss || part->gone) return false;
+    if (!loss || part->closed) return false;
     say_as("backup", "%.*s-%d is copied anew, because %s.", SLICE_ARGS(part->topic), part->index, loss);
     r->copy->recopied = true;
     return true;
@@ -207,37 +204,46 @@ static bool stream_loss_report(struct run *r, const struct pull_part *part)
 /* Each partition's limit is its end, and `listed` its start. */
 static int streams_prepare(struct run *r)
 {
-    struct pull_part *end = r->pull.parts + r->pull.parts_n;
-    for (struct pull_part *part = r->pull.parts; part < end; part++) {
+    struct cursor *end = r->pull.parts + r->pull.parts_n;
+    for (struct cursor *part = r->pull.parts; part < end; part++) {
         const struct kp_backup_point_partition *p = stored_of(part);
-        part->offset = p->copied_offset;
-        part->epoch = p->stream && p->copied_offset > part->listed ? p->last_epoch : -1;
+        if (p->stream && p->copied_offset > part->listed && p->last_epoch >= 0)
+            cursor_ask_epoch(part, p->last_epoch);
     }
-    int rc = pull_check_epochs(&r->pull, r->pull.parts, r->pull.parts_n);
-    for (struct pull_part *part = r->pull.parts; rc == 0 && part < end; part++) {
+    int rc = cursors_finish(&r->pull.set);
+    for (struct cursor *part = r->pull.parts; rc == 0 && part < end; part++) {
         struct kp_backup_point_partition *p = stored_of(part);
-        if (part->unreadable) continue;
-        bool truncated = p->stream && !part->gone && (part->diverged || part->limit < p->copied_offset);
+        if (((const struct run_part *)part->arg)->why) continue;
+        bool truncated = p->stream && !part->closed &&
+                         (mark_epoch_is_lost(p->last_epoch, p->copied_offset, part->epoch_end) ||
+                          part->limit < p->copied_offset);
         r->transactional |= p->end_offset < p->copied_offset;
         if (truncated) truncation_say(part);
         bool damaged = stream_loss_report(r, part);
-        /* An empty stream has no batch by which overlap_check could notice a source that was rolled back. */
-        bool regrown = !part->gone && p->copied_offset == p->start_offset && part->listed < p->start_offset;
+        /* An empty stream has no batch by which its cursor could notice a source that was rolled back. */
+        bool regrown = !part->closed && p->copied_offset == p->start_offset && part->listed < p->start_offset;
         if (!p->stream || truncated || damaged || regrown || stream_is_stale(r, part->arg))
             stream_replace(r, part->arg,
                            ((struct run_part *)part->arg)->is_added ? 0 : max_i64(part->listed, 0));
         backup_stream_trim(p, part->listed);
-        bool overlaps = p->copied_offset > p->start_offset &&
-                        (p->copied_offset < part->limit || ((struct run_part *)part->arg)->doubted);
-        part->offset = p->copied_offset - overlaps;
+        /* A source can lose records and go on in the same epoch, as a single broker does after a power loss,
+         * or one whose disk is restored from a snapshot. */
+        cursor_move(part, p->copied_offset);
+        if (p->copied_offset > p->start_offset)
+            cursor_resume(
+                part,
+                (struct mark){.offset = p->copied_offset - 1, .epoch = p->last_epoch, .crc = p->last_crc});
     }
     return rc;
 }
 
 static int limits_find(struct run *r)
 {
-    int rc = pull_list(&r->pull, r->pull.parts, r->pull.parts_n, READER_LATEST);
-    for (size_t i = 0; i < r->pull.parts_n; i++) r->pull.parts[i].limit = r->pull.parts[i].listed;
+    int rc = pull_list(&r->pull, READER_LATEST);
+    for (struct cursor *part = r->pull.parts; part < r->pull.parts + r->pull.parts_n; part++) {
+        part->limit = part->listed;
+        ((struct run_part *)part->arg)->impatient = false;
+    }
     return rc;
 }
 
@@ -248,55 +254,35 @@ static int store_result(struct run *r, int rc)
     return rc;
 }
 
-/* After an unclean election, the new leader's records may stand at offsets that were copied already. */
-static int epoch_check(struct run *r, struct pull_part *part, const struct batch_head *next)
-{
-    const struct kp_backup_point_partition *p = stored_of(part);
-    if (next->leader_epoch == p->last_epoch || p->copied_offset == p->start_offset) return 0;
-    part->epoch = p->last_epoch;
-    part->diverged = false;
-    int rc = pull_check_epochs(&r->pull, part, 1);
-    if (rc || !part->diverged) return rc;
-    return cluster_refused(r->admin, KERR_OFFSET_OUT_OF_RANGE, slice_cstr("run the backup again"),
-                           "the source has just truncated %.*s-%d", SLICE_ARGS(part->topic), part->index);
-}
-
 /* The source's log may start earlier than it did. */
-static void stream_restart(struct run *r, struct run_part *x, struct reader_partition *fetched)
+static void stream_restart(struct run *r, struct cursor *part, int64_t log_start)
 {
-    fetched->offset = x->stored->start_offset;
-    if (fetched->log_start_offset >= 0) fetched->offset = min_i64(fetched->offset, fetched->log_start_offset);
-    stream_replace(r, x, fetched->offset);
+    int64_t start = stored_of(part)->start_offset;
+    if (log_start >= 0) start = min_i64(start, log_start);
+    stream_replace(r, part->arg, start);
+    pull_range(part, start, part->limit);
 }
 
-/* A run fetches the last batch of the run before it again. A source can lose records and go on in the same
- * epoch, as a single broker does after a power loss, or one whose disk is restored from a snapshot. */
-static void overlap_check(struct run *r, struct pull_part *part, struct reader_partition *fetched,
-                          const struct batch_head *h)
+/* The point's ends are those of the source's present log only if that was truncated before they were listed.
+ */
+static int divergence_take(struct run *r, struct cursor *part, const struct cursor_event *e)
 {
-    struct kp_backup_point_partition *p = stored_of(part);
-    const struct mark last = {.offset = p->copied_offset - 1, .epoch = -1, .crc = p->last_crc};
-    if (mark_compare_batch(&last, h) != MARK_LOST) return;
+    if (((const struct run_part *)part->arg)->has_copied || e->high_watermark < part->limit)
+        return cluster_refused(r->admin, KERR_OFFSET_OUT_OF_RANGE, slice_cstr("run the backup again"),
+                               "the source has just truncated %.*s-%d", SLICE_ARGS(part->topic), part->index);
     truncation_say(part);
-    stream_restart(r, part->arg, fetched);
+    stream_restart(r, part, e->log_start);
+    return 0;
 }
 
-static int fetched_add(void *arg, struct pull_part *part, struct reader_partition *fetched)
+static int batches_take(struct run *r, struct cursor *part, const struct cursor_event *e)
 {
-    struct run *r = arg;
     struct run_part *x = part->arg;
     struct kp_backup_point_partition *p = x->stored;
     struct reader_batch first, b;
     struct strbuf why = {0};
-    int rc = fetched->error ? pull_skip_removed(&r->pull, part, fetched) : 0;
-    if (part->gone) return rc;
-    if (fetched->error) backup_stream_trim(p, fetched->offset);
-    if (rc || !reader_next_batch(fetched, &first)) return rc;
-    if (first.head.base_offset < p->copied_offset && p->copied_offset > p->start_offset) {
-        int64_t stream = p->stream;
-        overlap_check(r, part, fetched, &first.head);
-        if (p->stream != stream || !reader_next_batch(fetched, &first)) return 0;
-    }
+    if (!cursor_next_batch(part, &first)) return 0;
+
     struct slice batches = first.bytes;
     uint32_t last_crc;
     int64_t from = p->copied_offset;
@@ -310,9 +296,9 @@ static int fetched_add(void *arg, struct pull_part *part, struct reader_partitio
         from = b.head.last_offset + 1;
         last_crc = b.head.crc;
         batches.n = (size_t)(b.bytes.p - batches.p) + b.bytes.n;
-    } while (reader_next_batch(fetched, &b));
+    } while (cursor_next_batch(part, &b));
     if (has_holes && p->end_offset > p->start_offset) {
-        stream_restart(r, x, fetched);
+        stream_restart(r, part, e->log_start);
         return 0;
     }
     int64_t now_ms = os_now_wall_ms();
@@ -320,15 +306,48 @@ static int fetched_add(void *arg, struct pull_part *part, struct reader_partitio
     else if (has_holes && state_has_policy(x->topic->settings, x->topic->settings_n, "compact") &&
              now_ms - p->started_ms > max_i64(tombstones_stay_ms(x->topic), CLEANER_PAUSE_MS))
         p->started_ms = STARTED_TOO_EARLY;
-    x->overtaken |= has_holes && fetched->high_watermark > x->cut;
+    x->overtaken |= has_holes && e->high_watermark > x->cut;
     r->recuts |= x->overtaken;
-    if ((rc = epoch_check(r, part, &first.head)) != 0 || part->gone) return rc;
-    rc = store_result(r, backup_writer_add(&r->copy->writer, p, batches, &why));
+    x->has_copied = true;
+    int rc = store_result(r, backup_writer_add(&r->copy->writer, p, batches, &why));
     if (rc == 0) p->last_crc = last_crc;
     strbuf_reset(&r->admin->why);
     strbuf_add_slice(&r->admin->why, strbuf_slice(&why));
     strbuf_fini(&why);
     return rc;
+}
+
+static void topic_hide(struct cursor *part)
+{
+    struct cursor *first = part - part->index;
+    for (int32_t i = 0; i < ((const struct run_part *)part->arg)->topic->partitions_n; i++) {
+        ((struct run_part *)first[i].arg)->hidden = true;
+        cursor_close(&first[i]);
+    }
+}
+
+/* One partition that cannot be read must not keep the others out of the backup. */
+static int failure_take(struct run *r, struct cursor *part, const struct cursor_event *e)
+{
+    const struct run_part *x = part->arg;
+    bool concerns_part = e->cause != CURSOR_NO_CLUSTER && e->cause != CURSOR_DAMAGED && !part->missing;
+    if (e->rc == ERR_REPLICA_NOT_AVAILABLE && x->may_be_hidden && part->listed < 0) topic_hide(part);
+    else if (!concerns_part) return pull_event(&r->pull, part, e);
+    else if (e->final || (x->impatient && e->cause == CURSOR_NO_LEADER)) part_give_up(r, part, e->why);
+    return 0;
+}
+
+static int part_event_cb(struct pull *pull, struct cursor *part, const struct cursor_event *e)
+{
+    struct run *r = pull->arg;
+    int rc = 0;
+    if (e->kind == CURSOR_BATCHES) rc = batches_take(r, part, e);
+    else if (e->kind == CURSOR_DELETED) backup_stream_trim(stored_of(part), part->offset);
+    else if (e->kind == CURSOR_DIVERGED) rc = divergence_take(r, part, e);
+    else if (e->kind == CURSOR_UNREADABLE) rc = failure_take(r, part, e);
+    if (rc != ERR_CORRUPT_MESSAGE) return rc;
+    part_give_up(r, part, strbuf_cstr(&r->admin->why));
+    return 0;
 }
 
 static int progress_commit(struct run *r, struct strbuf *why)
@@ -343,8 +362,8 @@ static int queue_drain(struct run *r)
 {
     struct backup_writer *w = &r->copy->writer;
     int rc = 0;
-    while (rc == 0 && !pull_is_done(&r->pull)) {
-        rc = pull_round(&r->pull, fetched_add, r);
+    while (rc == 0 && cursors_are_busy(&r->pull.set)) {
+        rc = pull_round(&r->pull);
         if (rc == 0 && (backup_writer_is_full(w) || os_now_mono_ms() - r->progress_ms > PROGRESS_EVERY_MS))
             rc = progress_commit(r, &r->admin->why);
     }
@@ -382,8 +401,11 @@ static int partitions_copy(struct run *r)
     qsort(v, n, sizeof *v, lifetime_order);
     for (size_t i = 0; rc == 0 && i < n; i++) {
         const struct run_part *x = r->pull.parts[v[i].first].arg;
-        for (int32_t k = 0; k < x->topic->partitions_n; k++)
-            pull_enqueue(&r->pull, &r->pull.parts[v[i].first + (size_t)k]);
+        for (int32_t k = 0; k < x->topic->partitions_n; k++) {
+            struct cursor *part = &r->pull.parts[v[i].first + (size_t)k];
+            bool is_checked = ((const struct run_part *)part->arg)->doubted && part->mark.offset >= 0;
+            if (part->offset < part->limit || is_checked) cursor_read(part, part->limit);
+        }
         if (i + 1 == n || (v[i].ms >= INT64_MAX - 1 && v[i].bytes < 0) || lifetime_order(&v[i], &v[i + 1]))
             rc = queue_drain(r);
     }
@@ -404,39 +426,38 @@ static int records_copy(struct run *r, bool is_final)
     } else r->busy = r->transactional;
     for (size_t i = 0; rc == 0 && i < r->pull.parts_n; i++) {
         const struct run_part *x = r->pull.parts[i].arg;
-        if (!r->pull.parts[i].gone) x->stored->end_offset = max_i64(x->cut, x->stored->start_offset);
+        if (!r->pull.parts[i].closed) x->stored->end_offset = max_i64(x->cut, x->stored->start_offset);
     }
     r->recuts |= r->busy && !r->copy->pauses;
     return rc;
 }
 
 /* ---- the run ---- */
-static bool part_was_purged(const struct pull_part *part) /* 4 */
+static bool part_was_purged(const struct cursor *part) /* 4 */
 {
     const struct run_part *x = part->arg;
-    return !part->gone && x->start < min_i64(x->stored->start_offset, x->cut);
+    return !part->closed && x->start < min_i64(x->stored->start_offset, x->cut);
 }
 
 /* Returns whether the point has the topic. */
-static bool topic_report(struct run *r, const struct pull_part *first)
+static bool topic_report(struct run *r, const struct cursor *first)
 {
     const struct kp_backup_point_topic *t = ((const struct run_part *)first->arg)->topic;
     int64_t lost = 0;
-    if (first->hidden)
+    if (((const struct run_part *)first->arg)->hidden)
         run_warn(r, "%.*s is left out, because its restore has not finished", SLICE_ARGS(t->name));
-    for (const struct pull_part *part = first; part < first + t->partitions_n; part++) {
+    for (const struct cursor *part = first; part < first + t->partitions_n; part++) {
         const struct run_part *x = part->arg;
-        if (part->gone && !part->unreadable) {
+        if (part->closed && !x->why) {
             if (x->is_known)
                 say_as("backup", "%.*s was deleted. Only earlier points have it.", SLICE_ARGS(t->name));
             return false;
         }
-        if (part->unreadable)
-            say_as("backup", "%.*s-%d cannot be read: %s", SLICE_ARGS(t->name), part->index, x->why);
+        if (x->why) say_as("backup", "%.*s-%d cannot be read: %s", SLICE_ARGS(t->name), part->index, x->why);
         if (x->overtaken)
             run_warn(r, "%.*s-%d was being compacted, and may lack keys that changed just after the point",
                      SLICE_ARGS(t->name), part->index);
-        if (!part->unreadable && x->stored->started_ms == STARTED_TOO_EARLY) {
+        if (!x->why && x->stored->started_ms == STARTED_TOO_EARLY) {
             run_warn(r,
                      "copying %.*s-%d took longer than its delete.retention.ms, so it may keep deleted keys",
                      SLICE_ARGS(t->name), part->index);
@@ -465,7 +486,7 @@ static int point_finish(struct run *r)
 {
     struct copy *c = r->copy;
     struct kp_backup_point *p = &r->point;
-    const struct pull_part *first = r->pull.parts;
+    const struct cursor *first = r->pull.parts;
     int32_t kept = 0;
     int rc = run_origins_read(r);
     if (rc) return rc;
@@ -487,13 +508,13 @@ static int point_finish(struct run *r)
  * ones are usually later than the last point. */
 static void idle_parts_doubt(struct run *r)
 {
-    const struct pull_part *end = r->pull.parts + r->pull.parts_n;
+    const struct cursor *end = r->pull.parts + r->pull.parts_n;
     bool any = false;
-    for (const struct pull_part *part = r->pull.parts; part < end; part++)
+    for (const struct cursor *part = r->pull.parts; part < end; part++)
         any |= part->limit > 0 && part->limit == stored_of(part)->copied_offset;
     if (!any) return;
     pull_list_since(&r->pull, r->copy->point.time_ms);
-    for (const struct pull_part *part = r->pull.parts; part < end; part++)
+    for (const struct cursor *part = r->pull.parts; part < end; part++)
         ((struct run_part *)part->arg)->doubted = part->listed < stored_of(part)->copied_offset;
 }
 
@@ -513,7 +534,7 @@ static int run_prepare(struct run *r)
     for (size_t i = 0; i < r->pull.parts_n; i++)
         ((struct run_part *)r->pull.parts[i].arg)->cut = r->pull.parts[i].limit;
     if (rc == 0) idle_parts_doubt(r);
-    if (rc == 0) rc = pull_list(&r->pull, r->pull.parts, r->pull.parts_n, READER_EARLIEST);
+    if (rc == 0) rc = pull_list(&r->pull, READER_EARLIEST);
     return rc ? rc : streams_prepare(r);
 }
 
@@ -536,7 +557,7 @@ static int cut_and_copy(struct copy *c, int cut, bool *finished)
 {
     struct run r = {.copy = c,
                     .admin = c->admin,
-                    .pull = {.admin = c->admin, .given_up = part_give_up},
+                    .pull = {.admin = c->admin, .event = part_event_cb, .arg = &r},
                     .offsets.admin = c->admin,
                     .progress_ms = os_now_mono_ms(),
                     .transactional = c->pauses};
@@ -556,6 +577,8 @@ static int cut_and_copy(struct copy *c, int cut, bool *finished)
     if (rc == 0 && *finished) rc = point_finish(&r);
     else r.point.time_ms = c->point.time_ms;
     if (rc == 0) rc = point_adopt(c, &r.point);
+    pull_close(&r.pull);
+    pull_close(&r.offsets);
     arena_fini(&r.arena);
     return rc;
 }

@@ -75,7 +75,7 @@ static int commits_await(struct run *r)
                  "the commit of producer %lld did not finish, so its transaction may be split; see `moldau "
                  "transactions list`",
                  (long long)awaited.v[i]);
-    if (cluster_error_passes(rc)) {
+    if (client_error_passes(rc)) {
         run_warn(r, "a transaction may be split, because %s", strbuf_cstr(&r->admin->why));
         strbuf_reset(&r->admin->why);
         r->commits_unknown = true;
@@ -105,11 +105,10 @@ void run_offsets_find(struct run *r, const struct kp_metadata_response *m)
     r->offsets.parts_n = t ? (size_t)t->partitions_n : 0;
     r->offsets.parts = arena_zalloc(&r->arena, r->offsets.parts_n, sizeof *r->offsets.parts);
     for (int32_t i = 0; t && i < t->partitions_n; i++)
-        r->offsets.parts[i] =
-            (struct pull_part){.topic = slice_cstr(OFFSETS_TOPIC),
-                               .topic_id = t->topic_id,
-                               .index = i,
-                               .arg = arena_zalloc(&r->arena, 1, sizeof(struct run_offsets))};
+        r->offsets.parts[i] = (struct cursor){.topic = slice_cstr(OFFSETS_TOPIC),
+                                              .topic_id = t->topic_id,
+                                              .index = i,
+                                              .arg = arena_zalloc(&r->arena, 1, sizeof(struct run_offsets))};
 }
 
 /* After a failure, the run does without the topic. */
@@ -119,21 +118,24 @@ static void offsets_result(struct run *r, int rc)
         run_warn(r, "some groups may be missing, because %s", strbuf_cstr(&r->admin->why));
         r->incomplete = true;
     }
-    if (rc) r->offsets.parts_n = 0;
+    if (rc) {
+        pull_close(&r->offsets);
+        r->offsets.parts_n = 0;
+    }
     strbuf_reset(&r->admin->why);
 }
 
 static void offsets_list(struct run *r, bool stable)
 {
-    r->offsets.read_committed = stable;
-    offsets_result(r, pull_list(&r->offsets, r->offsets.parts, r->offsets.parts_n, READER_LATEST));
+    r->offsets.set.conf.read_committed = stable;
+    offsets_result(r, pull_list(&r->offsets, READER_LATEST));
 }
 
 /* A coordinator that is unreachable, or cannot load its groups, must not keep the records out of the backup.
  */
 static int groups_result(struct run *r, int rc)
 {
-    if (!cluster_error_passes(rc)) return rc;
+    if (!client_error_passes(rc)) return rc;
     if (!r->groups_error) run_warn(r, "some groups may be missing, because %s", strbuf_cstr(&r->admin->why));
     strbuf_reset(&r->admin->why);
     r->groups_error = rc == ERR_IO || rc == ERR_EOF ? KERR_COORDINATOR_NOT_AVAILABLE : err_kafka(rc);
@@ -143,10 +145,10 @@ static int groups_result(struct run *r, int rc)
 
 int run_groups_read(struct run *r)
 {
-    struct pull_part *parts = r->offsets.parts;
-    if (r->offsets.parts_n) offsets_result(r, pull_open(&r->offsets));
+    struct cursor *parts = r->offsets.parts;
+    pull_open(&r->offsets);
     offsets_list(r, true);
-    for (size_t i = 0; i < r->offsets.parts_n; i++) parts[i].offset = parts[i].listed;
+    for (size_t i = 0; i < r->offsets.parts_n; i++) cursor_move(&parts[i], parts[i].listed);
     offsets_list(r, false);
     for (size_t i = 0; i < r->offsets.parts_n; i++)
         ((struct run_offsets *)parts[i].arg)->known = parts[i].listed;
@@ -162,11 +164,11 @@ int run_groups_read(struct run *r)
 int run_starts_read(struct run *r)
 {
     bool purged = false;
-    int rc = pull_list(&r->pull, r->pull.parts, r->pull.parts_n, READER_EARLIEST);
-    for (const struct pull_part *part = r->pull.parts; part < r->pull.parts + r->pull.parts_n; part++) {
+    int rc = pull_list(&r->pull, READER_EARLIEST);
+    for (const struct cursor *part = r->pull.parts; part < r->pull.parts + r->pull.parts_n; part++) {
         struct run_part *x = part->arg;
         bool endless = state_setting_number(x->topic->settings, x->topic->settings_n, "retention.ms", -1) < 0;
-        x->start = endless && !part->gone ? part->listed : INT64_MAX;
+        x->start = endless && !part->closed ? part->listed : INT64_MAX;
         purged |= endless && part->listed > 0;
     }
     return rc == 0 && purged && !r->incomplete ? commits_await(r) : rc;
@@ -238,7 +240,7 @@ static int commit_end(struct commits *x, struct kp_backup_point_commit c, const 
     return 0;
 }
 
-static int batch_take(struct commits *x, const struct pull_part *part, struct reader_batch *b)
+static int batch_take(struct commits *x, const struct cursor *part, struct reader_batch *b)
 {
     const struct kp_backup_point_commit key = {.producer_id = b->head.producer_id,
                                                .producer_epoch = b->head.producer_epoch,
@@ -264,14 +266,14 @@ static int batch_take(struct commits *x, const struct pull_part *part, struct re
     return rc ? rc : b->err;
 }
 
-static int fetched_take(void *arg, struct pull_part *part, struct reader_partition *fetched)
+static int offsets_event_cb(struct pull *pull, struct cursor *part, const struct cursor_event *e)
 {
-    int rc = err_of_kafka(fetched->error);
-    int64_t from = fetched->offset;
-    for (struct reader_batch b; rc == 0 && from < part->limit && reader_next_batch(fetched, &b);
-         from = fetched->offset) {
+    int rc = e->kind == CURSOR_DELETED ? ERR_OFFSET_OUT_OF_RANGE : pull_event(pull, part, e);
+    int64_t from = part->offset;
+    for (struct reader_batch b; rc == 0 && from < part->limit && cursor_next_batch(part, &b);
+         from = part->offset) {
         if (backup_batch_has_holes(&b.head, from)) rc = ERR_OFFSET_OUT_OF_RANGE;
-        else if (b.head.attributes & BATCH_TRANSACTIONAL) rc = batch_take(arg, part, &b);
+        else if (b.head.attributes & BATCH_TRANSACTIONAL) rc = batch_take(pull->arg, part, &b);
     }
     return rc;
 }
@@ -280,12 +282,16 @@ static void commits_fetch(struct run *r)
 {
     struct commits x = {.run = r};
     int rc = 0;
-    for (struct pull_part *part = r->offsets.parts; part < r->offsets.parts + r->offsets.parts_n; part++) {
-        part->limit = part->listed;
-        if (part->limit - part->offset > OFFSETS_READ_MAX) rc = ERR_MESSAGE_TOO_LARGE;
-        if (part->limit > ((struct run_offsets *)part->arg)->known) pull_enqueue(&r->offsets, part);
+    for (struct cursor *part = r->offsets.parts; part < r->offsets.parts + r->offsets.parts_n; part++) {
+        if (part->listed - part->offset > OFFSETS_READ_MAX) rc = ERR_MESSAGE_TOO_LARGE;
+        if (part->listed > ((struct run_offsets *)part->arg)->known)
+            pull_range(part, part->offset, part->listed);
     }
-    while (rc == 0 && !pull_is_done(&r->offsets)) rc = pull_round(&r->offsets, fetched_take, &x);
+    r->offsets.event = offsets_event_cb;
+    r->offsets.arg = &x;
+    if (rc == 0) rc = cursors_finish(&r->offsets.set);
+    r->offsets.event = NULL;
+    r->offsets.arg = NULL;
     offsets_result(r, rc);
     r->point.commits = arena_zalloc(&r->arena, (size_t)x.ended_n, sizeof *x.ended);
     for (int i = 0; rc == 0 && i < x.ended_n; i++) r->point.commits[r->point.commits_n++] = x.ended[i];

@@ -15,7 +15,11 @@ struct run_part {
     int64_t cut;
     int64_t start;   /* just before the cut, if its consumers may purge it; otherwise INT64_MAX */
     int64_t read_ms; /* as in the last point */
-    const char *why; /* it cannot be read */
+    const char *why; /* it was given up, and its cursor closed; NULL: it was not */
+    bool may_be_hidden; /* by an unfinished restore, since nothing of its topic has been copied */
+    bool hidden;        /* its cursor was closed for that reason */
+    bool impatient;     /* it is given up at once if it has no leader */
+    bool has_copied;    /* in this run */
     bool doubted;    /* it may have replaced copied records without growing */
     bool is_known;   /* the last point has it */
     bool is_added;   /* to a topic of the last run, so it began at offset 0 since then */

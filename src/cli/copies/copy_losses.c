@@ -60,11 +60,11 @@ int run_settings_read(struct run *r)
     for (int32_t i = 0; i < r->point.topics_n; i++) r->point.topics[i].settings_n = 0;
     int rc = state_read_settings(r->admin, &r->point, &r->arena);
     if (rc && rc != ERR_TOPIC_AUTHORIZATION_FAILED) return rc;
-    for (const struct pull_part *part = r->pull.parts; part < r->pull.parts + r->pull.parts_n; part++) {
+    for (const struct cursor *part = r->pull.parts; part < r->pull.parts + r->pull.parts_n; part++) {
         struct kp_backup_point_topic *t = ((struct run_part *)part->arg)->topic;
         if (part->index || t->settings_n) continue;
         const struct kp_backup_point_topic *was = run_topic_before(r, t);
-        if (rc && !part->gone)
+        if (rc && !part->closed)
             loss_note(r, "the settings of ", t->name, KERR_TOPIC_AUTHORIZATION_FAILED, was != NULL);
         if (!was) continue;
         t->settings = was->settings;

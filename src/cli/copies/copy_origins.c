@@ -34,16 +34,17 @@ static void mirror_note(struct run *r, const struct kp_describe_mirrors_response
 /* own_epochs has a number for each topic, which is 0 unless its import has finished. */
 static int own_offsets_find(struct run *r, const int32_t *own_epochs)
 {
-    struct pull_part *end = r->pull.parts + r->pull.parts_n;
-    for (struct pull_part *part = r->pull.parts; part < end; part++) {
-        part->epoch = own_epochs[((struct run_part *)part->arg)->topic - r->point.topics] - 1;
-        part->epoch_end = -1;
+    struct cursor *end = r->pull.parts + r->pull.parts_n;
+    for (struct cursor *part = r->pull.parts; part < end; part++) {
+        int32_t epoch = own_epochs[((struct run_part *)part->arg)->topic - r->point.topics] - 1;
+        part->epoch_end.offset = -1;
+        if (epoch >= 0) cursor_ask_epoch(part, epoch);
     }
-    int rc = pull_check_epochs(&r->pull, r->pull.parts, r->pull.parts_n);
-    for (struct pull_part *part = r->pull.parts; part < end; part++) {
+    int rc = cursors_finish(&r->pull.set);
+    for (struct cursor *part = r->pull.parts; part < end; part++) {
         const struct run_part *x = part->arg;
         /* A partition that was added after the import does not know that epoch. */
-        if (!part->gone && !x->topic->mirrored) x->stored->own_offset = max_i64(part->epoch_end, 0);
+        if (!part->closed && !x->topic->mirrored) x->stored->own_offset = max_i64(part->epoch_end.offset, 0);
     }
     return rc;
 }

@@ -71,7 +71,7 @@ static int state_attempt(struct restore *r, int64_t *unseen)
 }
 
 /* The ends of an earlier run's topics are not known exactly: compaction may have removed the last offsets. */
-static bool has_shrunk(const struct restore_topic *t, const struct pull_part *part)
+static bool has_shrunk(const struct restore_topic *t, const struct cursor *part)
 {
     const struct backup_part *from = &t->from->parts[part->index];
     return from->bytes &&
@@ -80,10 +80,10 @@ static bool has_shrunk(const struct restore_topic *t, const struct pull_part *pa
 
 static int ends_check(struct restore *r, struct pull *pull)
 {
-    int rc = pull_list(pull, pull->parts, pull->parts_n, READER_LATEST);
-    for (const struct pull_part *part = pull->parts; rc == 0 && part < pull->parts + pull->parts_n; part++) {
+    int rc = pull_list(pull, READER_LATEST);
+    for (const struct cursor *part = pull->parts; rc == 0 && part < pull->parts + pull->parts_n; part++) {
         const struct restore_topic *t = part->arg;
-        if (part->gone || (!t->finished && part->listed < t->ranges[part->index].end))
+        if (part->closed || (!t->finished && part->listed < t->ranges[part->index].end))
             rc = cluster_refused(r->admin, KERR_OFFSET_NOT_AVAILABLE,
                                  slice_cstr("it lacks records that were written"),
                                  "%.*s-%d differs from the plan", SLICE_ARGS(t->name), part->index);
@@ -110,7 +110,7 @@ static int losses_check(struct restore *r, struct pull *pull)
     int rc = 0;
     pull_list_since(pull, 0);
     for (size_t i = 0; i < pull->parts_n; i++) {
-        struct pull_part *part = &pull->parts[i];
+        struct cursor *part = &pull->parts[i];
         const struct restore_topic *t = part->arg;
         const struct backup_part *from = &t->from->parts[part->index];
         bool retained = starts[i] < t->ranges[part->index].end;
@@ -132,14 +132,15 @@ static int records_attempt(struct restore *r, struct pull *pull)
         struct restore_topic *t = restore_topic_named(r, m.topics[i].name);
         if (t) t->id = m.topics[i].topic_id;
     }
+    pull_close(pull);
     pull->parts_n = 0;
     for (struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
         for (int32_t i = 0; i < t->from->parts_n; i++)
             pull->parts[pull->parts_n++] =
-                (struct pull_part){.topic = t->name, .topic_id = t->id, .index = i, .arg = t};
-    if (rc == 0) rc = pull_open(pull);
+                (struct cursor){.topic = t->name, .topic_id = t->id, .index = i, .arg = t};
+    pull_open(pull);
     if (rc == 0) rc = ends_check(r, pull);
-    if (rc == 0) rc = pull_list(pull, pull->parts, pull->parts_n, READER_EARLIEST);
+    if (rc == 0) rc = pull_list(pull, READER_EARLIEST);
     return rc ? rc : losses_check(r, pull);
 }
 
@@ -154,7 +155,8 @@ int restore_confirm(struct restore *r)
         rc = records_attempt(r, &pull);
         if (rc == 0) rc = state_attempt(r, &unseen);
     } while (cluster_retries(r->admin, rc, &since_ms));
-    for (const struct pull_part *part = pull.parts; rc == 0 && part < pull.parts + pull.parts_n; part++) {
+    pull_close(&pull);
+    for (const struct cursor *part = pull.parts; rc == 0 && part < pull.parts + pull.parts_n; part++) {
         const struct restore_range *range = &((const struct restore_topic *)part->arg)->ranges[part->index];
         if (min_i64(part->listed, range->end) > range->start)
             restore_warn(r,

@@ -4,7 +4,6 @@
 #include "copies/restore.h"
 #include "kp/describe_mirrors.h"
 #include "output/table.h"
-#include "state/mark.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,39 +34,28 @@ struct probe {
 
 static int probe_mark_cb(void *arg, struct backup_part *from, struct slice batches, struct strbuf *why)
 {
-    struct pull_part *part = (struct pull_part *)arg + from->index;
+    struct cursor *part = (struct cursor *)arg + from->index;
     struct probe *p = part->arg;
     struct batch_head h;
     (void)why;
     if (batch_head_parse(batches, &h)) return 0;
     p->mark = mark_of_copied_batch(&h);
     p->is_marker = h.attributes & BATCH_CONTROL;
-    part->offset = max_i64(p->offset, h.base_offset);
-    part->limit = min_i64(part->offset + 1, p->high);
+    if (h.base_offset < p->high) cursor_compare(part, &p->mark);
     from->next = from->end;
     return 0;
 }
 
-static int probe_compare_cb(void *arg, struct pull_part *part, struct reader_partition *fetched)
+static enum mark_result probe_compare_cb(const struct mark *m, const uint8_t *batch,
+                                         const struct batch_head *h)
 {
-    struct probe *p = part->arg;
-    struct reader_batch b;
-    (void)arg;
-    if (fetched->error) fetched->offset = part->limit;
-    if (fetched->error || !reader_next_batch(fetched, &b)) return 0;
+    struct mark stored = *m;
+    (void)batch;
     /* A restore can turn a commit marker into an abort marker. */
-    if (p->is_marker && b.head.attributes & BATCH_CONTROL && b.head.max_time_ms == p->mark.time_ms)
-        p->mark.crc = b.head.crc;
-    p->mark.result = mark_compare_batch(&p->mark, &b.head);
-    return 0;
-}
-
-static int probes_fetch(struct pull *pull)
-{
-    int rc = 0;
-    for (size_t i = 0; i < pull->parts_n; i++) pull_enqueue(pull, &pull->parts[i]);
-    while (rc == 0 && !pull_is_done(pull)) rc = pull_round(pull, probe_compare_cb, NULL);
-    return rc;
+    if (CONTAINER_OF(m, struct probe, mark)->is_marker && h->attributes & BATCH_CONTROL &&
+        h->max_time_ms == m->time_ms)
+        stored.crc = h->crc;
+    return mark_compare_batch(&stored, h);
 }
 
 /* Compares one batch of each partition that is in doubt. */
@@ -77,7 +65,6 @@ static int probes_step(struct restore *r, struct restore_topic *t, struct pull *
     for (size_t i = 0; i < pull->parts_n; i++) {
         struct probe *p = pull->parts[i].arg;
         p->mark.result = MARK_UNKNOWN;
-        pull->parts[i].limit = 0;
         if (p->low >= p->high) continue;
         p->offset = p->lost ? p->low + (p->high - p->low) / 2 : p->high - 1;
         t->from->parts[i].next = p->offset;
@@ -87,7 +74,7 @@ static int probes_step(struct restore *r, struct restore_topic *t, struct pull *
 
     int rc = backup_plan_replay(&r->plan, &(struct backup_visitor){probe_mark_cb, NULL, pull->parts},
                                 &r->admin->why);
-    if (rc == 0) rc = probes_fetch(pull);
+    if (rc == 0) rc = cursors_finish(&pull->set);
     for (size_t i = 0; rc == 0 && i < pull->parts_n; i++) {
         struct probe *p = pull->parts[i].arg;
         if (p->low >= p->high) continue;
@@ -122,10 +109,9 @@ static int ranges_verify(struct restore *r, struct restore_topic *t, struct pull
         if (p->low >= p->high || i >= (size_t)t->from->stored->partitions_n) continue;
         const struct kp_backup_point_partition *stored = &t->from->stored->partitions[i];
         p->mark = (struct mark){.offset = stored->copied_offset - 1, .epoch = -1, .crc = stored->last_crc};
-        pull->parts[i].offset = p->mark.offset;
-        if (stored->copied_offset <= range.end) pull->parts[i].limit = stored->copied_offset;
+        if (stored->copied_offset <= range.end) cursor_compare(&pull->parts[i], &p->mark);
     }
-    int rc = probes_fetch(pull);
+    int rc = cursors_finish(&pull->set);
     for (size_t i = 0; i < pull->parts_n; i++)
         if (probes[i].mark.result == MARK_SAME) probes[i].low = probes[i].high;
 
@@ -140,25 +126,32 @@ static int ranges_verify(struct restore *r, struct restore_topic *t, struct pull
 static int ranges_find(struct restore *r, struct restore_topic *t, int32_t epoch_max)
 {
     size_t n = (size_t)t->from->parts_n;
-    struct pull_part *parts = arena_zalloc(&r->arena, n, sizeof *parts);
+    struct cursor *parts = arena_zalloc(&r->arena, n, sizeof *parts);
     struct pull pull = {.admin = r->admin, .parts = parts, .parts_n = n};
     t->ranges = arena_zalloc(&r->arena, n, sizeof *t->ranges);
-    for (int32_t i = 0; i < t->from->parts_n; i++) {
-        parts[i] = (struct pull_part){.topic = t->name, .topic_id = t->id, .index = i, .epoch = -1};
-        if (i >= t->from->stored->partitions_n) continue;
-        parts[i].offset = t->from->stored->partitions[i].copied_offset;
-        parts[i].epoch = (int32_t)min_i64(t->from->stored->partitions[i].last_epoch, epoch_max);
-    }
+    for (int32_t i = 0; i < t->from->parts_n; i++)
+        parts[i] =
+            (struct cursor){.topic = t->name, .topic_id = t->id, .index = i, .compare = probe_compare_cb};
+    pull_open(&pull);
+    const struct kp_backup_point_partition *stored = t->from->stored->partitions;
+    size_t stored_n = min_size(n, (size_t)t->from->stored->partitions_n);
+    for (size_t i = 0; i < stored_n; i++)
+        if (stored[i].last_epoch >= 0)
+            cursor_ask_epoch(&parts[i], (int32_t)min_i64(stored[i].last_epoch, epoch_max));
 
-    int rc = pull_open(&pull);
-    if (rc == 0) rc = pull_check_epochs(&pull, parts, n);
-    if (rc == 0) rc = pull_list(&pull, parts, n, READER_EARLIEST);
+    int rc = cursors_finish(&pull.set);
+    if (rc == 0) rc = pull_list(&pull, READER_EARLIEST);
     for (size_t i = 0; i < n; i++) t->ranges[i].start = parts[i].listed;
-    if (rc == 0) rc = pull_list(&pull, parts, n, READER_LATEST);
-    for (size_t i = 0; i < n; i++)
-        t->ranges[i].end = min_i64(parts[i].listed < 0 ? INT64_MAX : parts[i].listed,
-                                   parts[i].diverged ? parts[i].epoch_end : INT64_MAX);
-    return rc ? rc : ranges_verify(r, t, &pull);
+    if (rc == 0) rc = pull_list(&pull, READER_LATEST);
+    for (size_t i = 0; i < n; i++) {
+        t->ranges[i].end = parts[i].listed < 0 ? INT64_MAX : parts[i].listed;
+        if (i < stored_n && mark_epoch_is_lost((int32_t)min_i64(stored[i].last_epoch, epoch_max),
+                                               stored[i].copied_offset, parts[i].epoch_end))
+            t->ranges[i].end = min_i64(t->ranges[i].end, parts[i].epoch_end.offset);
+    }
+    if (rc == 0) rc = ranges_verify(r, t, &pull);
+    pull_close(&pull);
+    return rc;
 }
 
 /* ---- positions ---- */

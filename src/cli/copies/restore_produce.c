@@ -216,11 +216,11 @@ static int replay(struct producing *x)
 }
 
 /* ---- topics that exist ---- */
-static int present_note(void *arg, struct pull_part *part, struct reader_partition *fetched)
+static int present_note(struct pull *pull, struct cursor *part, const struct cursor_event *e)
 {
     struct produced *p = part->arg;
-    if (fetched->error) return pull_skip_removed(arg, part, fetched);
-    for (struct reader_batch b; reader_next_batch(fetched, &b);)
+    if (e->kind != CURSOR_BATCHES) return pull_event(pull, part, e);
+    for (struct reader_batch b; cursor_next_batch(part, &b);)
         for (struct record r; reader_next_record(&b, &r) && r.offset < p->present;) {
             if (r.offset != p->run_end) p->run_start = r.offset;
             p->present_crc = record_crc(r.offset == p->run_start ? 0 : p->present_crc, &r);
@@ -231,13 +231,14 @@ static int present_note(void *arg, struct pull_part *part, struct reader_partiti
 
 static int ends_read(struct restore *r, struct pull *pull)
 {
-    int rc = pull_open(pull);
-    if (rc == 0) rc = pull_list(pull, pull->parts, pull->parts_n, READER_LATEST);
-    for (struct pull_part *part = pull->parts; rc == 0 && part < pull->parts + pull->parts_n; part++) {
-        ((struct produced *)part->arg)->present = part->limit = max_i64(part->listed, 0);
-        pull_enqueue(pull, part);
+    pull_open(pull);
+    int rc = pull_list(pull, READER_LATEST);
+    for (struct cursor *part = pull->parts; rc == 0 && part < pull->parts + pull->parts_n; part++) {
+        ((struct produced *)part->arg)->present = max_i64(part->listed, 0);
+        pull_range(part, 0, part->listed);
     }
-    while (rc == 0 && !pull_is_done(pull)) rc = pull_round(pull, present_note, pull);
+    if (rc == 0) rc = cursors_finish(&pull->set);
+    pull_close(pull);
     return rc ? rc : replay(&(struct producing){.restore = r});
 }
 
@@ -250,7 +251,7 @@ static int topic_refuse(struct restore *r, const struct restore_topic *t, const 
 
 static int produce_check(struct restore *r)
 {
-    struct pull pull = {.admin = r->admin};
+    struct pull pull = {.admin = r->admin, .event = present_note};
     size_t n = 0;
     for (int32_t i = 0; i < r->topics_n; i++) n += (size_t)r->topics[i].existing_partitions;
     pull.parts = arena_zalloc(&r->arena, n, sizeof *pull.parts);
@@ -262,7 +263,7 @@ static int produce_check(struct restore *r)
             t->from->parts[i].arg = &all[i];
             if (t->existing_partitions)
                 pull.parts[pull.parts_n++] =
-                    (struct pull_part){.topic = t->name, .topic_id = t->id, .index = i, .arg = &all[i]};
+                    (struct cursor){.topic = t->name, .topic_id = t->id, .index = i, .arg = &all[i]};
         }
     }
     int rc = n ? ends_read(r, &pull) : 0;

@@ -121,17 +121,11 @@ void exit_on_signals(void)
 }
 
 /* ---- the cluster ---- */
-bool cluster_error_passes(int rc)
-{
-    return rc == ERR_IO || rc == ERR_EOF || rc == ERR_BROKER_NOT_AVAILABLE ||
-           (rc && kafka_error_retriable(err_kafka(rc)));
-}
-
 bool cluster_retries(struct admin *a, int rc, int64_t *since_ms)
 {
     int64_t now = os_now_mono_ms();
     if (!*since_ms) *since_ms = now;
-    if (!cluster_error_passes(rc) || now - *since_ms > 2 * (int64_t)a->timeout_ms) return false;
+    if (!client_error_passes(rc) || now - *since_ms > 2 * (int64_t)a->timeout_ms) return false;
     os_sleep_ms(min_i64(max_i64((now - *since_ms) / 2, BACKOFF_MS_MIN), BACKOFF_MS_MAX));
     strbuf_reset(&a->why);
     return true;

@@ -37,8 +37,6 @@ void exit_on_signals(void);
 /* Decides whether a failed request to the cluster is tried again, and waits if so. *since_ms starts at 0, and
  * the caller resets it whenever it has made progress. It gives up after twice the request timeout. */
 bool cluster_retries(struct admin *a, int rc, int64_t *since_ms);
-/* Whether a request that failed with rc may succeed later. */
-bool cluster_error_passes(int rc);
 /* Replaces a->why with "SUBJECT: reason", and returns the ERR_* of Kafka's code. message may be null. */
 int cluster_refused(struct admin *a, int16_t code, struct slice message, const char *subject, ...)
     PRINTF_LIKE(4, 5);

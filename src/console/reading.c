@@ -81,7 +81,7 @@ static void lane_resume(struct reading *r, struct scan_lane *l, json_t *range)
     r->expired += max_i64(l->first - first, 0);
 }
 
-static void cursor_read(struct reading *r, json_t *cursor)
+static void ranges_resume(struct reading *r, json_t *cursor)
 {
     r->looked = json_integer_value(json_object_get(cursor, "looked")) & (INT64_MAX / 2);
     for (size_t i = 0; i < r->scan.topics_n; i++) {
@@ -132,7 +132,7 @@ bool reading_open(struct reading *r, struct ask *a, enum role role, bool forward
     r->scan.caller = link_caller(a);
     int64_t began_ms = os_now_mono_ms();
     if (a->status || !ask_ok(a, scan_open(&r->scan, &a->why))) return false;
-    if (json_is_object(cursor)) cursor_read(r, cursor);
+    if (json_is_object(cursor)) ranges_resume(r, cursor);
     r->remaining = scan_remaining(&r->scan);
     /* With a distant cluster, opening must not take most of the time. */
     r->until_ms = os_now_mono_ms() + SLICE_MS + min_i64(4 * (os_now_mono_ms() - began_ms), 2000);

@@ -1,4 +1,4 @@
-#include "records/scan_int.h"
+#include "records/scan.h"
 #include "os/blocking.h"
 
 #define FETCH_BYTES (2 << 20)
@@ -6,7 +6,7 @@
 #define UNPACKED_BYTES_MAX (256 << 20)
 #define WINDOW_RECORDS_MIN 16
 #define WINDOWS_BYTES (64 << 20) /* of all lanes together */
-#define STARVED_MAX 20
+#define PATIENCE_MS 1000         /* enough to follow a leader that has moved */
 #define VISITS_PER_CLOCK 64
 
 static bool is_backward(const struct scan *s)
@@ -68,11 +68,6 @@ void scan_leave(const struct scan *s, struct scan_lane *l, int64_t offset)
 }
 
 /* ---- records ---- */
-struct visitor {
-    scan_visit_cb *visit;
-    void *arg;
-};
-
 /* A regular expression or the registry may take milliseconds for each of a round's many thousand records. */
 static void visit_count(struct scan *s)
 {
@@ -81,7 +76,7 @@ static void visit_count(struct scan *s)
     else s->overdue |= os_now_mono_ms() - s->visiting_since_ms > s->round_ms_max;
 }
 
-static void batch_visit(struct scan *s, struct scan_lane *l, struct reader_batch *b, struct visitor to)
+static void batch_visit(struct scan *s, struct scan_lane *l, struct reader_batch *b)
 {
     struct record r;
     while (l->at < l->window_end && reader_next_record(b, &r) && r.offset < l->window_end) {
@@ -93,70 +88,98 @@ static void batch_visit(struct scan *s, struct scan_lane *l, struct reader_batch
         l->order_ms = min_i64(max_i64(l->order_ms, r.time_ms), l->ceiling_ms);
         if (l->window_ms == INT64_MIN) l->window_ms = l->order_ms;
         if (!is_backward(s)) l->reached_ms = l->order_ms;
-        to.visit(to.arg, l, &r);
+        s->visit(s->visit_arg, l, &r);
         visit_count(s);
     }
     l->window_bytes += (int64_t)b->body.n;
 }
 
-static void lane_read(struct scan *s, struct scan_lane *l, struct reader_partition *p, struct visitor to)
+static void lane_fail(struct scan *s, struct scan_lane *l, const char *problem)
+{
+    l->problem = arena_printf(&s->arena, "%s", problem);
+    cursor_close(&l->cursor);
+}
+
+static void lane_fail_batch(struct scan *s, struct scan_lane *l, int err)
+{
+    lane_fail(s, l,
+              arena_printf(&s->arena, "the batch at offset %lld %s", (long long)l->at,
+                           err == ERR_MESSAGE_TOO_LARGE ? "unpacks to more than 256 MB" : "is damaged"));
+}
+
+static void lane_read(struct scan *s, struct scan_lane *l)
 {
     struct reader_batch b = {0};
     int64_t before = l->at;
-    while (l->at < l->window_end && !b.err && reader_next_batch(p, &b)) {
+    while (l->at < l->window_end && !b.err && cursor_next_batch(&l->cursor, &b)) {
         s->batch_bytes = max_i64(s->batch_bytes, min_i64(b.head.bytes, FETCH_BYTES));
-        batch_visit(s, l, &b, to);
-        if (!b.err) lane_advance(s, l, p->offset);
+        batch_visit(s, l, &b);
+        if (!b.err) lane_advance(s, l, l->cursor.offset);
     }
-    if (p->error == KERR_UNKNOWN_TOPIC_ID || p->error == KERR_INCONSISTENT_TOPIC_ID)
-        l->problem = "the topic was deleted, or its leader does not know it yet";
-    else if (p->error) l->problem = kafka_error_text(p->error);
-    else if (b.err || p->malformed)
-        l->problem =
-            arena_printf(&s->arena, "the batch at offset %lld %s", (long long)l->at,
-                         b.err == ERR_MESSAGE_TOO_LARGE ? "unpacks to more than 256 MB" : "is damaged");
-    if (l->at == before) return;
-    l->served++;
-    l->starved = 0;
+    if (b.err) lane_fail_batch(s, l, b.err);
+    l->served |= l->at != before;
 }
 
 /* ---- fetching ---- */
-static void fetch_ask(const struct scan *s, struct reader *r, int64_t bytes)
+static struct scan *scan_of(struct cursors *set)
 {
-    int64_t lane_bytes = max_i64(bytes / r->partitions_n, max_i64(LANE_BYTES_MIN, s->batch_bytes));
-    r->partitions_n = (int)min_i64(r->partitions_n, bytes / lane_bytes);
-    if (s->batch_bytes) lane_bytes -= lane_bytes % s->batch_bytes; /* a part of a batch is of no use */
-    r->conf.bytes_max = (int32_t)bytes;
-    r->conf.partition_bytes_max = (int32_t)lane_bytes;
-    r->conf.unpacked_bytes_max = UNPACKED_BYTES_MAX;
-    reader_fetch(r, NULL);
+    return CONTAINER_OF(set, struct scan, cursors);
 }
 
-static void party_read(struct scan *s, struct reader *r, struct visitor to)
+/* A person waits, so a lane is given up at its first failure. */
+static int lane_event_cb(struct cursors *set, struct cursor *c, const struct cursor_event *e)
 {
-    /* A broker always sends the first partition a whole batch, unless a quota holds it back. */
-    struct scan_lane *first = r->partitions->arg;
-    first->starved += !r->throttled;
-    for (int i = 0; i < r->partitions_n; i++) lane_read(s, r->partitions[i].arg, &r->partitions[i], to);
-    if (first->starved > STARVED_MAX)
-        first->problem =
-            arena_printf(&s->arena, "the broker returns no records from offset %lld", (long long)first->at);
+    struct scan *s = scan_of(set);
+    struct scan_lane *l = CONTAINER_OF(c, struct scan_lane, cursor);
+    if (e->kind == CURSOR_BATCHES) lane_read(s, l);
+    else if (e->kind == CURSOR_DELETED) lane_fail(s, l, kafka_error_text(KERR_OFFSET_OUT_OF_RANGE));
+    else if (e->kind == CURSOR_DIVERGED) lane_fail(s, l, "the log was truncated while it was read");
+    else if (e->cause == CURSOR_DAMAGED) lane_fail_batch(s, l, e->rc);
+    else if (e->kind == CURSOR_UNREADABLE) lane_fail(s, l, e->why);
+    return 0;
+}
+
+static void fetch_adjust_cb(struct cursors *set, struct reader *r)
+{
+    const struct scan *s = scan_of(set);
+    int64_t lane_bytes = max_i64(FETCH_BYTES / r->partitions_n, max_i64(LANE_BYTES_MIN, s->batch_bytes));
+    r->partitions_n = (int)min_i64(r->partitions_n, FETCH_BYTES / lane_bytes);
+    if (s->batch_bytes) lane_bytes -= lane_bytes % s->batch_bytes; /* a part of a batch is of no use */
+    r->conf.bytes_max = FETCH_BYTES;
+    r->conf.partition_bytes_max = (int32_t)lane_bytes;
+    r->conf.unpacked_bytes_max = UNPACKED_BYTES_MAX;
+}
+
+void scan_cursors_init(struct scan *s)
+{
+    cursors_init(&s->cursors, NULL,
+                 &(struct cursors_conf){.client = s->caller->client,
+                                        .convert = reader_convert,
+                                        .partitions_max = FETCH_BYTES / LANE_BYTES_MIN,
+                                        .patience_ms = PATIENCE_MS,
+                                        .event = lane_event_cb,
+                                        .adjust = fetch_adjust_cb});
 }
 
 bool scan_round(struct scan *s, scan_visit_cb *visit, void *arg)
 {
-    struct arena a;
-    arena_init(&a);
-    struct scan_party *parties = scan_ask(s, &a, lane_is_due, fetch_ask, FETCH_BYTES);
-    bool any = parties != NULL;
-    s->visits = 0;
-    for (struct scan_party *p = parties; p; p = p->next) {
-        party_read(s, &p->reader, (struct visitor){visit, arg});
-        reader_fini(&p->reader);
+    for (struct scan_lane *l = s->lanes; l < s->lanes + s->lanes_n; l++) {
+        struct cursor *c = &l->cursor;
+        if (l->problem || !lane_is_due(s, l)) cursor_stop(c);
+        else if (c->step == CURSOR_IDLE || c->offset != l->at || c->limit != l->window_end) {
+            cursor_move(c, l->at);
+            cursor_read(c, l->window_end);
+        }
     }
+    if (!cursors_are_busy(&s->cursors)) return false;
+
+    s->visits = 0;
+    s->visit = visit;
+    s->visit_arg = arg;
+    int rc = cursors_round(&s->cursors);
+    ASSERT(rc == 0);
     caller_forget(s->caller);
-    arena_fini(&a);
-    return any;
+    return true;
 }
 
 int64_t scan_remaining(const struct scan *s)

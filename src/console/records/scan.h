@@ -12,7 +12,7 @@
 #define MOLDAU_SCAN_H
 
 #include "client/caller.h"
-#include "kp/batch.h"
+#include "client/cursor.h"
 
 #define SCAN_LANES_MAX 20000
 
@@ -25,7 +25,7 @@ struct scan_topic {
 };
 struct scan_lane {
     struct scan_topic *topic;
-    int32_t partition, leader;
+    int32_t partition;
     int64_t first, end;         /* both -1 until the leader has answered */
     int64_t log_start, log_end; /* when the scan was opened */
     const char *problem;        /* why it cannot be read; NULL: it can */
@@ -35,8 +35,8 @@ struct scan_lane {
                        /* ---- private ---- */
     bool closed;
     int64_t at, window_first, window_end, window_bytes, window_ms, ceiling_ms, left_end;
-    int64_t listed;
-    int served, starved;
+    bool served;
+    struct cursor cursor;
 };
 
 enum scan_from { SCAN_NEWEST, SCAN_OLDEST, SCAN_OFFSET, SCAN_TIME, SCAN_END };
@@ -59,6 +59,9 @@ struct scan {
     int64_t batch_bytes;
     int64_t visits, visiting_since_ms; /* in this round */
     bool ending, overdue;
+    struct cursors cursors;
+    scan_visit_cb *visit; /* during a round */
+    void *visit_arg;
 };
 
 /* Finds the lanes and their ranges, which the caller may then change. scan_close follows in any case. */
@@ -69,6 +72,9 @@ void scan_close(struct scan *s);
 bool scan_round(struct scan *s, scan_visit_cb *visit, void *arg);
 /* Leaves a visited record, and those beyond it in its lane, for a later scan. */
 void scan_leave(const struct scan *s, struct scan_lane *lane, int64_t offset);
+
+/* For scan_open.c. */
+void scan_cursors_init(struct scan *s);
 
 int64_t scan_remaining(const struct scan *s);
 /* The time that all unfinished lanes have reached, or else the furthest of any lane; -1: none. */

@@ -3,7 +3,7 @@
 #ifndef MOLDAU_EXPERIMENT_CONSUMER_INT_H
 #define MOLDAU_EXPERIMENT_CONSUMER_INT_H
 
-#include "client/reader.h"
+#include "client/cursor.h"
 #include "experiment/consumer.h"
 #include "kp/heartbeat.h"
 #include "kp/join_group.h"
@@ -52,7 +52,9 @@ struct consumer {
 
     /* fetch.c */
     struct client_call metadata, lookup, commit;
-    struct reader reader, resetter; /* the second applies auto.offset.reset */
+    struct cursors set;
+    struct cursor *cursors; /* one for each place; they are busy only while a poll waits for them */
+    int64_t *reset_to;      /* for each place, a position that is to be committed, or -1 */
     struct kp_metadata_request metadata_req;
     struct kp_metadata_request_topic metadata_topic;
     struct kp_metadata_response metadata_resp;
@@ -64,7 +66,7 @@ struct consumer {
     struct arena commit_arena;
     bool commit_quiet;               /* nobody asked for it */
     struct consumer_record *records; /* fetched, not yet given out */
-    int records_n, records_at;
+    int records_n, records_at, records_cap;
     struct arena records_arena;
 };
 

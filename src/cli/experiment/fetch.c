@@ -1,12 +1,13 @@
 /* Where a consumer reads, and what it has read.
  *
- *   partitions of the topic -> committed offsets -> auto.offset.reset for those without -> records
- *
- * One broker leads all partitions, so one request fetches from all of them. */
+ *   partitions of the topic -> committed offsets -> auto.offset.reset for those without -> records */
 #include "experiment/consumer_int.h"
 #include "base/grow.h"
 
 #include <stdlib.h>
+
+#define FETCH_BYTES (50 << 20) /* the defaults of Java's consumer */
+#define PARTITION_BYTES (1 << 20)
 
 static struct slice topic_of(const struct consumer *c)
 {
@@ -17,7 +18,7 @@ static struct slice topic_of(const struct consumer *c)
 static void metadata_done(struct client_call *call, int rc)
 {
     struct consumer *c = call->arg;
-    const struct kp_metadata_response *m = &c->metadata_resp;
+    struct kp_metadata_response *m = &c->metadata_resp;
     if (rc || !m->topics_n || m->topics[0].error_code || !m->topics[0].partitions_n) {
         consumer_go_later(c, c->conf.retry_ms);
         return;
@@ -25,7 +26,14 @@ static void metadata_done(struct client_call *call, int rc)
     client_learn(c->client, m);
     c->places_n = m->topics[0].partitions_n;
     c->places = xcalloc((size_t)c->places_n, sizeof *c->places);
-    for (int32_t i = 0; i < c->places_n; i++) c->places[i].position = c->places[i].committed = -1;
+    c->cursors = xcalloc((size_t)c->places_n, sizeof *c->cursors);
+    c->reset_to = xcalloc((size_t)c->places_n, sizeof *c->reset_to);
+    for (int32_t i = 0; i < c->places_n; i++) {
+        c->places[i].position = c->places[i].committed = c->reset_to[i] = -1;
+        c->cursors[i] = (struct cursor){.topic = topic_of(c), .topic_id = m->topics[0].topic_id, .index = i};
+        cursors_add(&c->set, &c->cursors[i]);
+    }
+    cursors_learn(&c->set, m);
     consumer_go(c);
 }
 
@@ -41,14 +49,12 @@ static int32_t lacking(const struct consumer *c, int32_t *out)
         if (lacks_position(c, i)) out[n++] = i;
     return n;
 }
-static void offsets_done(struct reader *r);
-static void reset_positions(struct consumer *c)
+static void position_reset(struct consumer *c, int32_t i)
 {
-    c->resetter.partitions_n = 0;
-    for (int32_t i = 0; i < c->places_n; i++)
-        if (lacks_position(c, i)) reader_add(&c->resetter, topic_of(c), i, -1);
-    reader_seek(&c->resetter, c->conf.reset == RESET_EARLIEST ? READER_EARLIEST : READER_LATEST,
-                offsets_done);
+    c->places[i].position = c->places[i].committed = -1;
+    if (c->conf.reset != RESET_NONE)
+        cursor_list(&c->cursors[i], c->conf.reset == RESET_EARLIEST ? READER_EARLIEST : READER_LATEST);
+    else if (!c->stopped) consumer_fail(c, KERR_OFFSET_OUT_OF_RANGE);
 }
 static void lookup_done(struct client_call *call, int rc)
 {
@@ -65,31 +71,22 @@ static void lookup_done(struct client_call *call, int rc)
             if (p < 0 || p >= c->places_n || !lacks_position(c, p) || offset < 0) continue;
             c->places[p].position = c->places[p].committed = offset;
         }
-    bool missing = false;
-    for (int32_t i = 0; i < c->places_n; i++) missing |= lacks_position(c, i);
-    if (!missing) consumer_go(c);
-    else if (c->conf.reset == RESET_NONE) consumer_fail(c, KERR_OFFSET_OUT_OF_RANGE);
-    else reset_positions(c);
+    for (int32_t i = 0; i < c->places_n; i++)
+        if (lacks_position(c, i)) position_reset(c, i);
+    if (!cursors_are_busy(&c->set)) consumer_go(c);
 }
-static void offsets_done(struct reader *r)
+static void position_take(struct consumer *c, int32_t i, int64_t offset)
 {
-    struct consumer *c = CONTAINER_OF(r, struct consumer, resetter);
-    int64_t *commit = xmalloc((size_t)c->places_n * sizeof *commit + 1);
+    c->places[i].position = offset;
+    if (c->events.reset) c->events.reset(c->events.arg, i, offset);
+    if (c->conf.reset == RESET_LATEST && c->conf.commits_position) c->reset_to[i] = offset;
+}
+static void positions_commit(struct consumer *c)
+{
     bool any = false;
-    for (int32_t i = 0; i < c->places_n; i++) commit[i] = -1;
-    for (int i = 0; i < r->partitions_n; i++) {
-        int32_t p = r->partitions[i].index;
-        if (!lacks_position(c, p) || r->partitions[i].offset < 0) continue;
-        c->places[p].position = r->partitions[i].offset;
-        if (c->events.reset) c->events.reset(c->events.arg, p, c->places[p].position);
-        if (c->places[p].committed >= 0 || c->conf.reset != RESET_LATEST || !c->conf.commits_position)
-            continue;
-        commit[p] = c->places[p].position;
-        any = true;
-    }
-    if (any && !c->commit.client) fetch_commit(c, commit, c->places_n, true);
-    free(commit);
-    consumer_go(c);
+    for (int32_t i = 0; i < c->places_n; i++) any |= c->reset_to[i] >= 0;
+    if (any && !c->commit.client) fetch_commit(c, c->reset_to, c->places_n, true);
+    for (int32_t i = 0; i < c->places_n; i++) c->reset_to[i] = -1;
 }
 static void look_up(struct consumer *c)
 {
@@ -104,11 +101,11 @@ static void look_up(struct consumer *c)
 }
 
 /* ---- records ---- */
-static void records_take(struct consumer *c, struct reader_partition *p, int *cap)
+static void records_take(struct consumer *c, struct cursor *p)
 {
-    for (struct reader_batch b; reader_next_batch(p, &b);)
+    for (struct reader_batch b; cursor_next_batch(p, &b);)
         for (struct record r; reader_next_record(&b, &r);) {
-            c->records = grown(c->records, c->records_n, cap, sizeof *c->records);
+            c->records = grown(c->records, c->records_n, &c->records_cap, sizeof *c->records);
             c->records[c->records_n++] =
                 (struct consumer_record){.partition = p->index,
                                          .offset = r.offset,
@@ -117,57 +114,54 @@ static void records_take(struct consumer *c, struct reader_partition *p, int *ca
                                          .value = arena_slice_dup(&c->records_arena, r.value)};
         }
 }
-static void fetch_done(struct reader *r)
+/* The records of the last poll are the application's until it polls again. */
+static void records_forget(struct consumer *c)
 {
-    struct consumer *c = CONTAINER_OF(r, struct consumer, reader);
-    int cap = 0;
-    bool wrong = r->rc || r->error;
-    fetch_forget(c);
-    for (struct reader_partition *p = r->partitions; !wrong && p < r->partitions + r->partitions_n; p++) {
-        if (!c->places[p->index].owned) continue;
-        if (p->error == KERR_OFFSET_OUT_OF_RANGE) { /* retention has overtaken it: auto.offset.reset again */
-            c->places[p->index].position = c->places[p->index].committed = -1;
-            if (c->conf.reset != RESET_NONE) continue;
-            consumer_fail(c, p->error);
-            return;
-        }
-        wrong = p->error != 0;
-        p->offset = c->places[p->index].position;
-        records_take(c, p, &cap);
-    }
-    if (wrong) consumer_go_later(c, c->conf.retry_ms);
-    else consumer_go(c);
+    free(c->records);
+    c->records = NULL;
+    c->records_n = c->records_at = c->records_cap = 0;
+    arena_fini(&c->records_arena);
+}
+static int partition_event_cb(struct cursors *set, struct cursor *p, const struct cursor_event *e)
+{
+    struct consumer *c = CONTAINER_OF(set, struct consumer, set);
+    if (e->kind == CURSOR_BATCHES) records_take(c, p);
+    cursor_stop(p);
+    if (e->kind == CURSOR_UNREADABLE) consumer_go_later(c, c->conf.retry_ms);
+    else if (e->kind == CURSOR_DELETED || e->kind == CURSOR_DIVERGED) position_reset(c, p->index);
+    else if (lacks_position(c, p->index)) position_take(c, p->index, p->listed);
+    return 0;
+}
+static void responded_cb(struct cursors *set)
+{
+    struct consumer *c = CONTAINER_OF(set, struct consumer, set);
+    positions_commit(c);
+    if (!cursors_are_busy(set) && !timer_armed(&c->again)) consumer_go(c);
 }
 static void fetch(struct consumer *c)
 {
-    c->reader.partitions_n = 0;
-    for (int32_t i = 0; i < c->places_n; i++)
-        if (c->places[i].owned) reader_add(&c->reader, topic_of(c), i, c->places[i].position);
-    /* Without partitions the poll just waits. */
     int64_t left = (c->polled_until_ns - os_mono_ns(c->shard->os)) / 1000000;
-    if (!c->reader.partitions_n) {
-        consumer_go_later(c, max_i64(min_i64(left, c->conf.fetch_wait_ms), 1));
-        return;
+    c->set.conf.wait_ms = (int32_t)max_i64(min_i64(left, c->conf.fetch_wait_ms), 0);
+    records_forget(c);
+    for (int32_t i = 0; i < c->places_n; i++) {
+        if (!c->places[i].owned) continue;
+        cursor_move(&c->cursors[i], c->places[i].position);
+        cursor_read(&c->cursors[i], INT64_MAX);
     }
-    c->reader.conf.wait_ms = (int32_t)max_i64(min_i64(left, c->conf.fetch_wait_ms), 0);
-    reader_fetch(&c->reader, fetch_done);
+    /* Without partitions the poll just waits. */
+    if (!cursors_are_busy(&c->set)) consumer_go_later(c, max_i64(c->set.conf.wait_ms, 1));
 }
 
 void fetch_forget(struct consumer *c)
 {
-    client_cancel(&c->reader.call);
-    free(c->records);
-    c->records = NULL;
-    c->records_n = c->records_at = 0;
-    arena_fini(&c->records_arena);
-    arena_init(&c->records_arena);
+    cursors_cancel(&c->set);
+    records_forget(c);
 }
 
 bool fetch_need(struct consumer *c)
 {
     if (c->records_at < c->records_n) return false;
-    if (c->metadata.client || c->lookup.client || reader_busy(&c->resetter) || reader_busy(&c->reader))
-        return true;
+    if (c->metadata.client || c->lookup.client || cursors_are_busy(&c->set)) return true;
     arena_fini(&c->fetch_arena);
     arena_init(&c->fetch_arena);
     bool missing = false;
@@ -248,8 +242,15 @@ void fetch_init(struct consumer *c)
     call_init(c, &c->commit, CLIENT_GROUP, KP_API_OFFSET_COMMIT, 9, &c->commit_req, &c->commit_resp,
               commit_done);
     kp_offset_fetch_request_init(&c->lookup_req);
-    reader_init(&c->resetter, c->client, (struct reader_conf){.node = READER_LEADER});
-    reader_init(&c->reader, c->client, (struct reader_conf){.node = READER_LEADER, .bytes_min = 1});
+    cursors_init(&c->set, c->shard,
+                 &(struct cursors_conf){.client = c->client,
+                                        .convert = reader_convert,
+                                        .waits = true,
+                                        .bytes_max = FETCH_BYTES,
+                                        .partition_bytes_max = PARTITION_BYTES,
+                                        .patience_ms = CURSORS_ENDLESS,
+                                        .event = partition_event_cb,
+                                        .responded = responded_cb});
     kp_offset_commit_request_init(&c->commit_req);
     c->commit_req.group_id = slice_cstr(c->conf.group);
 }

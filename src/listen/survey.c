@@ -5,13 +5,12 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "client/connection.h"
+#include "client/cursor.h"
 #include "client/security.h"
-#include "kp/batch_head.h"
 #include "kp/describe_groups.h"
 #include "kp/fetch.h"
 #include "kp/list_offsets.h"
 #include "kp/metadata.h"
-#include "kp/offset_for_leader_epoch.h"
 #include "os/blocking.h"
 #include "shard/alone.h"
 #include "rk/implied_login.h"
@@ -333,38 +332,6 @@ int survey_describe_group(struct survey *s, const char *group, struct client_cal
     return rc ? rc : err_of_kafka(described_code(call));
 }
 
-static void leader_call_init(struct client_call *call, int32_t leader, int16_t key, const void *req,
-                             void *resp)
-{
-    client_call_init(call);
-    call->to = CLIENT_NODE;
-    call->node = leader;
-    call->key = key;
-    call->req = req;
-    call->resp = resp;
-}
-
-int survey_epoch_end(struct survey *s, const struct survey_partition *p, int32_t epoch, int64_t *out)
-{
-    struct kp_offset_for_leader_epoch_request_partition part = {p->index, p->stamp.epoch, epoch};
-    struct kp_offset_for_leader_epoch_request_topic topic = {slice_cstr(p->topic), &part, 1};
-    const struct kp_offset_for_leader_epoch_request req = {-1, &topic, 1};
-    struct kp_offset_for_leader_epoch_response resp = {0};
-    struct client_call call;
-    leader_call_init(&call, p->leader, KP_API_OFFSET_FOR_LEADER_EPOCH, &req, &resp);
-    int rc = survey_call(s, &call);
-    int64_t end = -1;
-    if (rc == ERR_UNSUPPORTED_VERSION) rc = 0;
-    else if (rc == 0 && resp.topics_n == 1 && resp.topics->partitions_n == 1) {
-        int16_t code = resp.topics->partitions->error_code;
-        if (!code) end = resp.topics->partitions->end_offset;
-        else if (kafka_error_retriable(code)) rc = err_of_kafka(code);
-    }
-    if (rc == 0) *out = end;
-    client_call_fini(&call);
-    return rc;
-}
-
 /* No field of a corrupt batch is trusted alone. Without a second witness, only one offset is given up. */
 static int64_t corrupt_end(struct slice bytes, int64_t offset, int64_t high)
 {
@@ -399,7 +366,12 @@ static int batches_fetch(struct survey *s, const struct survey_partition *p, int
     req.topics_n = 1;
     req.min_bytes = 0;
     req.max_wait_ms = SURVEY_CALL_MS / 2; /* for remote storage */
-    leader_call_init(call, p->leader, KP_API_FETCH, &req, &resp);
+    client_call_init(call);
+    call->to = CLIENT_NODE;
+    call->node = p->leader;
+    call->key = KP_API_FETCH;
+    call->req = &req;
+    call->resp = &resp;
     call->version_max = FETCH_VERSION;
     int rc = survey_call(s, call);
     call->req = call->resp = NULL;
@@ -428,61 +400,85 @@ int survey_fetch_error(struct survey *s, const struct survey_partition *p, int64
     return rc;
 }
 
-/* A lasting error must not stop a partition that can still be read. */
-static int leader_error(int16_t code)
+/* ---- the check of a log ---- */
+/* One task of a cursor, without a retry. The next survey repeats it if necessary. */
+struct check {
+    struct cursors set;
+    struct cursor cursor;
+    struct cursor_event failure; /* its cause is 0 if there was none */
+    struct mark taken;
+};
+
+static int check_event_cb(struct cursors *set, struct cursor *c, const struct cursor_event *e)
 {
-    return code == KERR_NOT_LEADER_OR_FOLLOWER || code == KERR_OFFSET_NOT_AVAILABLE ? err_of_kafka(code) : 0;
+    struct check *x = CONTAINER_OF(set, struct check, set);
+    struct reader_batch b;
+    if (e->kind == CURSOR_UNREADABLE) x->failure = *e;
+    if (cursor_next_batch(c, &b)) x->taken = mark_of_copied_batch(&b.head);
+    cursor_stop(c);
+    return 0;
+}
+
+static struct cursor *check_begin(struct check *x, struct survey *s, const struct survey_partition *p)
+{
+    *x = (struct check){.cursor = {.topic = slice_cstr(p->topic), .index = p->index}, .taken.offset = -1};
+    cursors_init(
+        &x->set, NULL,
+        &(struct cursors_conf){.client = s->client, .partition_bytes_max = 1, .event = check_event_cb});
+    cursors_add(&x->set, &x->cursor);
+    if (p->leader >= 0) cursor_route(&x->cursor, p->leader, p->stamp.epoch, p->replicas_n);
+    return &x->cursor;
+}
+
+/* A broker's lasting error leaves the answer unknown, and must not stop a partition that can still be read.
+ */
+static int check_run(struct check *x, struct survey *s)
+{
+    int rc = cursors_finish(&x->set);
+    cursors_fini(&x->set);
+    os_linux_hand_over(s->alone.shard.os);
+    bool is_unknown = x->failure.cause == CURSOR_ERROR || x->failure.cause == CURSOR_DAMAGED ||
+                      x->failure.rc == ERR_UNSUPPORTED_VERSION;
+    return rc || is_unknown ? rc : x->failure.rc;
+}
+
+int survey_epoch_end(struct survey *s, const struct survey_partition *p, int32_t epoch, int64_t *out)
+{
+    struct check x;
+    cursor_ask_epoch(check_begin(&x, s, p), epoch);
+    int rc = check_run(&x, s);
+    if (rc == 0 && client_error_passes(x.failure.rc)) rc = x.failure.rc;
+    if (rc == 0) *out = x.cursor.epoch_end.offset;
+    return rc;
 }
 
 int survey_offset_after(struct survey *s, const struct survey_partition *p, int64_t time_ms, int64_t *out)
 {
-    struct kp_list_offsets_request_partition part = {p->index, -1, time_ms + (time_ms < INT64_MAX)};
-    struct kp_list_offsets_request_topic topic = {slice_cstr(p->topic), &part, 1};
-    const struct kp_list_offsets_request req = {
-        .replica_id = -1, .topics = &topic, .topics_n = 1, .timeout_ms = SURVEY_CALL_MS / 2};
-    struct kp_list_offsets_response resp = {0};
-    struct client_call call;
-    leader_call_init(&call, p->leader, KP_API_LIST_OFFSETS, &req, &resp);
-    int rc = survey_call(s, &call);
-    *out = -1;
-    if (rc == 0 && resp.topics_n == 1 && resp.topics->partitions_n == 1) {
-        rc = leader_error(resp.topics->partitions->error_code);
-        if (!resp.topics->partitions->error_code) *out = resp.topics->partitions->offset;
-    }
-    client_call_fini(&call);
+    struct check x;
+    cursor_list(check_begin(&x, s, p), max_i64(time_ms + (time_ms < INT64_MAX), 0));
+    int rc = check_run(&x, s);
+    *out = x.cursor.listed == INT64_MAX ? -1 : x.cursor.listed;
     return rc;
 }
 
 int survey_mark_take(struct survey *s, const struct survey_partition *p, int64_t offset, struct mark *out)
 {
-    struct kp_fetch_response_partition_data d = {0};
-    struct client_call call;
-    struct batch_head h;
-    int rc = batches_fetch(s, p, offset, 1, &call, &d);
-    if (rc == 0) rc = leader_error(d.error_code);
-    if (rc == 0 && batch_head_parse(d.records.s, &h)) *out = (struct mark){.offset = -1};
-    else if (rc == 0) *out = mark_of_copied_batch(&h);
-    client_call_fini(&call);
+    struct check x;
+    cursor_move(check_begin(&x, s, p), offset);
+    cursor_read(&x.cursor, offset + 1);
+    int rc = check_run(&x, s);
+    if (rc == 0) *out = x.taken;
     return rc;
 }
 
 int survey_mark_check(struct survey *s, const struct survey_partition *p, mark_compare_cb *compare,
                       struct mark *m)
 {
-    struct kp_fetch_response_partition_data d = {0};
-    struct client_call call;
-    struct batch_head h;
-    int rc = batches_fetch(s, p, m->offset, 1, &call, &d);
-    if (rc == 0) rc = leader_error(d.error_code);
-
-    if (rc) m->result = MARK_DUE;
-    else if (d.error_code == KERR_OFFSET_OUT_OF_RANGE)
-        m->result = m->offset < p->stamp.high ? MARK_SAME : MARK_LOST;
-    else if (d.error_code) m->result = MARK_UNKNOWN;
-    /* Other replicas can hold a leader's high watermark back. */
-    else if (m->offset >= d.high_watermark) m->result = p->replicas_n == 1 ? MARK_LOST : MARK_DUE;
-    else if (!d.records.s.n) m->result = MARK_DUE;
-    else m->result = batch_head_parse(d.records.s, &h) ? MARK_UNKNOWN : compare(m, d.records.s.p, &h);
-    client_call_fini(&call);
-    return rc;
+    struct check x;
+    check_begin(&x, s, p)->compare = compare;
+    cursor_compare(&x.cursor, m);
+    int rc = check_run(&x, s);
+    if (rc == 0 && x.failure.cause) m->result = MARK_UNKNOWN;
+    /* The leader has responded without the batch, as under a quota. */
+    return x.failure.cause == CURSOR_PASSING && rc == ERR_REQUEST_TIMED_OUT ? 0 : rc;
 }

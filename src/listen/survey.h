@@ -70,7 +70,8 @@ int survey_fetch_error(struct survey *s, const struct survey_partition *p, int64
 /* Finds the mark of the first batch from this offset on. Its offset is -1 if there is none. */
 int survey_mark_take(struct survey *s, const struct survey_partition *p, int64_t offset,
                      struct mark *out) MUST_USE;
-/* Fetches a mark again, and sets its result. That is MARK_DUE if the leader cannot tell yet. */
+/* Fetches a mark again, and sets its result. That is MARK_DUE if the leader cannot tell yet. `compare` is
+ * NULL for the mark of a batch. */
 int survey_mark_check(struct survey *s, const struct survey_partition *p, mark_compare_cb *compare,
                       struct mark *m) MUST_USE;
 /* Finds the first offset with a later timestamp, or -1. */

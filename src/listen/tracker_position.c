@@ -71,12 +71,6 @@ static void trail_anchor(struct tracker *t, struct tracked *p, const struct surv
     trail_mark(trail);
 }
 
-static enum mark_result anchor_compare(const struct mark *m, const uint8_t *batch, const struct batch_head *h)
-{
-    (void)batch;
-    return mark_compare_batch(m, h);
-}
-
 /* The epochs show neither a broker whose directory was put back, nor the loss of records that were read since
  * the last survey. Either follows a new connection to the leader. */
 static bool trail_is_doubted(const struct tracked *p, const struct survey_partition *now)
@@ -95,7 +89,7 @@ static bool trail_fetch(struct tracker *t, struct trail *trail, const struct sur
     for (int i = 0; i < marks->n; i++) marks->v[i].result = MARK_UNCHECKED;
     for (int i = marks->n - 1; i >= 0; i--) {
         struct mark *m = &marks->v[i];
-        if (survey_mark_check(t->survey, now, m->offsets_n ? anchor_compare : t->compare, m)) return false;
+        if (survey_mark_check(t->survey, now, m->offsets_n ? NULL : t->compare, m)) return false;
         *pending |= m->result == MARK_DUE;
         if (m->offset <= trail->confirmed && (m->result == MARK_SAME || m->result == MARK_DUE)) break;
     }

@@ -10,9 +10,11 @@
  *
  * Checked: every replica of the copy has the source's bytes; transactions are whole after a promotion and
  * none stays open; the group goes on where it stopped; and a producer that has an id of the source's is
- * neither fenced nor deduplicated. The one client waits for each response while the world goes on. */
+ * neither fenced nor deduplicated. A plain reader (mirror_reader.h) also ends up with the source's bytes. The
+ * one client waits for each response while the world goes on. */
 #include "mirror.h"
 #include "ask.h"
+#include "mirror_reader.h"
 #include "node.h"
 #include "broker/broker.h"
 #include "ctl/imports.h"
@@ -352,17 +354,22 @@ static int64_t committed(void)
     return r->topics_n > 0 ? r->topics->partitions->committed_offset : -1;
 }
 
-static void alter(enum mirror_action action)
+static const char *source_address(void)
 {
-    char address[64];
-    struct kp_alter_mirror_request q;
+    static char address[64];
     snprintf(address, sizeof address, "%s:%d,%s:%d", source.nodes[0].machine->name, SIM_PORT,
              source.nodes[1].machine->name, SIM_PORT);
+    return address;
+}
+
+static void alter(enum mirror_action action)
+{
+    struct kp_alter_mirror_request q;
     kp_alter_mirror_request_init(&q);
     q.action = (int8_t)action;
     q.name = slice_cstr(mirror);
     if (action == MIRROR_CREATE) {
-        q.source = slice_cstr(address);
+        q.source = slice_cstr(source_address());
         q.replication_factor = record_key ? 2 : NODES;
     }
     if (action == MIRROR_ALTER) q.throttle = CRAWL;
@@ -487,6 +494,18 @@ static void compare(const struct strbuf *originals, int64_t position, int64_t *e
         world_fail("the group goes on at offset %lld, but had stopped at %lld", (long long)here,
                    (long long)position);
     strbuf_fini(&log);
+}
+
+static void reader_compare(struct mirror_reader *r, const struct strbuf *originals)
+{
+    for (int32_t i = 0; i < PARTS; i++) {
+        int64_t until_ns = world.now_ns + PATIENCE;
+        while (!world.failed && !slice_eq(mirror_reader_log(r, i), strbuf_slice(&originals[i]))) {
+            if (world.now_ns > until_ns) world_fail("a cursor has read another log of partition %d", i);
+            pass(SIM_S);
+        }
+    }
+    mirror_reader_stop(r);
 }
 
 /* ---- the history ---- */
@@ -657,6 +676,7 @@ void mirror_run(int64_t seconds)
     pass(10 * SIM_S);
     create_topic();
     find_coordinators(&source);
+    struct mirror_reader *reader = mirror_reader_start(source_address(), topic, PARTS);
     for (int i = 0; i < TWINS; i++)
         (void)produce(&source, PATIENCE, (struct writer){NULL, TWIN_ID + i, 1}, i % PARTS);
     write_for((int64_t)world_below(10 * SIM_S));
@@ -667,6 +687,7 @@ void mirror_run(int64_t seconds)
     int64_t position = stop_writing();
     take_over();
     for (int32_t i = 0; i < PARTS; i++) (void)settled_log(&source, i, &originals[i]);
+    reader_compare(reader, originals);
     if (!world.failed) compare(originals, position, ends);
     if (!world.failed) write_as_twins(ends);
     for (int32_t i = 0; i < PARTS; i++) {

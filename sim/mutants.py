@@ -135,7 +135,9 @@ SHARE_MUTANTS = [
 MIRROR_MUTANTS = [
     ("moved-copy-seems-current", "src/broker/node/mirror/copy.c", "import_current_ms(&l->b->image, p->topic_id, p->index, end)", "os_wall_ms(l->b->shard->os)", 8),
     ("last-copy-erased", "src/broker/node/mirror/copy.c", "return offset >= 0 && offset <=", "return false && offset <=", 8),
-    ("source-truncation-unseen", "src/broker/node/mirror/copy.c", "resumes || c->source_epoch < 0 ? -1 : c->asked_epoch;", "-1;", 48),
+    ("source-truncation-unseen", "src/broker/node/mirror/copy.c", "resumes ? -1 : c->asked_epoch, last);", "-1, last);", 48),
+    ("doubt-dropped", "src/kafka/client/cursor_step.c", "    c->doubted = true;\n    if (cursor_follows_mark(c)) c->epoch = c->mark.epoch;\n    if (cursor_reads(c)) c->step = CURSOR_CHECKING;\n",
+     "    c->mark.offset = -1;\n", 48),
     ("imported-producers-remembered", "src/broker/core/part/producers.c", "    if (!p->own_epoch) return false;\n", "    if (p) return false;\n", 8),
     ("imported-transactions-stay-open", "src/broker/core/part/import.c", "while (rc == 0 && (e = producers_first_imported(", "while (rc != 0 && (e = producers_first_imported(", 48),
     ("promoted-while-behind", "src/broker/node/mirror/plan.c", "x->source_end < 0 || at->end_offset != x->source_end", "x->source_end < 0", 200),
@@ -194,7 +196,7 @@ REGRESSIONS = [
 ASSERTED_MUTANTS = [
     ("stale-step-emits", "src/broker/node/tier/feed.c", "tier_step(tp, false);", "tier_step(tp, true);", 40, "--aging"),
     ("anchor-not-awaited", "src/broker/node/tier/step.c", "&& is_anchored(tp, p)) {", "&& (is_anchored(tp, p) || p)) {", 8, "--aging"),
-    ("recheck-skipped", "src/broker/node/mirror/copy.c", "return copy_is(c, COPY_RECHECKING) ? take_recheck", "return false ? take_recheck",
+    ("recheck-skipped", "src/kafka/client/cursor_step.c", "return c->step == CURSOR_CHECKING ? check_step", "return false ? check_step",
      16, "--mirror"),
     ("levelled-during-a-restart", "src/broker/node/heal/healer.c", "r->goals.level &= w->active || w->away;", "", 16, "--heal"),
 ]

@@ -1,8 +1,8 @@
 /* The leaders of mirrored partitions fetch from the source, as read_uncommitted consumers.
  *
- *   unrouted --lookup (Metadata)--> the pull of its source leader: Fetch -> part_import
- *       ^                               |   \-> diverging epoch -> part_import_truncate
- *       +--------- any error -----------+    \-> out of range -> ListOffsets -> Fetch at the source's start
+ *   a copy's cursor --batches--> part_import
+ *                   --diverged--> part_import_truncate, or the copy stops
+ *                   --deleted--> it goes on at the source's start
  *
  * A copy holds no pointer to its partition, and no position: the log's end is where it goes on.
  *
@@ -12,22 +12,20 @@
  *    follower never decides a truncation.
  * 3. Nothing is fetched from a topic whose id is not the one that the import began with.
  * 4. One epoch and offset never get two different records, or the followers here could not notice. A source
- *    that loses records and goes on in the same epoch stops the copy. The last batch is compared again after
- *    each broken connection to find that out.
+ *    that loses records and goes on in the same epoch stops the copy. The cursor compares the last batch
+ *    again after each broken connection to find that out.
  * 5. The log has all that the source had at current.time_ms. A new leader takes that time from the metadata.
  * 6. A batch is appended only after its producer id has been reserved.
  * 7. Records that the source has lost, or has never received, are dropped only after they were saved. */
 #include "mirror/mirror_int.h"
 #include "base/hash.h"
 #include "client/connection.h"
-#include "client/reader.h"
 #include "host/checkpoint_write.h"
 #include "mirror/copy_state.h"
 #include "mirror/dropped.h"
 #include "part/import.h"
 #include "part/remote.h"
 #include "replica/align.h"
-#include "state/mark.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -37,14 +35,13 @@
 #define FETCH_BYTES (8 << 20)
 #define FETCH_BYTES_MIN (16 << 10)
 #define PARTITION_BYTES (2 << 20)
-#define KEPT_BYTES 65536            /* a smaller response gives its memory back */
 #define UNCOMMITTED_BYTES (8 << 20) /* a leader runs about twice this far ahead of its followers */
 #define BUSY_MS 10
 #define BACKOFF_MS 500
-#define LOOKUP_SOON_MS 100
+#define RESERVING_MS 100
+#define REMOTE_POLL_MS 50
 #define LOOKUP_MS 5000 /* a leader that was cut off from its cluster answers every fetch with nothing */
 #define FRESH_MS 2000  /* a response that shows no lag is believed for so long */
-#define FETCH_WITH_IDS 13
 #define COMMITS_MAX 10000
 #define DROPPED_MINUTES_MAX 10 /* of records that a copy drops to follow its source */
 
@@ -58,15 +55,12 @@ struct time_mark {
 };
 struct copy {
     struct copy_key key;
-    struct uuid source_id;
     struct copy_state state;
-    struct list link;  /* pull.copies or link.unrouted */
-    struct pull *pull; /* NULL: unrouted */
-    int slot;          /* in the pull's request under way; -1: it is not in it */
-    bool kept;         /* by the reconciliation under way */
-    int32_t source_epoch;
-    int64_t asked_end; /* of the log, when the request was made */
+    struct cursor cursor; /* it owns its topic's name and its cluster's id */
+    bool kept;            /* by the reconciliation under way */
+    int64_t asked_end;    /* of the log, when the request was made */
     int32_t asked_epoch;
+    int64_t asked_wall_ms;
     int64_t resume_at; /* the source's start offset, if that lies beyond the log's end; otherwise -1 */
     int64_t rests_until_ms;
     int64_t mark_offset, unmarked_bytes; /* a recent end of the log, and what was appended since */
@@ -79,19 +73,6 @@ struct copy {
     char *problem;
     struct dropped *dropped;
 };
-
-/* The requests to one broker of the source. */
-struct pull {
-    struct list in_link;
-    struct link *link;
-    struct list copies;
-    struct reader reader;
-    struct arena names;
-    int64_t asked_wall_ms;
-    struct timer again;
-};
-
-static void pull_ask(struct pull *f);
 
 static int64_t now_ms(const struct link *l)
 {
@@ -116,14 +97,10 @@ static struct copy *copy_find(const struct link *l, struct uuid topic_id, int32_
     return map_get(&l->copies, copy_hash(k), &k, copy_eq);
 }
 
-static bool copy_is(const struct copy *c, enum copy_step step)
+static void copy_stop(struct copy *c)
 {
-    return c->state.step == step;
-}
-
-static void copy_note_epoch(struct copy *c, int32_t source_epoch)
-{
-    copy_state_step(&c->state, source_epoch < 0 ? COPY_ON_EPOCH_UNKNOWN : COPY_ON_EPOCH_KNOWN);
+    copy_state_step(&c->state, COPY_ON_STOP);
+    cursor_close(&c->cursor);
 }
 
 /* Returns NULL if this shard no longer imports into the partition. */
@@ -141,35 +118,12 @@ static PRINTF_LIKE(3, 4) void copy_fail(struct link *l, struct copy *c, const ch
     va_start(ap, fmt);
     strbuf_vprintf(&text, fmt, ap);
     va_end(ap);
-    if (p && (!c->problem || copy_is(c, COPY_STOPPED)))
+    if (p && (!c->problem || c->state.stopped))
         logline(LOG_WARN, log_directory(p->log), "mirror %s does not copy it: %s", l->name,
                 strbuf_cstr(&text));
     free(c->problem);
     c->problem = text.s;
     c->rests_until_ms = now_ms(l) + BACKOFF_MS;
-}
-
-static void lookup_after(struct link *l, int64_t ms)
-{
-    int64_t due_ms = now_ms(l) + ms;
-    if (timer_armed(&l->lookup_timer) && l->lookup_due_ms <= due_ms) return;
-    l->lookup_due_ms = due_ms;
-    timer_set_ms(l->b->shard, &l->lookup_timer, ms);
-}
-
-static void copy_detach(struct copy *c)
-{
-    if (c->pull && c->slot >= 0) c->pull->reader.partitions[c->slot].arg = NULL;
-    c->slot = -1;
-    c->pull = NULL;
-    list_remove(&c->link);
-}
-
-static void copy_unroute(struct link *l, struct copy *c)
-{
-    copy_detach(c);
-    list_push_back(&l->unrouted, &c->link);
-    lookup_after(l, c->problem ? BACKOFF_MS : LOOKUP_SOON_MS);
 }
 
 static bool has_records(const struct part *p)
@@ -187,22 +141,28 @@ static void copy_new(struct link *l, const struct part *p, const struct import *
 {
     struct copy *c = xcalloc(1, sizeof *c);
     int64_t end = log_end_offset(p->log);
-    *c = (struct copy){.key = {p->topic_id, p->index},
-                       .source_id = x->source_id,
-                       .slot = -1,
-                       .resume_at = -1,
-                       .source_end = -1,
-                       .heard_ms = -1,
-                       .caught_up_ms = -1,
-                       .current = {end, import_current_ms(&l->b->image, p->topic_id, p->index, end)}};
+    *c = (struct copy){
+        .key = {p->topic_id, p->index},
+        .cursor = {.topic = slice_own(slice_cstr(p->topic)),
+                   .topic_id = x->source_id,
+                   .cluster_id = slice_own(x->source_cluster_id.p ? x->source_cluster_id : KP_EMPTY),
+                   .index = p->index},
+        .resume_at = -1,
+        .source_end = -1,
+        .heard_ms = -1,
+        .caught_up_ms = -1,
+        .current = {end, import_current_ms(&l->b->image, p->topic_id, p->index, end)}};
     map_put(&l->copies, copy_hash(c->key), c);
-    list_push_back(&l->unrouted, &c->link);
-    lookup_after(l, 0);
+    cursors_add(&l->cursors, &c->cursor);
+    cursor_doubt(&c->cursor);
+    cursor_read(&c->cursor, INT64_MAX);
 }
 
 static void copy_free(struct copy *c)
 {
-    copy_detach(c);
+    cursors_remove(&c->cursor);
+    slice_drop(&c->cursor.topic);
+    slice_drop(&c->cursor.cluster_id);
     dropped_free(c->dropped);
     free(c->problem);
     free(c);
@@ -241,14 +201,13 @@ struct fetched {
     int64_t first_offset; /* INT64_MAX without batches */
     int64_t hole;         /* the first offset that compaction has removed, or -1 */
     int64_t producers_end;
-    int32_t last_epoch;
 };
 
-static struct fetched take_batches(struct link *l, struct reader_partition *rp)
+static struct fetched take_batches(struct link *l, struct cursor *cursor)
 {
     struct fetched x = {.first_offset = INT64_MAX, .hole = -1};
     struct reader_batch b;
-    for (int64_t next = rp->offset; reader_next_batch(rp, &b); next = rp->offset) {
+    for (int64_t next = cursor->offset; cursor_next_batch(cursor, &b); next = cursor->offset) {
         if (!x.batches.p) x.batches.p = b.bytes.p;
         x.first_offset = min_i64(x.first_offset, b.head.base_offset);
         x.batches.n = (size_t)(b.bytes.p - x.batches.p) + b.bytes.n;
@@ -256,7 +215,6 @@ static struct fetched take_batches(struct link *l, struct reader_partition *rp)
             (b.head.base_offset > next || b.head.count <= b.head.last_offset - b.head.base_offset))
             x.hole = next;
         x.producers_end = import_producers_end(x.producers_end, b.head.producer_id);
-        x.last_epoch = b.head.leader_epoch;
         if (b.head.attributes & BATCH_CONTROL) note_commit(l, &b);
     }
     return x;
@@ -328,8 +286,8 @@ static void note_progress(struct link *l, struct copy *c, const struct part *p, 
     bool caught_up = log_end_offset(p->log) >= c->source_end;
     if (caught_up) c->caught_up_ms = c->heard_ms;
     if (caught_up) copy_state_step(&c->state, COPY_ON_CAUGHT_UP);
-    c->agreed_below = (int64_t)c->source_epoch + 1;
-    if (!c->pending.time_ms) c->pending = (struct time_mark){c->source_end, c->pull->asked_wall_ms};
+    c->agreed_below = (int64_t)c->cursor.leader_epoch + 1;
+    if (!c->pending.time_ms) c->pending = (struct time_mark){c->source_end, c->asked_wall_ms};
     marks_settle(c, p);
     if (log_end_offset(p->log) >= c->resume_at) c->resume_at = -1;
 }
@@ -342,17 +300,6 @@ static void note_refusal(struct link *l, struct copy *c, const struct part *p, i
     else if (rc == ERR_KAFKA_STORAGE_ERROR && part_fenced(p))
         copy_fail(l, c, "it cannot be written here (%s)", part_fenced(p));
     else copy_fail(l, c, "%s", *why ? why : err_text(rc));
-}
-
-/* Asserts the invariants before a response changes the log. It compares only what this broker has put into
- * the request, because the source may send anything. */
-static void copy_check(const struct copy *c, const struct part *p, const struct reader_partition *rp)
-{
-    ASSERT(log_end_offset(p->log) == c->asked_end);   /* 1 */
-    ASSERT(log_last_epoch(p->log) == c->asked_epoch); /* 1 */
-    ASSERT(rp->leader_epoch == c->source_epoch);      /* 2 */
-    ASSERT(uuid_eq(rp->topic_id, c->source_id));      /* 3 */
-    ASSERT(c->pull);                                  /* 3: a replaced topic is unrouted */
 }
 
 /* The log ended at `end` before a truncation whose result is rc. */
@@ -385,7 +332,7 @@ static bool tail_is_saved(struct link *l, struct copy *c, struct part *p, int64_
     }
 
     rc = dropped_save(&c->dropped, p, offset, &l->b->mirrors->saving);
-    if (rc == ERR_IO) copy_state_step(&c->state, COPY_ON_STOP);
+    if (rc == ERR_IO) copy_stop(c);
     if (rc == ERR_BUSY) c->rests_until_ms = now_ms(l) + BUSY_MS;
     else if (rc)
         copy_fail(l, c, "the records that the source lacks cannot be set aside (%s), so they stay",
@@ -421,21 +368,19 @@ static bool fails_back(const struct link *l, const struct copy *c, const struct 
            c->current.time_ms <= x.began_ms;
 }
 
-static int64_t take_records(struct link *l, struct copy *c, struct part *p, struct reader_partition *rp)
+static int64_t take_records(struct link *l, struct copy *c, struct part *p, const struct cursor_event *e)
 {
-    int64_t from = rp->offset, end = log_end_offset(p->log);
+    int64_t from = c->cursor.offset, end = log_end_offset(p->log);
     bool begun = end > 0 || c->caught_up_ms >= 0; /* a new copy may begin at any offset */
-    copy_check(c, p, rp);
-    ASSERT(!copy_is(c, COPY_RECHECKING)); /* 4 */
-    ASSERT(from >= end);  /* 4 */
-    const struct fetched got = take_batches(l, rp);
+    ASSERT(from >= end);                          /* 4 */
+    const struct fetched got = take_batches(l, &c->cursor);
     struct part_import x = {.from_offset = from, .batches = got.batches};
-    c->source_start = rp->log_start_offset;
-    c->source_end = rp->high_watermark;
+    c->source_start = e->log_start;
+    c->source_end = e->high_watermark;
     /* A source that has deleted all of these offsets cannot say where the logs diverge. The records here are
      * about to go too, and must neither overlap its first batch nor leave a transaction open. */
     int64_t first = log_start_offset(p->log);
-    bool drops_all = rp->log_start_offset >= end && fails_back(l, c, p);
+    bool drops_all = e->log_start >= end && fails_back(l, c, p);
     if (drops_all) {
         int64_t cut = min_i64(got.first_offset, producers_first_unstable(&p->producers));
         if (cut < end) {
@@ -446,7 +391,7 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
         if (first < end && !tail_is_saved(l, c, p, first)) return 0;
     }
     if (misses_tombstones(l, c, p, got.hole)) {
-        copy_state_step(&c->state, COPY_ON_STOP);
+        copy_stop(c);
         copy_fail(
             l, c,
             "the copy fell behind for longer than delete.retention.ms, and the source has compacted offset "
@@ -458,22 +403,17 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
                 : "Delete");
         return 0;
     }
-    if (rp->malformed && !x.batches.n) {
-        copy_fail(l, c, "the source's data at offset %lld is damaged", (long long)from);
-        return 0;
-    }
     if (!producers_reserve(l, got.producers_end)) {
-        c->rests_until_ms = now_ms(l) + LOOKUP_SOON_MS;
+        c->rests_until_ms = now_ms(l) + RESERVING_MS;
         return 0;
     }
     /* A start offset beyond the log's end may lie within a batch that has yet to come. */
-    bool starts = x.batches.n || rp->log_start_offset <= end || rp->log_start_offset == rp->high_watermark;
-    if (starts) x.start_offset = min_i64(rp->log_start_offset, from);
+    bool starts = x.batches.n || e->log_start <= end || e->log_start == e->high_watermark;
+    if (starts) x.start_offset = min_i64(e->log_start, from);
     else x.from_offset = 0;
     int rc = x.batches.n || x.start_offset > log_start_offset(p->log) ? part_import(p, &x) : 0;
     if (drops_all && first < end && (rc == 0 || log_start_offset(p->log) > first))
         note_saved(c, p, first, end);
-    if (x.batches.n) copy_note_epoch(c, got.last_epoch);
     if (begun && from > end && log_start_offset(p->log) > end) {
         c->missed = min_i64(missed_of(l, c), end) + (from - end);
         logline(LOG_WARN, log_directory(p->log),
@@ -487,7 +427,7 @@ static int64_t take_records(struct link *l, struct copy *c, struct part *p, stru
 
 static void stop_rewritten(struct link *l, struct copy *c, int64_t end)
 {
-    copy_state_step(&c->state, COPY_ON_STOP);
+    copy_stop(c);
     copy_fail(l, c,
               "the source has lost the record at offset %lld without a new leader epoch. Delete the topic "
               "here to copy "
@@ -512,36 +452,9 @@ static int head_read(struct part *p, int64_t offset, struct batch_head *h)
     return rc || batch_head_parse(slice_of(bytes, sizeof bytes), h) == ERR_FORMAT ? ERR_IO : 0;
 }
 
-static int64_t take_recheck(struct link *l, struct copy *c, struct part *p, struct reader_partition *rp)
-{
-    struct reader_batch there;
-    struct batch_head here;
-    if (!reader_next_batch(rp, &there)) { /* the response was full, or the next fetch will show more */
-        copy_state_step(&c->state, COPY_ON_EPOCH_KNOWN);
-        if (rp->malformed || rp->high_watermark < c->asked_end || p->cfg.cleanup_compact)
-            copy_state_step(&c->state, COPY_ON_RECHECKED);
-        return 0;
-    }
-    int rc = head_read(p, log_end_offset(p->log) - 1, &here);
-    if (rc) {
-        if (rc != PART_PENDING) copy_fail(l, c, "its last batch cannot be read here");
-        return 0;
-    }
-    const struct batch_head *h = &there.head;
-    copy_note_epoch(c, h->leader_epoch);
-    copy_state_step(&c->state, COPY_ON_RECHECKED);
-    struct mark last = mark_of_batch(&here);
-    last.epoch = h->leader_epoch;
-    if (mark_batch_is_cleaned(&here)) last.crc = 0;
-    /* After a new epoch, the next fetch tells where the logs diverge. */
-    bool comparable = (c->state.epochless || h->leader_epoch == here.leader_epoch) && here.count;
-    if (comparable && mark_compare_batch(&last, h) == MARK_LOST) stop_rewritten(l, c, c->asked_end);
-    return h->bytes;
-}
-
 static void stop_last_copy(struct link *l, struct copy *c, const char *loss)
 {
-    copy_state_step(&c->state, COPY_ON_STOP);
+    copy_stop(c);
     copy_fail(l, c,
               "the source has lost %s, so this may be their last copy. Keep them with --failover, or delete "
               "the topic here to copy it anew",
@@ -576,20 +489,17 @@ static bool erases_copy(const struct part *p, int64_t offset)
     return offset >= 0 && offset <= log_start_offset(p->log);
 }
 
-static void take_divergence(struct link *l, struct copy *c, struct part *p, const struct reader_partition *rp)
+static void take_divergence(struct link *l, struct copy *c, struct part *p, const struct cursor_event *e)
 {
     char loss[120];
     int32_t own;
-    int64_t end = log_end_offset(p->log),
-            shared = align_shared_end(p, rp->diverging_epoch, rp->diverging_offset, &own);
-    copy_check(c, p, rp);
-    if (rp->diverging_epoch == c->source_epoch) stop_rewritten(l, c, end); /* 4 */
+    int64_t end = log_end_offset(p->log), shared = align_shared_end(p, e->epoch, e->offset, &own);
+    if (e->epoch == c->cursor.leader_epoch) stop_rewritten(l, c, end); /* 4 */
     /* An empty log keeps the epoch of its deleted records, which the source need not have seen. */
-    else if (!has_records(p) && rp->diverging_offset == end)
-        copy_state_step(&c->state, COPY_ON_EPOCH_UNKNOWN);
+    else if (!has_records(p) && e->offset == end) c->cursor.epochless = true;
     /* Nothing would be lost, or a failback is meant to drop what the source never received. */
     else if (!has_records(p) || fails_back(l, c, p)) tail_drop(l, c, p, shared);
-    else if (erases_copy(p, rp->diverging_offset) || erases_copy(p, shared)) {
+    else if (erases_copy(p, e->offset) || erases_copy(p, shared)) {
         snprintf(loss, sizeof loss, "all records of partition %d", p->index);
         stop_last_copy(l, c, loss);
     } else if (shared < 0 || shared >= end) note_truncation(l, c, p, end, ERR_FORMAT);
@@ -598,38 +508,50 @@ static void take_divergence(struct link *l, struct copy *c, struct part *p, cons
 
 static void take_start(struct link *l, struct copy *c, const struct part *p, int64_t start)
 {
-    copy_state_step(&c->state, COPY_ON_START_FOUND);
     c->resume_at = align_restarts(p, start) ? start : -1;
-    /* Batches without an epoch got epoch 0 here, which such a source refuses. The last batch will tell. */
-    if (c->resume_at < 0 && log_last_epoch(p->log) == 0) copy_state_step(&c->state, COPY_ON_EPOCH_REFUSED);
     if (c->resume_at < 0)
         copy_fail(l, c, "the source refuses offset %lld, where the copy ends",
                   (long long)log_end_offset(p->log));
 }
 
-/* Returns the bytes that have arrived. */
-static int64_t copy_take(struct pull *f, struct copy *c, struct reader_partition *rp)
+static void take_failure(struct link *l, struct copy *c, const struct cursor_event *e)
 {
-    struct link *l = f->link;
+    const struct cursor *x = &c->cursor;
+    if (e->cause == CURSOR_UNREACHABLE) {
+        copy_state_step(&c->state, COPY_ON_BROKEN);
+        copy_fail(l, c, "broker %d of the source: %s", x->leader, e->why);
+    } else if (e->cause == CURSOR_NO_LEADER) copy_fail(l, c, "it has no leader at the source");
+    else if (e->cause == CURSOR_DAMAGED)
+        copy_fail(l, c, "the source's data at offset %lld is damaged", (long long)x->offset);
+    else if (e->cause == CURSOR_OTHER_CLUSTER)
+        copy_fail(l, c, "the source's address leads to another cluster");
+    else if (e->cause == CURSOR_TOPIC_DELETED) copy_fail(l, c, "the topic was deleted at the source");
+    else if (e->cause == CURSOR_TOPIC_REPLACED) /* 3 */
+        copy_fail(l, c, "the topic was deleted at the source and created again");
+    else if (e->cause != CURSOR_NO_CLUSTER) /* that is the link's trouble */
+        copy_fail(l, c, "the source answers: %s", e->why);
+}
+
+static int copy_event_cb(struct cursors *set, struct cursor *cursor, const struct cursor_event *e)
+{
+    struct link *l = CONTAINER_OF(set, struct link, cursors);
+    struct copy *c = CONTAINER_OF(cursor, struct copy, cursor);
     struct part *p = copy_part(l, c);
-    bool fetched = f->reader.call.key == KP_API_FETCH;
-    enum align_step step = align_step(rp->error, rp->diverging_epoch);
-    bool disagrees = fetched && (step == ALIGN_SEEK || step == ALIGN_TRUNCATE);
-    if (!p || l->paused || copy_is(c, COPY_STOPPED) || !rp->received || log_faulted(p->log)) return 0;
-    if (log_end_offset(p->log) != c->asked_end || log_last_epoch(p->log) != c->asked_epoch) return 0; /* 1 */
-    if (disagrees && f->reader.call.version < FETCH_WITH_IDS &&
-        c->state.topic != COPY_TOPIC_DOUBTED) { /* 3 */
-        copy_state_step(&c->state, COPY_ON_TOPIC_DOUBTED);
-        copy_unroute(l, c);
-    } else if (disagrees && step == ALIGN_SEEK) {
-        copy_state_step(&c->state, COPY_ON_END_REFUSED);
-    } else if (disagrees) take_divergence(l, c, p, rp);
-    else if (rp->error) {
-        if (step != ALIGN_RETRY) copy_fail(l, c, "the source answers: %s", kafka_error_text(rp->error));
-        copy_unroute(l, c);
-    } else if (fetched)
-        return copy_is(c, COPY_RECHECKING) ? take_recheck(l, c, p, rp) : take_records(l, c, p, rp);
-    else take_start(l, c, p, rp->offset);
+    if (e->kind == CURSOR_DIVERGED) cursor_read(cursor, INT64_MAX);
+    if (e->kind == CURSOR_UNREADABLE) {
+        take_failure(l, c, e);
+        return 0;
+    }
+    if (!p || l->paused || log_faulted(p->log) || log_end_offset(p->log) != c->asked_end ||
+        log_last_epoch(p->log) != c->asked_epoch) { /* 1 */
+        cursor_doubt(cursor);
+        return 0;
+    }
+
+    if (e->kind == CURSOR_DELETED || e->cause == CURSOR_REFUSED) take_start(l, c, p, e->log_start);
+    else if (e->cause == CURSOR_REWRITTEN) stop_rewritten(l, c, c->asked_end);
+    else if (e->cause == CURSOR_NEW_EPOCH) take_divergence(l, c, p, e);
+    else l->unpaid_bytes += take_records(l, c, p, e);
     return 0;
 }
 
@@ -637,7 +559,7 @@ static int64_t copy_take(struct pull *f, struct copy *c, struct reader_partition
 static bool is_lagging(const struct link *l, const struct copy *c)
 {
     const struct part *p = copy_part(l, c);
-    return p && c->pull && log_end_offset(p->log) < c->source_end;
+    return p && c->cursor.routed && log_end_offset(p->log) < c->source_end;
 }
 
 /* This shard's part of the throttle, in bytes a second. */
@@ -649,35 +571,13 @@ static double throttle_share(const struct link *l)
     return (double)l->throttle * (double)here / (double)max_i64(l->lagging, here);
 }
 
-static void pull_answered(struct reader *r)
+static void throttle_pay_cb(struct cursors *set)
 {
-    struct pull *f = CONTAINER_OF(r, struct pull, reader);
-    struct link *l = f->link;
-    int64_t bytes = 0;
-    for (int i = 0; i < r->partitions_n; i++) {
-        struct copy *c = r->partitions[i].arg;
-        if (!c) continue;
-        c->slot = -1;
-        if (r->rc || r->error) copy_state_step(&c->state, COPY_ON_BROKEN);
-        if (session_is_lost(r->error) && ((const struct kp_fetch_request *)r->call.req)->session_epoch > 0)
-            continue;
-        if (r->rc || r->error) {
-            copy_fail(l, c, "broker %d of the source: %s", r->conf.node,
-                      r->rc ? r->why : kafka_error_text(r->error));
-            copy_unroute(l, c);
-            continue;
-        }
-        int64_t got = copy_take(f, c, &r->partitions[i]);
-        bytes += got;
-        if (!got) continue;
-        list_remove(&c->link); /* the others come first in the next request */
-        list_push_back(&f->copies, &c->link);
-    }
-    if (l->throttle && bytes)
+    struct link *l = CONTAINER_OF(set, struct link, cursors);
+    if (l->throttle && l->unpaid_bytes)
         l->paid_ns = max_i64(l->paid_ns, os_mono_ns(l->b->shard->os)) +
-                     (int64_t)((double)bytes * 1e9 / (throttle_share(l) + 1));
-    if (bytes < KEPT_BYTES) client_call_forget(&r->call);
-    pull_ask(f);
+                     (int64_t)((double)l->unpaid_bytes * 1e9 / (throttle_share(l) + 1));
+    l->unpaid_bytes = 0;
 }
 
 /* The followers must keep up, or they would leave the in-sync replicas. */
@@ -688,26 +588,6 @@ static bool runs_ahead(struct copy *c, const struct part *p)
     c->mark_offset = log_end_offset(p->log);
     c->unmarked_bytes = 0;
     return false;
-}
-
-static void pull_add(struct pull *f, struct copy *c, const struct part *p)
-{
-    bool resumes = c->resume_at > log_end_offset(p->log);
-    ASSERT(c->pull == f);
-    ASSERT(c->slot < 0); /* 1: one request at a time */
-    ASSERT(!copy_is(c, COPY_STOPPED)); /* 4 */
-    if (resumes || !has_records(p)) copy_state_step(&c->state, COPY_ON_RECHECKED);
-    c->slot = f->reader.partitions_n;
-    c->asked_end = log_end_offset(p->log);
-    c->asked_epoch = log_last_epoch(p->log);
-    struct reader_partition *rp =
-        reader_add(&f->reader, arena_slice_dup(&f->names, slice_cstr(p->topic)), p->index,
-                   resumes ? c->resume_at : c->asked_end - copy_is(c, COPY_RECHECKING));
-    rp->topic_id = c->source_id;
-    rp->arg = c;
-    rp->leader_epoch = c->source_epoch;
-    rp->last_epoch = resumes || c->source_epoch < 0 ? -1 : c->asked_epoch;
-    if (c->state.epochless) rp->last_epoch = -1;
 }
 
 /* Without a leader epoch, the source cannot tell where an emptied log has diverged. So a failback copies such
@@ -721,201 +601,92 @@ static bool blank_restart(struct link *l, struct copy *c, struct part *p)
     return rc != 0;
 }
 
-/* Adds the copies that are due, and that want the source's start offset or else records. Returns when the
- * next of the others is due. */
-static int64_t pull_gather(struct pull *f, bool starts)
+/* An empty batch need not cover the same offsets as the source's. */
+static enum mark_result empty_compare_cb(const struct mark *m, const uint8_t *batch,
+                                         const struct batch_head *h)
 {
-    struct link *l = f->link;
-    int64_t now = now_ms(l), next_ms = INT64_MAX;
-    LIST_FOREACH(it, &f->copies)
-    {
-        struct copy *c = LIST_ENTRY(it, struct copy, link);
-        struct part *p =
-            copy_is(c, COPY_STOPPED) || copy_is(c, COPY_SEEKING) != starts ? NULL : copy_part(l, c);
-        if (!p) continue;
-        if (log_faulted(p->log)) c->rests_until_ms = now + BACKOFF_MS;
-        else if (runs_ahead(c, p) || c->source_epoch >= p->leader_epoch || blank_restart(l, c, p))
-            c->rests_until_ms = now + BUSY_MS;
-        if (c->rests_until_ms > now) next_ms = min_i64(next_ms, c->rests_until_ms);
-        else pull_add(f, c, p);
-        if (c->slot >= 0 && c->source_end < 0 && !copy_is(c, COPY_RECHECKING))
-            next_ms = min_i64(next_ms, now + BUSY_MS); /* a promotion waits for it */
-    }
-    return next_ms;
+    (void)m, (void)batch, (void)h;
+    return MARK_UNKNOWN;
 }
 
-static bool has_backlog(const struct reader_partition *p)
+/* Puts the cursor at the log's end. Returns false if it must compare the last batch, which is not at hand. */
+static bool copy_place(struct link *l, struct copy *c, struct part *p)
 {
-    return p->offset < ((const struct copy *)p->arg)->source_end;
+    struct cursor *x = &c->cursor;
+    c->asked_end = log_end_offset(p->log);
+    c->asked_epoch = log_last_epoch(p->log);
+    c->asked_wall_ms = os_wall_ms(l->b->shard->os);
+    bool resumes = c->resume_at > c->asked_end;
+    struct mark last = {.offset = resumes || !has_records(p) ? -1 : c->asked_end - 1,
+                        .epoch = c->asked_epoch};
+
+    if (x->doubted && last.offset >= 0) {
+        struct batch_head h;
+        int rc = head_read(p, last.offset, &h);
+        if (rc == PART_PENDING) c->rests_until_ms = now_ms(l) + REMOTE_POLL_MS;
+        else if (rc) copy_fail(l, c, "its last batch cannot be read here");
+        if (rc) return false;
+        last = mark_of_batch(&h);
+        last.offset = c->asked_end - 1;
+        if (mark_batch_is_cleaned(&h)) last.crc = 0;
+        x->compare = h.count ? NULL : empty_compare_cb;
+        x->compacted = p->cfg.cleanup_compact;
+        copy_state_step(&c->state, COPY_ON_BROKEN);
+    }
+    cursor_place(x, resumes ? c->resume_at : c->asked_end, resumes ? -1 : c->asked_epoch, last);
+    return true;
 }
 
-static void pull_ask(struct pull *f)
+static int64_t copy_prepare_cb(struct cursors *set, struct cursor *cursor)
 {
-    struct link *l = f->link;
-    struct reader *r = &f->reader;
-    if (reader_busy(r) || l->paused) return;
-    if (l->paid_ns > os_mono_ns(l->b->shard->os)) {
-        timer_set(l->b->shard, &f->again, l->paid_ns);
-        return;
-    }
-    r->partitions_n = 0;
-    arena_reset(&f->names);
-    int64_t next_ms = pull_gather(f, true);
-    if (r->partitions_n) {
-        r->conf.wait_ms = MIRROR_CALL_MS / 2; /* for a source with tiered storage */
-        reader_seek(r, READER_EARLIEST, pull_answered);
-        return;
-    }
-    next_ms = min_i64(next_ms, pull_gather(f, false));
-    r->conf.wait_ms = (int32_t)min_i64(WAIT_MS, next_ms - now_ms(l));
+    struct link *l = CONTAINER_OF(set, struct link, cursors);
+    struct copy *c = CONTAINER_OF(cursor, struct copy, cursor);
+    if (l->paid_ns > os_mono_ns(l->b->shard->os)) return l->paid_ns / 1000000 + 1;
+    struct part *p = l->paused ? NULL : copy_part(l, c);
+    int64_t now = now_ms(l);
+    if (!p) return CURSOR_NOT_DUE;
+    if (c->rests_until_ms > now) return c->rests_until_ms;
+
+    if (cursor->leader_epoch >= 0 && cursor->leader_epoch < log_last_epoch(p->log)) { /* 2 */
+        copy_fail(l, c, "the source reports leader epoch %d, but the copy has records of epoch %d",
+                  cursor->leader_epoch, log_last_epoch(p->log));
+        cursor_reroute(cursor);
+    } else if (log_faulted(p->log)) c->rests_until_ms = now + BACKOFF_MS;
+    else if (runs_ahead(c, p) || cursor->leader_epoch >= p->leader_epoch || blank_restart(l, c, p))
+        c->rests_until_ms = now + BUSY_MS;
+    else if (copy_place(l, c, p)) return 0;
+    return c->rests_until_ms;
+}
+
+static const struct copy *copy_of(const struct reader_partition *p)
+{
+    return CONTAINER_OF(p->arg, struct copy, cursor);
+}
+
+static void fetch_adjust_cb(struct cursors *set, struct reader *r)
+{
+    struct link *l = CONTAINER_OF(set, struct link, cursors);
     int lagging_n = 0;
-    for (int i = 0; i < r->partitions_n; i++) lagging_n += has_backlog(&r->partitions[i]);
+    for (const struct reader_partition *p = r->partitions; p < r->partitions + r->partitions_n; p++) {
+        lagging_n += p->offset < copy_of(p)->source_end;
+        if (copy_of(p)->source_end < 0 && copy_of(p)->cursor.step == CURSOR_READING)
+            r->conf.wait_ms = (int32_t)min_i64(r->conf.wait_ms, BUSY_MS); /* a promotion waits for it */
+    }
     /* A source that has records answers at once. But before 3.8, it cancels a remote read after this wait. */
     if (lagging_n) r->conf.wait_ms = MIRROR_CALL_MS / 2;
+
     /* At a distance, a few partitions need the whole response to fill the link. */
     bool widens = lagging_n && client_is_distant(l->fetches, r->conf.node);
     for (struct reader_partition *p = r->partitions; widens && p < r->partitions + r->partitions_n; p++)
-        if (has_backlog(p)) p->bytes_max = (int32_t)max_i64(PARTITION_BYTES, FETCH_BYTES / lagging_n);
+        if (p->offset < copy_of(p)->source_end)
+            p->bytes_max = (int32_t)max_i64(PARTITION_BYTES, FETCH_BYTES / lagging_n);
     double bytes = l->throttle ? throttle_share(l) / 4 : FETCH_BYTES;
     r->conf.bytes_max = bytes > FETCH_BYTES ? FETCH_BYTES : (int32_t)max_i64((int64_t)bytes, FETCH_BYTES_MIN);
-    f->asked_wall_ms = os_wall_ms(l->b->shard->os);
-    if (r->partitions_n) reader_fetch(r, pull_answered);
-    else if (next_ms != INT64_MAX) timer_set_ms(l->b->shard, &f->again, next_ms - now_ms(l));
 }
 
-static void pull_again(struct timer *t, struct shard *s)
+static void trouble_note_cb(struct cursors *set, const char *failure)
 {
-    (void)s;
-    pull_ask(CONTAINER_OF(t, struct pull, again));
-}
-
-static struct pull *pull_of(struct link *l, int32_t node)
-{
-    LIST_FOREACH(it, &l->pulls)
-    if (LIST_ENTRY(it, struct pull, in_link)->reader.conf.node == node)
-        return LIST_ENTRY(it, struct pull, in_link);
-    struct pull *f = xcalloc(1, sizeof *f);
-    f->link = l;
-    f->again.fire = pull_again;
-    list_init(&f->copies);
-    arena_init(&f->names);
-    reader_init(&f->reader, l->fetches,
-                (struct reader_conf){.node = node,
-                                     .incremental = true,
-                                     .bytes_min = 1,
-                                     .partition_bytes_max = PARTITION_BYTES,
-                                     .timeout_ms = 3 * MIRROR_CALL_MS});
-    list_push_back(&l->pulls, &f->in_link);
-    return f;
-}
-
-static void pull_free(struct pull *f)
-{
-    timer_cancel(f->link->b->shard, &f->again);
-    reader_fini(&f->reader);
-    arena_fini(&f->names);
-    list_remove(&f->in_link);
-    free(f);
-}
-
-/* ---- the source's leaders ---- */
-static void copy_route(struct link *l, struct copy *c, const struct kp_metadata_response_partition *m)
-{
-    const struct part *p = copy_part(l, c);
-    if (!p) return;
-    if (m->leader_id < 0) copy_fail(l, c, "it has no leader at the source");
-    else if (m->leader_epoch >= 0 && m->leader_epoch < log_last_epoch(p->log)) /* 2 */
-        copy_fail(l, c, "the source reports leader epoch %d, but the copy has records of epoch %d",
-                  m->leader_epoch, log_last_epoch(p->log));
-    else {
-        if (c->pull && c->pull->reader.conf.node == m->leader_id && c->source_epoch == m->leader_epoch)
-            return;
-        copy_detach(c);
-        c->source_epoch = m->leader_epoch;
-        c->pull = pull_of(l, m->leader_id);
-        list_push_back(&c->pull->copies, &c->link);
-    }
-}
-
-static void topic_route(struct link *l, const struct kp_metadata_response_topic *m, struct slice cluster_id)
-{
-    const struct image_topic *t = m->name.p ? image_topic(&l->b->image, m->name) : NULL;
-    if (!t) return;
-    const struct import x = import_of(&l->b->image, t->id);
-    bool elsewhere = !slice_eq(x.source_cluster_id, cluster_id);
-    bool deleted = m->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    bool replaced =
-        !m->error_code && !uuid_is_zero(x.source_id) && !uuid_eq(x.source_id, m->topic_id); /* 3 */
-    bool usable = !elsewhere && !m->error_code && !replaced;
-    for (int32_t i = 0; i < t->parts_n; i++) {
-        struct copy *c = copy_find(l, t->id, i);
-        if (!c || copy_is(c, COPY_STOPPED)) continue;
-        copy_state_step(&c->state, !elsewhere && deleted ? COPY_ON_TOPIC_DELETED : COPY_ON_TOPIC_LISTED);
-        if (usable) continue;
-        copy_detach(c);
-        list_push_back(&l->unrouted, &c->link);
-        if (elsewhere) copy_fail(l, c, "the source's address leads to another cluster");
-        else if (deleted) copy_fail(l, c, "the topic was deleted at the source");
-        else if (replaced) copy_fail(l, c, "the topic was deleted at the source and created again");
-        else copy_fail(l, c, "the source answers: %s", kafka_error_text(m->error_code));
-    }
-    for (int32_t i = 0; usable && i < m->partitions_n; i++) {
-        struct copy *c = copy_find(l, t->id, m->partitions[i].partition_index);
-        if (c && !copy_is(c, COPY_STOPPED)) copy_route(l, c, &m->partitions[i]);
-    }
-}
-
-static void lookup_answered(struct client_call *call, int rc)
-{
-    struct link *l = call->arg;
-    const struct kp_metadata_response *m = &l->lookup_resp;
-    bool waits = rc != 0;
-    link_note_trouble(l, rc ? strbuf_cstr(&call->why) : NULL);
-    for (int32_t i = 0; rc == 0 && i < m->brokers_n; i++)
-        if (m->brokers[i].port > 0 && m->brokers[i].port <= UINT16_MAX)
-            client_teach(l->fetches, m->brokers[i].node_id, m->brokers[i].host, (uint16_t)m->brokers[i].port);
-    for (int32_t i = 0; rc == 0 && i < m->topics_n; i++) topic_route(l, &m->topics[i], m->cluster_id);
-    client_call_forget(call);
-    LIST_FOREACH(it, &l->unrouted)
-    {
-        const struct copy *c = LIST_ENTRY(it, struct copy, link);
-        waits |= c->state.topic != COPY_TOPIC_GONE && !copy_is(c, COPY_STOPPED);
-    }
-    lookup_after(l, waits ? BACKOFF_MS : LOOKUP_MS);
-    LIST_FOREACH(it, &l->pulls)
-    {
-        struct pull *f = LIST_ENTRY(it, struct pull, in_link);
-        if (list_empty(&f->copies)) pull_free(f);
-        else pull_ask(f);
-    }
-}
-
-static bool is_same(const void *value, const void *key)
-{
-    return value == key;
-}
-
-static void lookup(struct timer *t, struct shard *s)
-{
-    struct link *l = CONTAINER_OF(t, struct link, lookup_timer);
-    struct kp_metadata_request *q = &l->lookup_req;
-    struct map listed;
-    (void)s;
-    if (!l->asks || l->paused || l->lookup.client || !l->copies.n) return;
-    arena_reset(&l->lookup_arena);
-    map_init(&listed);
-    *q = (struct kp_metadata_request){.topics =
-                                          arena_zalloc(&l->lookup_arena, l->copies.n, sizeof *q->topics)};
-    MAP_FOREACH(it, struct copy, c, &l->copies)
-    {
-        struct image_topic *topic = image_topic_by_id(&l->b->image, c->key.topic_id);
-        uint64_t hash = copy_hash((struct copy_key){c->key.topic_id, 0});
-        if (!topic || map_get(&listed, hash, topic, is_same)) continue;
-        map_put(&listed, hash, topic);
-        q->topics[q->topics_n++].name = arena_slice_dup(&l->lookup_arena, slice_cstr(topic->name));
-    }
-    map_fini(&listed);
-    client_send(l->asks, &l->lookup);
+    link_note_trouble(CONTAINER_OF(set, struct link, cursors), failure);
 }
 
 /* ---- all copies of a link ---- */
@@ -923,22 +694,29 @@ void copies_init(struct link *l)
 {
     map_init(&l->copies);
     map_init(&l->commits);
-    list_init(&l->unrouted);
-    list_init(&l->pulls);
-    arena_init(&l->lookup_arena);
-    client_call_init(&l->lookup);
-    l->lookup.key = KP_API_METADATA;
-    l->lookup.req = &l->lookup_req;
-    l->lookup.resp = &l->lookup_resp;
-    l->lookup.done = lookup_answered;
-    l->lookup.arg = l;
-    l->lookup_timer.fire = lookup;
+    cursors_init(&l->cursors, l->b->shard,
+                 &(struct cursors_conf){.convert = reader_convert,
+                                        .incremental = true,
+                                        .waits = true,
+                                        .wait_ms = WAIT_MS,
+                                        .partition_bytes_max = PARTITION_BYTES,
+                                        .timeout_ms = 3 * (int64_t)MIRROR_CALL_MS,
+                                        .patience_ms = CURSORS_ENDLESS,
+                                        .refresh_ms = LOOKUP_MS,
+                                        .event = copy_event_cb,
+                                        .prepare = copy_prepare_cb,
+                                        .adjust = fetch_adjust_cb,
+                                        .responded = throttle_pay_cb,
+                                        .looked_up = trouble_note_cb});
+    l->cursors.paused = true;
 }
 
 void copies_wake(struct link *l)
 {
-    if (!timer_armed(&l->lookup_timer)) lookup_after(l, 0);
-    LIST_FOREACH(it, &l->pulls) pull_ask(LIST_ENTRY(it, struct pull, in_link));
+    l->cursors.conf.client = l->fetches;
+    l->cursors.conf.lookups = l->asks;
+    l->cursors.paused = l->paused || !l->fetches;
+    cursors_wake(&l->cursors);
 }
 
 static void copies_sweep(struct link *l)
@@ -967,8 +745,8 @@ void copies_reconcile(struct mirrors *ms)
         struct copy *c = copy_find(l, p->topic_id, p->index);
         c->kept = true;
         if (l->paused) copy_state_step(&c->state, COPY_ON_PAUSE);
-        if (!x.stopped.p || copy_is(c, COPY_STOPPED)) continue;
-        copy_state_step(&c->state, COPY_ON_STOP);
+        if (!x.stopped.p || c->state.stopped) continue;
+        copy_stop(c);
         copy_fail(l, c, "%s", (const char *)x.stopped.p);
     }
     LIST_FOREACH(it, &ms->links)
@@ -987,11 +765,8 @@ void copies_fini(struct link *l)
 {
     MAP_FOREACH(it, struct copy, c, &l->copies) copy_free(c);
     map_fini(&l->copies);
-    LIST_FOREACH(it, &l->pulls) pull_free(LIST_ENTRY(it, struct pull, in_link));
+    cursors_fini(&l->cursors);
     commits_clear(l);
-    timer_cancel(l->b->shard, &l->lookup_timer);
-    client_call_fini(&l->lookup);
-    arena_fini(&l->lookup_arena);
 }
 
 /* How long ago the copy last had everything; before that has happened, the age of its newest record. */
@@ -1017,10 +792,10 @@ bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_respo
 {
     const struct copy *c = copy_find(l, p->topic_id, p->index);
     if (!c || !copy_part(l, c)) return false;
-    const char *problem = log_faulted(p->log)        ? "it is offline here"
-                          : copy_is(c, COPY_STOPPED) ? c->problem
-                          : !c->pull && l->trouble.n ? l->trouble.s
-                                                     : c->problem;
+    const char *problem = log_faulted(p->log)                 ? "it is offline here"
+                          : c->state.stopped                  ? c->problem
+                          : !c->cursor.routed && l->trouble.n ? l->trouble.s
+                                                              : c->problem;
     *out = (struct kp_mirror_status_response_progress){
         .topic_id = p->topic_id,
         .index = p->index,
@@ -1033,8 +808,8 @@ bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_respo
         .silent_ms = c->heard_ms < 0 ? -1 : now_ms(l) - c->heard_ms,
         .lag_ms = lag_ms_of(l, c, p),
         .missed = missed_of(l, c),
-        .gone = c->state.topic == COPY_TOPIC_GONE,
-        .fatal = copy_is(c, COPY_STOPPED),
+        .gone = c->cursor.missing == CURSOR_TOPIC_DELETED,
+        .fatal = c->state.stopped,
         .problem = slice_cstr(problem),
         .unconfirmed = c->source_end < 0 || c->heard_ms < 0 || c->state.interrupted,
         .agreed_below = c->agreed_below,

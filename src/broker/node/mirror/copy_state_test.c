@@ -10,26 +10,14 @@ static struct copy_state after(struct copy_state s, enum copy_event event)
 TEST(no_event_restarts_a_stopped_copy)
 {
     const struct copy_state stopped = after((struct copy_state){0}, COPY_ON_STOP);
-    for (enum copy_event e = COPY_ON_BROKEN; e <= COPY_ON_TOPIC_DELETED; e++)
-        CHECK(after(stopped, e).step == COPY_STOPPED);
+    for (enum copy_event e = COPY_ON_BROKEN; e <= COPY_ON_HOLE; e++) CHECK(after(stopped, e).stopped);
 }
 
-TEST(after_a_broken_request_only_an_answer_on_the_last_batch_resumes_copying)
+TEST(only_an_accepted_end_ends_an_interruption)
 {
-    for (enum copy_step step = COPY_RECHECKING; step < COPY_STOPPED; step++) {
-        const struct copy_state broken = after((struct copy_state){.step = step}, COPY_ON_BROKEN);
-        CHECK(broken.interrupted);
-        for (enum copy_event e = COPY_ON_BROKEN; e <= COPY_ON_TOPIC_DELETED; e++)
-            CHECK((after(broken, e).step == COPY_COPYING) ==
-                  (e == COPY_ON_RECHECKED || e == COPY_ON_END_REFUSED));
-    }
-}
-
-TEST(a_doubt_outlasts_the_lookup_that_it_causes)
-{
-    struct copy_state s = after(after((struct copy_state){0}, COPY_ON_TOPIC_DOUBTED), COPY_ON_TOPIC_LISTED);
-    CHECK(s.topic == COPY_TOPIC_DOUBTED);
-    CHECK(after(s, COPY_ON_END_ACCEPTED).topic == COPY_TOPIC_PRESUMED);
+    const struct copy_state broken = after((struct copy_state){0}, COPY_ON_BROKEN);
+    for (enum copy_event e = COPY_ON_BROKEN; e <= COPY_ON_HOLE; e++)
+        CHECK(after(broken, e).interrupted == (e != COPY_ON_END_ACCEPTED));
 }
 
 TEST(a_hole_counts_unless_the_first_copy_is_under_way)

@@ -2,10 +2,9 @@
 #ifndef MOLDAU_MIRROR_INT_H
 #define MOLDAU_MIRROR_INT_H
 
-#include "client/client.h"
+#include "client/cursor.h"
 #include "controller/controller.h"
 #include "ctl/mirrors.h"
-#include "kp/metadata.h"
 #include "membership/ask.h"
 #include "mirror/mirror.h"
 
@@ -69,15 +68,9 @@ struct link {
 
     /* ---- copy.c ---- */
     struct map copies;
-    struct list unrouted; /* struct copy, whose leader at the source is not known */
-    struct list pulls;
-    struct map commits; /* struct seen_commit */
-    struct client_call lookup;
-    struct kp_metadata_request lookup_req;
-    struct kp_metadata_response lookup_resp;
-    struct arena lookup_arena;
-    struct timer lookup_timer;
-    int64_t lookup_due_ms;
+    struct cursors cursors;
+    struct map commits;   /* struct seen_commit */
+    int64_t unpaid_bytes; /* of the response that is being taken */
     int64_t paid_ns; /* the throttle allows the next fetch then */
     int32_t lagging; /* partitions in the cluster that share the throttle */
     int64_t copied_bytes;

@@ -1,4 +1,4 @@
-"""Runs the libFuzzer targets, one case each. An input that fails is kept in failing-seeds/inputs/TARGET, and every later run begins with
+"""Runs or replays the libFuzzer targets, one case each. An input that fails is kept in failing-seeds/inputs/TARGET, and every later run begins with
 it. Once its bug is fixed, it belongs in tests/seeds/TARGET. With SEED, a fuzzer goes on from the corpus that earlier such runs have left."""
 import functools
 import glob
@@ -32,13 +32,24 @@ def libfuzzer(program, *args):
     return lines[-1]
 
 
-def fuzz(program, seconds, generated, keep):
-    name = os.path.basename(program)
+def seed_folders(name, generated):
+    return list(filter(os.path.isdir, (f"{CRASHES}/{name}", f"{generated}/{name}", f"{ROOT}/tests/seeds/{name}")))
+
+
+def replay(target, generated):
+    name = os.path.basename(target)
+    inputs = [path for folder in seed_folders(name, generated) for path in sorted(glob.glob(folder + "/*"))]
+    sh(ROOT + "/build/asan/tests/project/replay", name, *inputs)
+    print(len(inputs), "inputs", flush=True)
+
+
+def fuzz(target, generated):
+    program, name, keep = ROOT + "/build/fuzz/fuzz/" + target, os.path.basename(target), "SEED" in os.environ
+    seconds = int(os.environ.get("FUZZ_S", 5 if keep else 30))  # An exploration comes back for more.
     corpus = f"{KEPT}/{name}" if keep else f"{generated}/{name}.new"
     os.makedirs(corpus, exist_ok=True)
     os.makedirs(f"{CRASHES}/{name}", exist_ok=True)
-    seeds = filter(os.path.isdir, (f"{CRASHES}/{name}", f"{generated}/{name}", f"{ROOT}/tests/seeds/{name}"))
-    print(libfuzzer(program, f"-seed={chosen_seed(1)}", f"-max_total_time={seconds}", corpus, *seeds), flush=True)
+    print(libfuzzer(program, f"-seed={chosen_seed(1)}", f"-max_total_time={seconds}", corpus, *seed_folders(name, generated)), flush=True)
     if keep and len(os.listdir(corpus)) > KEPT_INPUTS_MAX:
         os.makedirs(corpus + ".reduced", exist_ok=True)
         libfuzzer(program, "-merge=1", corpus + ".reduced", corpus)
@@ -46,14 +57,12 @@ def fuzz(program, seconds, generated, keep):
         os.rename(corpus + ".reduced", corpus)
 
 
-def main(seconds):
-    """FUZZ_S in the environment overrides the seconds for each target."""
-    keep = "SEED" in os.environ
-    seconds = int(os.environ.get("FUZZ_S", max(seconds, 5) if keep else seconds))
+def main(run):
+    """Adds a case that calls run(target, folder of generated seeds) for each target."""
     os.makedirs(suite.logs, exist_ok=True)
     with tempfile.TemporaryDirectory() as generated:
         sh(ROOT + "/build/asan/tests/broker/codec/seeds", generated)
         for source in sorted(glob.glob(ROOT + "/src/**/*_fuzz.c", recursive=True)):
-            program = ROOT + "/build/fuzz/fuzz/" + os.path.relpath(source, ROOT + "/src").removesuffix(".c")
-            suite.add(os.path.basename(program), functools.partial(fuzz, program, seconds, generated, keep))
+            target = os.path.relpath(source, ROOT + "/src").removesuffix(".c")
+            suite.add(os.path.basename(target), functools.partial(run, target, generated))
         suite.main()

@@ -4,7 +4,7 @@ fuzz: $(FUZZ) $(patsubst %.c,$(B)/o/%.checked,$(filter $(UNFUZZED),$(filter-out 
 bench: all $(B)/tests/lib/cable $(patsubst benchmarks/%.c,$(B)/bench/%,$(wildcard benchmarks/*.c benchmarks/listeners/*.c)) $(B)/tests/lib/faulty.so
 # C programs that the tests under tests/ start, and what they preload into a broker
 PRELOADED := tests/lib/faulty.c
-tests: $(patsubst %.c,$(B)/%,$(filter-out $(PRELOADED) tests/lib/reporter.c,$(shell find tests -name '*.c' 2>/dev/null))) $(PRELOADED:%.c=$(B)/%.so)
+tests: $(patsubst %.c,$(B)/%,$(filter-out $(PRELOADED) tests/lib/reporter.c tests/project/replay.c,$(shell find tests -name '*.c' 2>/dev/null))) $(PRELOADED:%.c=$(B)/%.so)
 # Kafka's scripts run the program that lies beside them.
 ifneq ($(V),release)
 all: $(patsubst bin/%,$(B)/%,$(wildcard bin/*.sh))
@@ -18,6 +18,14 @@ $(B)/unit/%: $(B)/o/src/%.o $(ALL_A)
 $(B)/fuzz/%: $(B)/o/src/%.o $(ALL_A)
 	@mkdir -p $(@D)
 	@$(CC) -fsanitize=address,undefined,fuzzer -o $@ $^ $(ALL_LIBS)
+# All fuzz targets in one program, which replays their inputs.
+REPLAY_O := $(FUZZ_C:%.c=$(B)/o/%.o)
+ifneq ($(V),fuzz)
+$(REPLAY_O): private OWN_CFLAGS += -DLLVMFuzzerTestOneInput=$(basename $(@F))
+endif
+$(B)/tests/project/replay: tests/project/replay.c $(REPLAY_O) $(ALL_A)
+	@mkdir -p $(@D)
+	@$(COMPILE) -DTARGETS='$(patsubst %.c,TARGET(%),$(notdir $(FUZZ_C)))' $(LINK_FLAGS) -o $@ $^ $(ALL_LIBS)
 $(B)/tests/%: tests/%.c $(ALL_A)
 	@mkdir -p $(@D)
 	@$(COMPILE) $(LINK_FLAGS) -o $@ $^ $(ALL_LIBS)

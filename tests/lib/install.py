@@ -12,6 +12,7 @@ CACHE = os.environ.get("MOLDAU_CACHE", os.path.expanduser("~/.cache/moldau"))
 HERE = ROOT + "/tests/clients"
 PYTHON = ["confluent-kafka==2.11.1", "kafka-python==2.2.15", "lz4==4.4.4", "python-snappy==0.7.3", "zstandard==0.23.0", "crc32c==2.7.1"]
 
+GO_FLAGS = "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"  # Programs share Go's build cache only if they have the same.
 PROMETHEUS = "prometheus-client==0.22.1"
 
 
@@ -140,7 +141,7 @@ def go_program(name, folder):
         for f in ("go.mod", "main.go"):
             shutil.copy(folder + "/" + f, d)
         subprocess.run(["go", "mod", "tidy"], cwd=d, check=True, capture_output=True, timeout=900)
-        subprocess.run(["go", "build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o", "scenario", "."], cwd=d, check=True, capture_output=True, timeout=900)
+        subprocess.run(["go", "build", *GO_FLAGS, "-o", "scenario", "."], cwd=d, check=True, capture_output=True, timeout=900)
     text = ""
     for f in ("go.mod", "main.go"):
         with open(folder + "/" + f) as source:

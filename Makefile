@@ -8,7 +8,7 @@
 # make CFLAGS=... CPPFLAGS=... LDFLAGS=...: adds to the project's flags
 # make install PREFIX=/usr/local DESTDIR=
 # make dist, deb, wheel, npm: packages, in build/dist (packaging/packaging.mk)
-# make release        the release tier of the tests, and then `make packages`: all packages, in build/packages
+# make release        the release tier of the tests, and then `make packages`: all packages, in build/packages; PART=1/4: a part of the tests
 # make ARCH=arm64 dist: for another processor, under build/arm64 (tools/make/cross.mk)
 MAKEFLAGS += --no-builtin-rules
 V ?= release

@@ -6,7 +6,11 @@ on:
 permissions:
   contents: read
 jobs:
-  release:
+  tests:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
@@ -26,13 +30,28 @@ jobs:
         with:
           init-shell: none
       - run: packaging/release.sh
+        env:
+          PART: ${{ matrix.part }}/${{ strategy.job-total }}
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: test-results-${{ matrix.part }}
+          path: build/test-*
+  packages:
+    needs: tests
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: debian:12
+    steps:
+      - run: apt-get update -qq && apt-get install -y -qq git ca-certificates
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$PWD"
+      - run: packaging/packages.sh
       - uses: actions/upload-artifact@v4
         with:
           name: packages
           path: build/packages
           if-no-files-found: error
-      - uses: actions/upload-artifact@v4
-        if: always()
-        with:
-          name: test-results
-          path: build/test-*

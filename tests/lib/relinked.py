@@ -2,6 +2,7 @@
 from pathlib import Path
 
 from broker import ROOT, equal, sh
+from suites import TIER
 
 BUILD = ROOT + "/build/tsan"
 
@@ -9,6 +10,7 @@ BUILD = ROOT + "/build/tsan"
 def server(folder, runtime, bug=None):
     """Returns the path of the new server. `runtime` lists arguments of the linker. `bug` is (source, text, replacement): the
     changed copy of the source stands in front of the archive, which then does not supply its own."""
+    assert TIER == "release", "only the release tier builds V=tsan"
     planted = []
     if bug:
         source, old, new = bug

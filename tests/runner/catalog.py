@@ -14,6 +14,11 @@ NEEDS = {"background", "disk", "early start", "extras", "order", "pieces"}
 PROGRAMS = {"reference": "java javac mvn keytool", "go": "go", "node": "node npm", "browser": "chromium", "kerberos": "krb5kdc kdb5_util kinit",
             "containers": "podman debootstrap docker-compose", "networks": "nft", "shells": "zsh fish groff", "system": "systemd-analyze strace",
             "clang": "clang", "checks": "clang-tidy shellcheck"}
+RELEASE_VARIANTS = {"tsan", "fuzz"}  # only cases of the release tier may use them
+# The packaged programs are the hardened objects, linked with other libraries and in another way. These subjects depend on that.
+LINKED_FOLDERS = "listen/", "security/"
+LINKED_SUBJECTS = re.compile(r"(?<![a-z])(ssl|tls|sasl|scram|kerberos|oauth|logins?|utf-?(16|32)|latin-?1|iso-?8859|cp125|windows-125|encodings?(?!=)|"
+                             r"identities|production)(?![a-z])|--msk|connect-standalone|[\"']listen[\"']|moldau listen", re.I)
 
 
 class Refusal(Exception):
@@ -33,14 +38,17 @@ class Test:
     generators: list[str] = dataclasses.field(default_factory=list)  # words in the names of the cases that take a seed, or "all"
     build: str = "asan"  # the one under test
     sample: str = "quick"  # the cases that a whole tier repeats on the hardened build
-    sampled: bool = False
+    packaged: str = "sample"  # those that the release tier repeats on the packaged programs
+    sampled: bool = False  # this run has only the sample
+    words: str = ""  # this run has only the cases with one of them in their names
 
-    def on(self, build, sampled=False):
+    def on(self, build, sampled=False, words=""):
         """Returns the test with this build in the place of V=tested."""
         builds, chosen = dict(self.builds), BUILDS[build]
         if targets := [target.replace("BUILD/", chosen.folder + "/") for target in builds.pop("tested", ())]:
             builds[chosen.variant] = {*builds.get(chosen.variant, ()), *targets, *chosen.targets}
-        return dataclasses.replace(self, name=self.name + (" on " + build) * (build != "asan"), builds=builds, build=build, sampled=sampled)
+        return dataclasses.replace(self, name=self.name + (" on " + build) * (build != "asan"), builds=builds, build=build, sampled=sampled,
+                                   words=self.sample if sampled else words)
 
     @property
     def unit(self):
@@ -58,6 +66,8 @@ def declared(path):
     test = Test(os.path.basename(path), path.split("/")[-2] + "/", path)
     with open(path) as f:
         text = f.read()
+    if test.folder in LINKED_FOLDERS or LINKED_SUBJECTS.search(text):
+        test.packaged = "all"
     for line in itertools.takewhile(lambda x: re.match(r"#!|# [a-z]+: ", x), text.split("\n")):
         kind, _, value = line.partition(": ")
         words = value.split()
@@ -69,6 +79,8 @@ def declared(path):
             test.needs.update(value.split(", "))
         elif kind == "# sample":
             test.sample = value
+        elif kind == "# packaged":
+            test.packaged = value
         elif kind == "# explore":
             test.generators += words
         elif kind == "# tier" and value in TIERS:
@@ -96,8 +108,17 @@ def all_tests():
 def repeats(tests, tier):
     """Returns the runs of a whole tier on the programs that users get."""
     tests = [t for t in tests if "tested" in t.builds]
-    hardened = [t.on("hardened", sampled=True) for t in tests if t.tier != "release" and tier != "quick"]
-    return hardened + [t.on("packaged") for t in tests if tier == "release"]
+    sampled = [t for t in tests if t.tier != "release" and t.sample != "none" and tier != "quick"]
+    runs = [t.on("hardened", sampled=True) for t in sampled]
+    if tier == "release":
+        runs += [t.on("packaged", sampled=True) for t in sampled if t.packaged == "sample"]
+        runs += [t.on("packaged", words=t.packaged * (t.packaged != "all")) for t in tests if t.packaged != "sample"]
+    return runs
+
+
+def part_of(tests: list[Test], part: int, parts: int) -> list[Test]:
+    """Deals the tests out like cards, the longest kinds first, so that the parts take about the same time."""
+    return sorted(tests, key=lambda t: (not t.long, "pieces" not in t.needs, "early start" not in t.needs, t.build, t.name))[part - 1::parts]
 
 
 def select(tier, names, build):
@@ -113,6 +134,8 @@ def select(tier, names, build):
         if not any(named(t, name) for t in tests):
             near = [t.name for t in every if name in t.name]
             raise Refusal("%s selects no test; %s" % (name, "try ./test " + near[0] if near else "./test --list prints their names"))
+    for test in tests if tier == "ci" else ():
+        test.builds = {variant: targets for variant, targets in test.builds.items() if variant not in RELEASE_VARIANTS}
     for test in tests if tier == "quick" else ():
         test.builds = {variant: targets for variant, targets in test.builds.items() if variant in ("asan", "tested")}
         test.installs = set() if test.partly_quick else test.installs - {"reference"}

@@ -5,15 +5,17 @@ of tests/ and the unit programs of that place of src/. A named test runs all its
 The long- tests are selected only by --release, or by a NAME that begins with "long".
 
 End-to-end tests run the sanitizer build. Without names or --build, the tier ci repeats cases of each on the hardened build, and the
-release tier also repeats all on the packaged programs.
+release tier also on the packaged programs.
 
 A test declares what it needs in comments right below its first line:
 
   # tier: ci              quick, ci or release: the tier of its cases, unless they name another
   # make: V=tested all    built before it runs. V=tested is the build under test, and BUILD/ in a target is its folder. V=asan says that
-                          the file needs the sanitizers. The quick tier builds only those two
+                          the file needs the sanitizers. The quick tier builds only those two, and only the release tier V=tsan and V=fuzz
   # sample: WORD...       the cases with one of these words in their names, or "all", are repeated on the hardened build. The default is
-                          its quick cases, or else its first
+                          its quick cases, or else its first. "none" is for a file whose every case starts a JVM
+  # packaged: WORD...     the same for the packaged programs. The default is "all" if the file is in listen/ or security/, or mentions
+                          logins, TLS, encodings or listeners, and otherwise "sample". A file of the release tier has no sample
   # explore: WORD...      the cases with one of these words in their names, or "all", generate their input from SEED
   # install: reference    groups of Debian packages from tools/setup.sh
   # needs: background     it only computes and has no deadlines, so it runs at the lowest priority
@@ -27,6 +29,7 @@ A test declares what it needs in comments right below its first line:
 As many tests run at once as there are cores, and more while the cores are idle. TEST_JOBS=1 runs one after the other."""
 import argparse
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -57,6 +60,7 @@ def arguments():
     tiers.add_argument("--repeat", type=int, metavar="TIMES", help="run the changed cases, or those of NAME or NAME:WORD, with pauses and beside a busy core")
     parser.add_argument("--since", metavar="COMMIT", help="for --repeat without names: what the changes are compared with (default: HEAD)")
     parser.add_argument("--build", choices=BUILDS, help="run the end-to-end tests on this build only")
+    parser.add_argument("--part", metavar="K/N", help="run the K-th of N parts of a tier, so that N machines can share it")
     parser.add_argument("--resume", action="store_true", help="run the tests that the last run, or the last one with this selection, did not finish")
     parser.add_argument("--failed", action="store_true", help="repeat the cases that failed in that run")
     parser.add_argument("--strict", action="store_true", help="fail if a case is skipped or a failing seed is kept; with --resume, accept only results of the current sources")
@@ -66,6 +70,11 @@ def arguments():
         parser.error("--explore takes a number of minutes, and goes only with names and --list")
     if args.repeat is not None and (args.resume or args.failed or args.strict or args.repeat < 1):
         parser.error("--repeat takes a positive number, and goes only with names, --since, --build and --list")
+    if args.part is not None:
+        found = re.fullmatch(r"([1-9]\d*)/([1-9]\d*)", args.part)
+        if not found or int(found[1]) > int(found[2]) or not args.tier or args.names or args.build:
+            parser.error("--part takes K/N with K from 1 to N, and goes with a tier, but not with names or --build")
+        args.part = [int(found[1]), int(found[2])]
     if args.since and (args.repeat is None or args.names):
         parser.error("--since goes only with --repeat, and without names")
     return args
@@ -204,11 +213,13 @@ def main():
         signal.signal(signal.SIGHUP, signal.default_int_handler)
     if args.repeat:
         return repeat_cases(args)
-    tier, names, build, continued = args.tier, args.names, args.build, args.resume or args.failed
+    tier, names, build, part, continued = args.tier, args.names, args.build, args.part, args.resume or args.failed
     if not tier and not names:
-        tier, names, build = last_selection() if continued and not build else ("release" if args.list else "ci", [], build)
+        tier, names, build, part = last_selection() if continued and not build else ("release" if args.list else "ci", [], build, None)
     exploring = args.explore is not None
-    tests = explore.generators(names) if exploring else catalog.select(tier, names, build or ("asan" if args.list else None))
+    tests = explore.generators(names) if exploring else catalog.select(tier, names, build or ("asan" if args.list and not args.tier else None))
+    if part:
+        tests = catalog.part_of(tests, *part)
     if args.list:
         print("\n".join(t.name for t in tests))
         return 0
@@ -219,7 +230,7 @@ def main():
         raise catalog.Refusal("a tier uses fixed seeds; unset SEED, or name the tests that are to use it")
     if tier == "release" and not names and (variables := os.environ.keys() & NARROWING):
         raise catalog.Refusal("the release tier tests this tree in full; unset " + " and ".join(sorted(variables)))
-    results = Results(tier, names, build, continued, [t.name for t in tests])
+    results = Results(tier, names, build, part, continued, [t.name for t in tests])
     if args.strict:
         results.forget_unproven({t.name for t in tests if "extras" in t.needs})
     due = [t for t in tests if not continued or args.resume and t.name not in results.tests or args.failed and results.failures(t.name)]

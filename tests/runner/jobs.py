@@ -116,7 +116,7 @@ class Run(Job):
         self.test, self.only, self.folder, self.done = test, only, folder, list(done)
         path = [refusing_programs(group) for group in PROGRAMS if group not in test.installs] + [os.environ["PATH"]]
         env = dict(os.environ, TEST_TIER="ci" if test.sampled else tier, TEST_CASES=json.dumps(only), TEST_RESULTS=str(folder / "cases.jsonl"), TEST_LOGS=str(folder),
-                   TEST_BUILD=test.build, TEST_SAMPLE=test.sample * test.sampled, TEST_DONE=json.dumps([c["name"] for c in done]),
+                   TEST_BUILD=test.build, TEST_SAMPLE=test.words, TEST_DONE=json.dumps([c["name"] for c in done]),
                    PATH=":".join(path), **variables)
         if test.build != "asan":
             env.pop("MOLDAU", None)  # The result is reported under the build's name.

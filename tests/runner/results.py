@@ -35,7 +35,7 @@ def last_selection():
     selection = load(FOLDER / "last.json", None)
     if not selection:
         raise Refusal("no earlier run is saved")
-    return [*selection, None][:3]
+    return [*selection, None][:4]
 
 
 def file_name(name):
@@ -56,10 +56,10 @@ def sources_digest():
 class Results:
     """self.tests maps the name of each finished test to {"cases": [...], "seconds": ..., "cpu_seconds": ..., "sources": ...}."""
 
-    def __init__(self, tier, names, build, continued, selected):
+    def __init__(self, tier, names, build, part, continued, selected):
         self.selected = selected
         digest = hashlib.sha256(repr([sorted(names), build]).encode()).hexdigest()[:8]
-        self.folder = FOLDER / ("%s-%s" % (tier or "named", digest) if names or build else tier)
+        self.folder = FOLDER / ("%s-%s" % (tier or "named", digest) if names or build else "%s-%d-of-%d" % (tier, *part) if part else tier)
         if continued and not self.folder.is_dir():
             raise Refusal("no earlier run of these tests is saved")
         FOLDER.mkdir(parents=True, exist_ok=True)
@@ -71,7 +71,7 @@ class Results:
         if not continued:
             shutil.rmtree(self.folder, ignore_errors=True)
             self.folder.mkdir()
-        replace(FOLDER / "last.json", json.dumps([tier, names, build]))
+        replace(FOLDER / "last.json", json.dumps([tier, names, build, part]))
         self.tests, self.sources = load(self.folder / "results.json", {}), sources_digest()
         self.pieces = load(self.folder / "pieces.json", {})  # of interrupted tests: {"cases": [...], "sources": ...}
         self.durations = FOLDER / ("seconds-%s.json" % (tier or "release"))

@@ -44,3 +44,5 @@ TEST(a_group_that_waits_for_its_measurement_counts_as_not_measured)
     strbuf_fini(&notes);
     strbuf_fini(&why);
 }
+
+TEST_MAIN

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <iconv.h>
+#include <strings.h>
 
 size_t utf8_len(const uint8_t *p, size_t n)
 {
@@ -66,6 +67,11 @@ const char *text_marked_encoding(struct slice file)
 int text_decode(struct slice file, const char *encoding, struct strbuf *out, struct strbuf *why)
 {
     const char *from = encoding ? encoding : text_marked_encoding(file);
+    bool is_marked = text_marked_encoding(file) || text_skip_mark(file).n < file.n;
+    if (encoding && is_marked && strncasecmp(encoding, "UTF", 3) != 0) {
+        strbuf_printf(why, "1: the file has a byte-order mark, so it is not %s; name no encoding", encoding);
+        return ERR_FORMAT;
+    }
     iconv_t converter = iconv_open("UTF-8", from ? from : "UTF-8");
     if ((intptr_t)converter == -1) {
         strbuf_printf(why, "1: this system cannot read the encoding %s; save the file as UTF-8", from);
@@ -78,6 +84,8 @@ int text_decode(struct slice file, const char *encoding, struct strbuf *out, str
         char *to = piece;
         size_t room = sizeof piece;
         more = iconv(converter, &in, &left, &to, &room) == (size_t)-1 && errno == E2BIG;
+        /* Some decoders hold a character back, in case an accent follows. */
+        if (!more && !left) more = iconv(converter, NULL, NULL, &to, &room) == (size_t)-1 && errno == E2BIG;
         struct slice text = slice_of(piece, sizeof piece - room);
         strbuf_add_slice(out, out->n == start ? text_skip_mark(text) : text);
     }
@@ -86,8 +94,9 @@ int text_decode(struct slice file, const char *encoding, struct strbuf *out, str
     /* UTF-16 without a mark is often valid UTF-8, with a zero byte beside each letter. */
     struct slice text = slice_of(strbuf_cstr(out) + start, out->n - start);
     const uint8_t *zero = from ? NULL : memchr(text.p, 0, text.n);
-    if (!zero && !left) return 0;
-    strbuf_printf(why, "%d: ", text_place(text, zero ? (size_t)(zero - text.p) : text.n).line);
+    int line = 0; /* iconv lets sequences beyond U+10FFFF pass */
+    if (!zero && !left && text_is_utf8(text, &line)) return 0;
+    strbuf_printf(why, "%d: ", line ? line : text_place(text, zero ? (size_t)(zero - text.p) : text.n).line);
     if (zero) strbuf_add_cstr(why, "the file has a zero byte, as in UTF-16; save it as UTF-8");
     else strbuf_printf(why, "the file is not %s; save it as UTF-8", from ? from : "UTF-8");
     return ERR_FORMAT;

@@ -133,7 +133,7 @@ static int letters_build(struct dead_letters *d, const struct part *p, struct re
         if (originals && original.offset == r.offset) r = original;
         if (batch_builder_bytes(&b) + LETTER_BYTES + d->q->key.group.n + r.key.n + r.value.n > bytes_max) {
             if (b.count) break;
-            r.value = (struct slice){0}; /* the headers still say where it is */
+            r.key = r.value = (struct slice){0}; /* a key alone would pass for a tombstone */
         }
         letter_add(d->q, p, &b, &r, run->deliveries);
         d->end = r.offset + 1;

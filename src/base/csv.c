@@ -75,6 +75,7 @@ int csv_row(struct csv *c, struct arena *a, struct slice *fields, int max)
         rc = field(c, a, &f);
         if (n < max && rc == 0) {
             fields[n] = f;
+            if (c->quoted) c->quoted[n] = in_quotes;
             if (c->padded) c->padded[n] = in_quotes ? f : slice_of(from, (size_t)(c->text.p - from));
         }
         n++;

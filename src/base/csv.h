@@ -11,6 +11,7 @@ struct csv {
     char separator; /* a comma, unless the caller changes it */
     struct slice
         *padded; /* if the caller sets it, this gets the fields too: unquoted ones with their blanks */
+    bool *quoted; /* likewise, whether each field has quotes */
 };
 void csv_init(struct csv *c, struct slice file);
 /* The next row that is not blank: how many fields it has, of which the first `max` are kept; 0 at the end.

@@ -187,9 +187,7 @@ const char *cluster_trouble(const struct cluster *c)
 /* ---- links ---- */
 static int registry_open(struct cluster *c, struct remote **out, struct strbuf *why)
 {
-    return c->setup->registry
-               ? remote_new(NULL, c->setup->registry, properties_setting, &c->properties, out, why)
-               : 0;
+    return c->registry ? remote_new(NULL, c->registry, properties_setting, &c->properties, out, why) : 0;
 }
 
 struct remote *link_registry(struct ask *a)
@@ -251,6 +249,8 @@ int cluster_init(struct cluster *c, struct strbuf *why)
     if (rc == 0) rc = client_security_new(NULL, properties_setting, &c->properties, &c->security, why);
     if (rc == 0 && c->properties.file)
         client_security_follow(c->security, c->properties.file, properties_pass);
+    c->registry =
+        c->setup->registry ? c->setup->registry : properties_get(&c->properties, REMOTE_URL_SETTING);
     if (rc == 0) rc = registry_open(c, &c->links->registry, why);
     c->client = (struct client_conf){.bootstrap = c->setup->bootstrap,
                                      .client_id = "moldau-console",

@@ -3,6 +3,7 @@
 #include "base/logline.h"
 #include "base/text.h"
 #include "base/url.h"
+#include "console/staging.h"
 #include "history/history.h"
 #include "os/exec.h"
 #include "web/foreign.h"
@@ -28,6 +29,7 @@ static void upkeep(struct timer *t, struct shard *s)
     struct console *c = CONTAINER_OF(t, struct console, upkeep);
     for (size_t i = 0; i < c->clusters_n; i++) cluster_upkeep(&c->clusters[i]);
     lags_record(c);
+    staging_expire(c, false);
     os_trim_heap();
     timer_set_ms(s, t, UPKEEP_MS);
 }
@@ -127,6 +129,7 @@ static int console_init(struct console *c, struct strbuf *why)
     c->crew.free = LOGIN_WORKERS;
     list_init(&c->crew.queue);
     list_init(&c->sessions);
+    list_init(&c->staged);
     c->clusters = xcalloc(clusters_max(s), sizeof *c->clusters);
     c->upkeep.fire = upkeep;
     int rc = os_self_path(c->program, sizeof c->program);
@@ -191,6 +194,7 @@ int console_run(const struct setup *setup, struct strbuf *why)
     os_linux_pool_free(pool);
     os_turn(c->shard.os, 0, &c->shard); /* what the pool brought home */
     sessions_free(c);
+    staging_expire(c, true);
     history_free(c->history);
     lag_store_fini(&c->store);
     shard_fini(&c->shard);

@@ -5,7 +5,7 @@
  *
  * Invariants:
  * 1. The loop never waits. It owns the sessions, the lag store and the lists of topics and groups.
- * 2. A worker touches only its ask, the link that was lent to it, and what never changes.
+ * 2. A worker touches only its ask, the link and the file that were lent to it, and what never changes.
  * 3. A change is in the audit log before it is attempted. */
 #ifndef MOLDAU_CONSOLE_INT_H
 #define MOLDAU_CONSOLE_INT_H
@@ -51,6 +51,7 @@ struct cluster {
     struct console *console;
     const struct setup_cluster *setup;
     struct properties properties;
+    const char *registry; /* its URL, from the setup or the properties; may be NULL */
     struct client_security *security;
     struct client_conf client;
     struct watch *watch;
@@ -84,6 +85,7 @@ struct console {
     int64_t minute;
     struct crew crew;
     struct list sessions;
+    struct list staged; /* the files of staging.h */
     struct throttle {
         int failures;
         int64_t until_ms;
@@ -116,6 +118,7 @@ struct ask {
     struct person person;
     struct cluster *cluster;
     struct link *link;
+    struct staged_file *staged;
     struct arena arena;
     bool changes;   /* the cluster may have been changed */
     int moving_pid; /* of the command that was moving replicas when the ask arrived; 0: none */
@@ -262,6 +265,7 @@ void connectors_run(struct ask *a);
 void subjects_change(struct ask *a);
 void actions_run(struct ask *a);
 void reading_page(struct ask *a);
+void reading_count(struct ask *a);
 void reading_download(struct ask *a);
 void writing_upload(struct ask *a);
 void writing_send_back(struct ask *a);

@@ -100,8 +100,9 @@ void sessions_free(struct console *c)
 }
 
 /* With the role for each prefix, so that the page offers only what is allowed. */
-static json_t *cluster_describe(const struct person *p, const struct setup *s, const struct setup_cluster *c)
+static json_t *cluster_describe(const struct person *p, const struct setup *s, const struct cluster *cluster)
 {
+    const struct setup_cluster *c = cluster->setup;
     json_t *roles = json_pack("{s:s}", "", role_name(person_role(p, s, c, "")));
     for (size_t i = 0; i < p->accounts_n; i++)
         for (size_t k = 0; k < p->accounts[i]->roles.n; k++) {
@@ -109,7 +110,7 @@ static json_t *cluster_describe(const struct person *p, const struct setup *s, c
             json_object_set_new(roles, prefix, json_string(role_name(person_role(p, s, c, prefix))));
         }
     return json_pack("{s:o, s:o, s:b, s:b, s:b, s:b, s:b, s:b}", "name", json_of_text(slice_cstr(c->name)),
-                     "roles", roles, "registry", c->registry != NULL, "connect", c->connect != NULL,
+                     "roles", roles, "registry", cluster->registry != NULL, "connect", c->connect != NULL,
                      "services", c->services != NULL, "msk", c->msk != NULL, "msk_logins",
                      s->msk_logins != NULL, "read_only", s->read_only || c->read_only);
 }
@@ -122,7 +123,7 @@ void session_describe(struct ask *a)
     for (size_t i = 0; i < s->users_n; i++) passwords |= s->users[i].password != NULL;
     for (size_t i = 0; i < a->console->clusters_n; i++)
         if (person_role(&a->person, s, a->console->clusters[i].setup, NULL))
-            json_array_append_new(clusters, cluster_describe(&a->person, s, a->console->clusters[i].setup));
+            json_array_append_new(clusters, cluster_describe(&a->person, s, &a->console->clusters[i]));
     ask_put(a, "{s:b, s:o, s:b, s:b, s:b, s:o, s:s?}", "admitted", known, "user",
             json_of_text(slice_cstr(a->person.name)), "passwords", passwords, "oidc", s->oidc.issuer != NULL,
             "audit", s->audit_log && person_is_auditor(&a->person, s), "clusters", clusters, "version",

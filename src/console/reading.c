@@ -205,6 +205,7 @@ void reading_page(struct ask *a)
                                  .view = &r.view,
                                  .limit = limit,
                                  .part_bytes_max = one ? OPENED_BYTES : LISTED_BYTES};
+        r.view.spelling = SCHEMA_AS_SHOWN;
         if (one) reading_narrow(&r);
         while (reading_goes_on(&r) && scan_round(&r.scan, shortlist_visit, &list)) continue;
         shortlist_end(&list);
@@ -216,6 +217,29 @@ void reading_page(struct ask *a)
                 names_of(send_back_failure_prefix));
     }
     reading_close(&r);
+}
+
+/* ---- the number of matches ---- */
+struct counting {
+    struct reading reading;
+    int64_t found;
+};
+
+static void count_visit(void *arg, struct scan_lane *lane, const struct record *record)
+{
+    struct counting *c = arg;
+    record_view_set(&c->reading.view, lane->topic->name, lane->partition, record, lane->topic->mask);
+    c->found += filter_passes(c->reading.filter, &c->reading.view);
+}
+
+void reading_count(struct ask *a)
+{
+    struct counting c = {0};
+    if (reading_open(&c.reading, a, ROLE_SEE, true)) {
+        while (reading_goes_on(&c.reading) && scan_round(&c.reading.scan, count_visit, &c)) continue;
+        ask_put(a, "{s:o}", "found", json_of_count(c.found));
+    }
+    reading_close(&c.reading);
 }
 
 /* ---- whole records, in no order across partitions ---- */

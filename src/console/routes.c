@@ -1,6 +1,7 @@
 /* The pages and calls, and how a call reaches the loop and a worker. Calls are POSTs, which web.c refuses if
  * another site's page sends them. */
 #include "console/console_int.h"
+#include "console/staging.h"
 #include "console/status.h"
 
 #include <stdlib.h>
@@ -9,23 +10,46 @@
 #define PUBLIC_BODY_BYTES_MAX 4096
 
 #define SCRIPT(X, name) X(name, #name ".js", "text/javascript; charset=utf-8")
-#define FILES(X)                                                                                             \
-    X(index, "index.html", "text/html; charset=utf-8")                                                       \
-    X(style, "style.css", "text/css; charset=utf-8")                                                         \
-    X(icon, "icon.svg", "image/svg+xml")                                                                     \
-    SCRIPT(X, main)                                                                                          \
-    SCRIPT(X, api)                                                                                           \
-    SCRIPT(X, dom)                                                                                           \
-    SCRIPT(X, format)                                                                                        \
-    SCRIPT(X, table)                                                                                         \
-    SCRIPT(X, dialog)                                                                                        \
-    SCRIPT(X, chart)                                                                                         \
-    SCRIPT(X, cluster) SCRIPT(X, topics) SCRIPT(X, groups) SCRIPT(X, records) SCRIPT(X, transfer)            \
-        SCRIPT(X, schemas) SCRIPT(X, settings) SCRIPT(X, fields) SCRIPT(X, record) SCRIPT(X, logical)        \
-            SCRIPT(X, scaling) SCRIPT(X, alarms) SCRIPT(X, traffic) SCRIPT(X, moving) SCRIPT(X, access)      \
-                SCRIPT(X, connect) SCRIPT(X, msk) SCRIPT(X, health) SCRIPT(X, backups) SCRIPT(X, monitor)    \
-                    SCRIPT(X, policies) SCRIPT(X, service) SCRIPT(X, status) SCRIPT(X, tasks) SCRIPT(X, rules) \
-                        SCRIPT(X, causes) SCRIPT(X, partitions) SCRIPT(X, attention)
+// clang-format off
+#define FILES(X) \
+    X(index, "index.html", "text/html; charset=utf-8") \
+    X(style, "style.css", "text/css; charset=utf-8") \
+    X(icon, "icon.svg", "image/svg+xml") \
+    SCRIPT(X, access) \
+    SCRIPT(X, alarms) \
+    SCRIPT(X, api) \
+    SCRIPT(X, attention) \
+    SCRIPT(X, backups) \
+    SCRIPT(X, causes) \
+    SCRIPT(X, chart) \
+    SCRIPT(X, cluster) \
+    SCRIPT(X, connect) \
+    SCRIPT(X, dialog) \
+    SCRIPT(X, dom) \
+    SCRIPT(X, fields) \
+    SCRIPT(X, format) \
+    SCRIPT(X, groups) \
+    SCRIPT(X, health) \
+    SCRIPT(X, main) \
+    SCRIPT(X, monitor) \
+    SCRIPT(X, moving) \
+    SCRIPT(X, msk) \
+    SCRIPT(X, partitions) \
+    SCRIPT(X, policies) \
+    SCRIPT(X, record) \
+    SCRIPT(X, records) \
+    SCRIPT(X, rules) \
+    SCRIPT(X, scaling) \
+    SCRIPT(X, schemas) \
+    SCRIPT(X, service) \
+    SCRIPT(X, settings) \
+    SCRIPT(X, status) \
+    SCRIPT(X, table) \
+    SCRIPT(X, tasks) \
+    SCRIPT(X, topics) \
+    SCRIPT(X, traffic) \
+    SCRIPT(X, transfer)
+// clang-format on
 
 #define X(name, file, type) WEB_EMBED(console_page_##name, "src/console/page/" file)
 FILES(X)
@@ -45,8 +69,10 @@ static const struct call calls[] = {
     {"/api/history", CALL_CLUSTER | CALL_LATER, lags_history, NULL, NULL},
     {"/api/run", CALL_CLUSTER, NULL, actions_run, NULL},
     {"/api/records", CALL_CLUSTER | CALL_LINK, NULL, reading_page, NULL},
+    {"/api/count", CALL_CLUSTER | CALL_LINK, NULL, reading_count, NULL},
     {"/api/download", CALL_CLUSTER | CALL_LINK, NULL, reading_download, NULL},
-    {"/api/upload", CALL_CLUSTER | CALL_LINK, NULL, writing_upload, NULL},
+    {"/api/upload", CALL_CLUSTER | CALL_LINK, staging_lend, writing_upload, NULL},
+    {"/api/staging", CALL_CLUSTER, staging_run, NULL, NULL},
     {"/api/send-back", CALL_CLUSTER | CALL_LINK, NULL, writing_send_back, NULL},
     {"/api/settings", CALL_CLUSTER, settings_describe, NULL, NULL},
     {"/api/traffic", CALL_CLUSTER, traffic_read, NULL, NULL},
@@ -98,6 +124,7 @@ static void ask_worked(struct os_job *j, void *owner)
         a->link->next = a->cluster->links;
         a->cluster->links = a->link;
     }
+    staging_return(a);
     if (a->changes) cluster_changed(a->cluster);
     if (!a->status && a->call->end) a->call->end(a);
     ask_reply(a);

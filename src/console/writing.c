@@ -1,6 +1,8 @@
 /* Producing, uploading, and sending dead letters back. With "preview", each tells what it would do. */
 #include "console/reading.h"
+#include "console/staging.h"
 #include "records/send_back.h"
+#include "records/sheet.h"
 #include "records/upload.h"
 
 #define CHOSEN_MAX 2000
@@ -16,6 +18,13 @@ static bool flag_read(struct command_line *c, const char *option)
 {
     if (ask_flag(c->ask, option + 2)) command_line_words(c, option);
     return ask_flag(c->ask, option + 2);
+}
+
+static const char *text_read(struct command_line *c, const char *option)
+{
+    const char *text = ask_text(c->ask, option + 2, NULL);
+    command_line_option(c, option, text);
+    return text;
 }
 
 bool writing_is_barred(const char *topic)
@@ -63,6 +72,12 @@ static void upload_options_read(struct command_line *c, struct upload *u)
 {
     const char *format = ask_text(c->ask, "upload-format", "auto");
     command_line_option(c, "--upload", u->file ? u->file : "/dev/stdin");
+    const char *separator = text_read(c, "--separator");
+    if (separator && !sheet_separator_parse(separator, &u->separator))
+        ask_fail(c->ask, 400, "the separators are , ; | and tab");
+    u->encoding = text_read(c, "--encoding");
+    u->rules.key.message = text_read(c, "--key-message");
+    u->rules.value.message = text_read(c, "--value-message");
     if (flag_read(c, "--values")) u->format = UPLOAD_LINES;
     else if (!upload_format_parse(format, &u->format))
         ask_fail(c->ask, 400, "the formats are " UPLOAD_FORMAT_NAMES);
@@ -73,7 +88,23 @@ static void upload_options_read(struct command_line *c, struct upload *u)
     u->rules.value.wanted = format_read(c, "--value-format");
 }
 
-static void upload_put(struct ask *a, const struct upload *u, const struct outbox *to)
+static json_t *messages_of(struct upload *u, struct record_line_schema *s)
+{
+    struct strbuf names = {0};
+    (void)upload_messages(u, s, &names);
+    json_t *text = json_of_text(slice_cstr(strbuf_cstr(&names)));
+    strbuf_fini(&names);
+    return text;
+}
+
+/* The schemas that encode the records. A preview holds only while they stay the same. */
+static const char *plan_of(struct ask *a, const struct upload *u)
+{
+    const struct record_line_schema *key = &u->rules.key, *value = &u->rules.value;
+    return arena_printf(&a->arena, "%d %d", key->encoded ? key->id : -1, value->encoded ? value->id : -1);
+}
+
+static void upload_put(struct ask *a, struct upload *u, const struct outbox *to)
 {
     json_t *samples = json_array();
     for (int64_t i = 0; i < min_i64(u->count, UPLOAD_SAMPLES); i++)
@@ -82,17 +113,28 @@ static void upload_put(struct ask *a, const struct upload *u, const struct outbo
             json_of_count(to->last_offset));
     ask_put(a, "{s:o, s:o, s:o}", "samples", samples, "notes", json_of_text(strbuf_slice(&u->notes)),
             "warnings", json_of_text(strbuf_slice(&u->warnings)));
+    ask_put(a, "{s:s, s:{s:o, s:o}}", "plan", plan_of(a, u), "messages", "key", messages_of(u, &u->rules.key),
+            "value", messages_of(u, &u->rules.value));
 }
 
-/* A file of lines may arrive in pieces. */
+static bool upload_interrupted_cb(void *arg, int64_t written)
+{
+    const struct ask *a = arg;
+    if (a->staged) atomic_store_explicit(&a->staged->written, written, memory_order_relaxed);
+    return a->staged && (a->staged->dropped || ask_abandoned(a));
+}
+
+/* The records are a staged file, or the request's "lines". */
 void writing_upload(struct ask *a)
 {
     const char *topic = ask_topic(a, ask_text(a, "topic", ""), ROLE_WORK), *lines = ask_text(a, "lines", "");
+    const char *planned = ask_text(a, "plan", NULL);
     bool preview = ask_flag(a, "preview");
     struct schema_rights rights = {a, -1};
     struct upload u = {.rules = {.registry = link_registry(a), .may_use = schema_may_use_cb, .arg = &rights},
                        .file = ask_text(a, "file", NULL),
-                       .first_line = ask_number(a, "first-line", 1, 1, INT32_MAX)};
+                       .interrupted = upload_interrupted_cb,
+                       .arg = a};
     struct command_line c;
     struct outbox to;
     if (internal_refusal(a, topic)) ask_fail(a, 403, "%s", internal_refusal(a, topic));
@@ -104,8 +146,14 @@ void writing_upload(struct ask *a)
     const char *command = command_line_show(&c);
     struct caller *caller = link_caller(a);
     if (!caller || (!preview && !audit_begin(a, "produce", command))) return;
-    if (ask_ok(a, outbox_open(&to, caller, topic, &a->why)))
-        ask_ok(a, upload_run(&u, slice_cstr(lines), preview, &to, &a->why));
+
+    struct slice file = a->staged && a->staged->bytes.n ? strbuf_slice(&a->staged->bytes) : slice_cstr(lines);
+    if (ask_ok(a, outbox_open(&to, caller, topic, &a->why)) &&
+        ask_ok(a, upload_check(&u, file, &to, &a->why))) {
+        if (planned && strcmp(planned, plan_of(a, &u)) != 0)
+            ask_fail(a, 409, "the topic's schema has changed since the preview");
+        else if (!preview) ask_ok(a, upload_write(&u, &to, &a->why));
+    }
     upload_put(a, &u, &to);
     if (!preview) written_put(a, "produce", to.written);
     outbox_close(&to);
@@ -131,6 +179,13 @@ static const char *target_refusal(void *arg, const char *topic)
     return reveals ? "what is masked here could be visible in that topic" : NULL;
 }
 
+static bool original_may_read_cb(void *arg, const char *topic)
+{
+    const struct ask *a = ((const struct reading *)arg)->ask;
+    return ask_role(a, topic) >= ROLE_SEE &&
+           !person_is_masked(&a->person, a->console->setup, a->cluster->setup);
+}
+
 static void chosen_read(struct reading *r, struct send_back *b)
 {
     json_t *given = json_object_get(r->ask->body, "records");
@@ -151,8 +206,13 @@ static void letters_send(struct reading *r, struct send_back *b)
 {
     struct ask *a = r->ask;
     json_t *targets = json_array();
-    int rc = 1;
-    send_back_begin(b);
+    struct strbuf progress = {0};
+    int rc = send_back_begin(b, &a->why);
+    if (rc == ERR_BUSY) a->status = 409;
+    send_back_describe_progress(b, &progress);
+    ask_put(a, "{s:s}", "progress", strbuf_cstr(&progress));
+    strbuf_fini(&progress);
+    rc = rc ? rc : 1;
     r->remaining = scan_remaining(&r->scan);
     ask_put(a, "{s:o}", "plan", reading_cursor(r));
     while (rc > 0 && reading_goes_on(r)) rc = send_back_round(b, &a->why);
@@ -175,7 +235,10 @@ void writing_send_back(struct ask *a)
                               .view = &r.view,
                               .to = ask_text(a, "to", NULL),
                               .execute = !ask_flag(a, "preview"),
+                              .is_selection = *ask_text(a, "search", "") || r.scan.from != SCAN_OLDEST,
+                              .is_planned = json_is_object(json_object_get(a->body, "cursor")),
                               .refuse = target_refusal,
+                              .may_read = original_may_read_cb,
                               .arg = &r};
         if (r.scan.topics_n != 1) ask_fail(a, 400, "records are sent back from one topic at a time");
         command_line_words(&r.command, "--send-back --execute");

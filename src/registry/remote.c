@@ -502,14 +502,6 @@ int remote_check_context(struct remote *r, const char *subject, int32_t id, stru
     return ERR_FORMAT;
 }
 
-unsigned remote_field_takes(struct remote *r, int32_t id, const char *name)
-{
-    struct strbuf why = {0};
-    const struct cached *e = writer_get(r, NULL, &id, &why);
-    strbuf_fini(&why);
-    return e->rc ? 0 : schema_field_takes(e->schema, name);
-}
-
 int remote_encode(struct remote *r, const char *subject, int32_t id, const char *message,
                   enum schema_input input, struct slice json, struct strbuf *framed, struct strbuf *why)
 {

@@ -10,6 +10,7 @@
 #include "os/os.h"
 #include "schema/schema.h"
 
+#define REMOTE_URL_SETTING "schema.registry.url"
 #define REMOTE_KEY_HEADER "__key_schema_id"
 #define REMOTE_VALUE_HEADER "__value_schema_id"
 
@@ -55,8 +56,6 @@ int remote_check_context(struct remote *r, const char *subject, int32_t id, stru
 int remote_resolve(struct remote *r, const char *subject, int32_t *id, struct strbuf *why) MUST_USE;
 /* The schema with this ID, valid until the next call; NULL if it cannot be loaded. */
 const struct schema *remote_schema(struct remote *r, int32_t id);
-/* As schema_field_takes, for the schema with this ID; 0 if that cannot be loaded. */
-unsigned remote_field_takes(struct remote *r, int32_t id, const char *name);
 /* Registers a schema, or only looks it up unless create is set. request is the JSON that the API takes. */
 int remote_register(struct remote *r, const char *subject, const char *request, bool create, bool normalize,
                     int32_t *id, struct strbuf *why) MUST_USE;

@@ -332,8 +332,9 @@ static unsigned type_takes(const struct avro_type *type)
                                     : SCHEMA_TAKES_OTHER;
 }
 
-unsigned avro_field_takes(const struct schema *s, const char *name)
+unsigned avro_field_takes(const struct schema *s, const char *message, const char *name)
 {
+    (void)message;
     const struct avro_member *field =
         s->avro->kind == AVRO_RECORD ? avro_member(s, s->avro, slice_cstr(name)) : NULL;
     return field ? type_takes(field->type) : 0;

@@ -57,6 +57,9 @@ const char *avro_qualify(struct arena *a, const char *space, const char *name);
 bool avro_kind_fits(enum avro_kind kind, const json_t *v);
 
 bool avro_is_time(const struct avro_type *type);
+/* These write the value, and return true, if the view wants it as text. */
+bool avro_show_time(struct decoding *d, const struct avro_type *type, int64_t n);
+bool avro_show_uuid(struct decoding *d, const struct avro_type *type, struct slice bytes);
 /* Reads a typed int or long, which may be a date or a time. */
 bool avro_typed_integer(struct encoding *e, const struct avro_type *type, json_t *v, int64_t *out) MUST_USE;
 /* Checks a typed string against the logical type of a string, bytes or fixed. It encodes the value, and sets

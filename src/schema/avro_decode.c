@@ -22,6 +22,7 @@ static void bytes_print(struct strbuf *out, struct slice bytes)
 static bool bytes_decode(struct decoding *d, const struct avro_type *type, struct slice bytes)
 {
     bool decimal = d->view && type->precision;
+    if (avro_show_uuid(d, type, bytes)) return true;
     if (!decimal || !decimal_print_stored(bytes, type->precision, type->scale, d->out))
         bytes_print(d->out, bytes);
     return !decimal || trail_spend(d->trail, min_size(bytes.n, DECIMAL_DIGITS_MAX));
@@ -98,7 +99,9 @@ static bool choice_decode(struct decoding *d, const struct avro_type *type)
     const struct avro_member *m = &type->members[index];
     if (type->kind == AVRO_UNION)
         return m->type->kind == AVRO_NULL ? value_decode(d, m->type) : members_decode(d, m, 1);
+    size_t start = d->out->n;
     jsondoc_add_string(d->out, slice_cstr(m->name));
+    decoding_tag(d, start, SCHEMA_TAG_CONSTANT, NULL);
     return true;
 }
 
@@ -118,12 +121,12 @@ static bool value_decode(struct decoding *d, const struct avro_type *type)
     case AVRO_LONG:
         if (!octets_zigzag(&d->in, &n) || (type->kind == AVRO_INT && n != (int32_t)n))
             return malformed(d, type->name);
-        strbuf_printf(d->out, "%lld", (long long)n);
+        if (!avro_show_time(d, type, n)) strbuf_printf(d->out, "%lld", (long long)n);
         return true;
     case AVRO_FLOAT:
     case AVRO_DOUBLE:
         if (!octets_fixed(&d->in, type->kind == AVRO_FLOAT ? 4 : 8, &bits)) return malformed(d, type->name);
-        jsondoc_add_real(d->out, bits, type->kind == AVRO_FLOAT);
+        decoding_add_real(d, bits, type->kind == AVRO_FLOAT);
         return true;
     case AVRO_ARRAY:
     case AVRO_MAP:

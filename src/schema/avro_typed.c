@@ -1,5 +1,7 @@
-/* Avro's logical types as people type them. Decimals are in avro_encode.c, since all input may have them. */
+/* Avro's logical types as people type and read them. Decimals are in avro_encode.c, since all input may have
+ * them. */
 #include "schema/avro.h"
+#include "base/uuid_hex.h"
 #include "schema/typed.h"
 
 #include <ctype.h>
@@ -36,8 +38,9 @@ static bool is_logical(const struct avro_type *type, const char *names)
 
 static const struct time_type *time_type_of(const struct avro_type *type)
 {
-    for (size_t i = 0; i < NELEMS(time_types); i++)
-        if (time_types[i].kind == type->kind && is_logical(type, time_types[i].name)) return &time_types[i];
+    const char *name = jsondoc_text(type->json, "logicalType");
+    for (size_t i = 0; name && i < NELEMS(time_types); i++)
+        if (time_types[i].kind == type->kind && strcmp(name, time_types[i].name) == 0) return &time_types[i];
     return NULL;
 }
 
@@ -57,9 +60,34 @@ static bool time_read(struct encoding *e, const struct time_type *t, json_t *v, 
     }
     int64_t unit_nanos = SECOND_NANOS / t->per_second;
     if (nanos % unit_nanos) return typed_refuse(e, v, "has more digits after the point than its type keeps");
-    return (!__builtin_mul_overflow(seconds, t->per_second, out) &&
-            !__builtin_add_overflow(*out, nanos / unit_nanos, out)) ||
+    int64_t borrowed = seconds < 0; /* the start of the earliest second is out of range */
+    return (!__builtin_mul_overflow(seconds + borrowed, t->per_second, out) &&
+            !__builtin_add_overflow(*out, nanos / unit_nanos - borrowed * t->per_second, out)) ||
            typed_refuse(e, v, "is out of its type's range");
+}
+
+bool avro_show_time(struct decoding *d, const struct avro_type *type, int64_t n)
+{
+    const struct time_type *t = d->view ? time_type_of(type) : NULL;
+    if (!t || decoding_spelling(d) == SCHEMA_AS_STORED) return false;
+    size_t start = d->out->n;
+    int64_t seconds = t->per_second ? n / t->per_second : n * DAY_SECONDS;
+    int64_t nanos = t->per_second ? n % t->per_second * (SECOND_NANOS / t->per_second) : 0;
+    if (!typed_time_print(t->parts, seconds - (nanos < 0),
+                          (int32_t)(nanos < 0 ? nanos + SECOND_NANOS : nanos), d->out))
+        return false;
+    decoding_tag(d, start, SCHEMA_TAG_TIME, &n);
+    return true;
+}
+
+bool avro_show_uuid(struct decoding *d, const struct avro_type *type, struct slice bytes)
+{
+    char text[UUID_HEX_BYTES];
+    if (type->fixed_bytes != UUID_BYTES || !is_logical(type, "uuid") ||
+        decoding_spelling(d) == SCHEMA_AS_STORED)
+        return false;
+    strbuf_printf(d->out, "\"%s\"", uuid_format_hex(bytes.p, text));
+    return true;
 }
 
 bool avro_typed_integer(struct encoding *e, const struct avro_type *type, json_t *v, int64_t *out)

@@ -323,9 +323,10 @@ bool jsonschema_is_structured(const struct schema *s, struct trail *t)
            SCHEMA_TAKES_OTHER;
 }
 
-unsigned jsonschema_field_takes(const struct schema *s, const char *name)
+unsigned jsonschema_field_takes(const struct schema *s, const char *message, const char *name)
 {
     struct trail t;
+    (void)message;
     trail_init(&t, NULL);
     t.steps = TRAIL_STEPS_MAX - TRAIL_STEPS_MAX / 1000; /* a file may have thousands of columns */
     return node_takes(s, s->json->root, name, &t);

@@ -9,14 +9,17 @@ static const struct proto_item absent;
 static void scalar_print(struct decoding *d, const struct proto_node *field, uint64_t v, bool quoted)
 {
     const struct proto_type_info *type = &proto_types[field->type];
-    const char *quote = quoted || type->bits == 64 ? "\"" : "";
+    const char *quote = quoted || (type->bits == 64 && decoding_spelling(d) != SCHEMA_AS_TYPED) ? "\"" : "";
+    size_t start = d->out->n;
     if (type->bits == 32) v = (uint32_t)v;
     int64_t n = type->family == PT_SINT64 ? octets_unzigzag(v) : type->bits == 32 ? (int32_t)v : (int64_t)v;
     const struct proto_node *constant = field->target ? proto_by_number(field->target, (int32_t)n) : NULL;
     if (constant && field->target->known == PK_NULL) strbuf_add_cstr(d->out, "null");
-    else if (constant) jsondoc_add_string(d->out, slice_cstr(constant->name));
-    else if (field->type == PT_BOOL) strbuf_printf(d->out, "%s%s%s", quote, v ? "true" : "false", quote);
-    else if (!type->bits) jsondoc_add_real(d->out, v, field->type == PT_FLOAT);
+    else if (constant) {
+        jsondoc_add_string(d->out, slice_cstr(constant->name));
+        decoding_tag(d, start, SCHEMA_TAG_CONSTANT, &n);
+    } else if (field->type == PT_BOOL) strbuf_printf(d->out, "%s%s%s", quote, v ? "true" : "false", quote);
+    else if (!type->bits) decoding_add_real(d, v, field->type == PT_FLOAT);
     else if (type->is_signed) strbuf_printf(d->out, "%s%lld%s", quote, (long long)n, quote);
     else strbuf_printf(d->out, "%s%llu%s", quote, (unsigned long long)v, quote);
 }
@@ -197,6 +200,7 @@ static bool known_decode(struct decoding *d, const struct proto_node *message,
                          const struct proto_items *items)
 {
     const struct proto_item *first = item_last(items, 1), *second = item_last(items, 2);
+    size_t start = d->out->n;
     switch (message->known) {
     case PK_WRAPPER:
     case PK_VALUE:
@@ -209,8 +213,10 @@ static bool known_decode(struct decoding *d, const struct proto_node *message,
         strbuf_add_cstr(d->out, "{}");
         return true;
     default: /* a time that is out of range is shown as its fields */
-        return proto_time_print(message->known, (int64_t)first->value, (int32_t)second->value, d->out) ||
-               fields_decode(d, message, items);
+        if (!proto_time_print(message->known, (int64_t)first->value, (int32_t)second->value, d->out))
+            return fields_decode(d, message, items);
+        decoding_tag(d, start, message->known == PK_TIMESTAMP ? SCHEMA_TAG_TIME : SCHEMA_TAG_DURATION, NULL);
+        return true;
     }
 }
 

@@ -313,10 +313,35 @@ static bool indexes_encode(struct strbuf *out, const struct proto_node *n, int64
     return true;
 }
 
-/* Numbers may be written as strings, and null leaves a field out. */
-unsigned proto_field_takes(const struct schema *s, const char *name)
+/* The name may lack its package. NULL names the first message. */
+static const struct proto_node *message_named(const struct schema *s, const char *name)
 {
-    const struct proto_node *message = proto_message(s, slice_cstr(s->name)),
+    if (!name) return proto_message(s, slice_cstr(s->name));
+    const struct proto_node *message = proto_message(s, slice_cstr(name + (*name == '.')));
+    if (message) return message;
+
+    struct strbuf full = {0};
+    strbuf_printf(&full, "%s.%s", proto_main_file(s)->name, name);
+    message = proto_message(s, strbuf_slice(&full));
+    strbuf_fini(&full);
+    return message;
+}
+
+int schema_list_messages(const struct schema *s, struct strbuf *out)
+{
+    int n = 0;
+    if (s->type != SCHEMA_PROTOBUF) return 0;
+    PROTO_FOREACH (message, proto_main_file(s), PROTO_MESSAGE) {
+        strbuf_printf(out, "%s\n", message->full);
+        n++;
+    }
+    return n;
+}
+
+/* Numbers may be written as strings, and null leaves a field out. */
+unsigned proto_field_takes(const struct schema *s, const char *message_name, const char *name)
+{
+    const struct proto_node *message = message_named(s, message_name),
                             *field = message ? proto_by_name(s, message, slice_cstr(name)) : NULL;
     if (!field) return 0;
     enum proto_known known = field->target ? field->target->known : PK_NONE;
@@ -336,13 +361,7 @@ bool proto_encode(struct encoding *e, json_t *value)
     const struct proto_node *file = proto_main_file(e->schema);
     const char *name = e->message ? e->message : e->schema->name;
     if (!name) return trail_fail(e->trail, "the schema has no message");
-    const struct proto_node *message = proto_message(e->schema, slice_cstr(name + (*name == '.')));
-    if (!message) {
-        struct strbuf full = {0};
-        strbuf_printf(&full, "%s.%s", file->name, name);
-        message = proto_message(e->schema, strbuf_slice(&full));
-        strbuf_fini(&full);
-    }
+    const struct proto_node *message = message_named(e->schema, name);
     if (!message || message->file != file || !indexes_encode(e->out, message, 0))
         return trail_fail(e->trail, "the schema has no message %s", name);
     return message_encode(e, message, value);

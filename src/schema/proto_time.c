@@ -1,14 +1,11 @@
 /* Timestamps as in RFC 3339, and durations such as "-1.5s". */
 #include "schema/proto.h"
-#include "base/date.h"
 #include "base/text.h"
+#include "schema/typed.h"
 
 #include <ctype.h>
 #include <stdlib.h>
-#include <time.h>
 
-#define TIMESTAMP_SECONDS_MIN (-62135596800) /* the year 1 */
-#define TIMESTAMP_SECONDS_MAX 253402300799   /* the year 9999 */
 #define DURATION_SECONDS_MAX 315576000000
 #define NANOS_MAX 999999999
 
@@ -16,7 +13,7 @@ bool proto_time_is_valid(enum proto_known kind, int64_t seconds, int32_t nanos)
 {
     if (nanos > NANOS_MAX || nanos < -NANOS_MAX) return false;
     if (kind == PK_TIMESTAMP)
-        return seconds >= TIMESTAMP_SECONDS_MIN && seconds <= TIMESTAMP_SECONDS_MAX && nanos >= 0;
+        return seconds >= TYPED_SECONDS_MIN && seconds <= TYPED_SECONDS_MAX && nanos >= 0;
     return seconds >= -DURATION_SECONDS_MAX && seconds <= DURATION_SECONDS_MAX &&
            (!seconds || !nanos || (seconds < 0) == (nanos < 0));
 }
@@ -24,16 +21,10 @@ bool proto_time_is_valid(enum proto_known kind, int64_t seconds, int32_t nanos)
 bool proto_time_print(enum proto_known kind, int64_t seconds, int32_t nanos, struct strbuf *out)
 {
     if (!proto_time_is_valid(kind, seconds, nanos)) return false;
-    if (kind == PK_TIMESTAMP) {
-        struct tm tm;
-        gmtime_r(&(time_t){seconds}, &tm);
-        strbuf_printf(out, "\"%04d-%02d-%02dT%02d:%02d:%02d", tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday,
-                      tm.tm_hour, tm.tm_min, tm.tm_sec);
-    } else strbuf_printf(out, "\"%s%lld", seconds < 0 || nanos < 0 ? "-" : "", llabs(seconds));
-    int digits = 9;
-    for (; nanos && nanos % 1000 == 0; nanos /= 1000) digits -= 3;
-    if (nanos) strbuf_printf(out, ".%0*d", digits, abs(nanos));
-    strbuf_add_cstr(out, kind == PK_TIMESTAMP ? "Z\"" : "s\"");
+    if (kind == PK_TIMESTAMP) return typed_time_print(DATE_INSTANT, seconds, nanos, out);
+    strbuf_printf(out, "\"%s%lld", seconds < 0 || nanos < 0 ? "-" : "", llabs(seconds));
+    typed_fraction_print(abs(nanos), out);
+    strbuf_add_cstr(out, "s\"");
     return true;
 }
 

@@ -1,6 +1,7 @@
 #include "schema/schema_int.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -140,9 +141,34 @@ bool schema_can_read(const struct schema *reader, const struct schema *writer, s
     return !c.faults && !c.trail.failed;
 }
 
-unsigned schema_field_takes(const struct schema *s, const char *name)
+unsigned schema_field_takes(const struct schema *s, const char *message, const char *name)
 {
-    return formats[s->type].field_takes(s, name);
+    return formats[s->type].field_takes(s, message, name);
+}
+
+enum schema_spelling decoding_spelling(const struct decoding *d)
+{
+    if (d->view && d->view->varies) *d->view->varies = true;
+    return d->view ? d->view->spelling : SCHEMA_AS_STORED;
+}
+
+void decoding_tag(struct decoding *d, size_t start, enum schema_tag tag, const int64_t *stored)
+{
+    if (d->out->s[start] != '"' || decoding_spelling(d) != SCHEMA_AS_TYPED) return;
+    char text[32];
+    size_t content_n = d->out->n - start - 1;
+    int n = stored ? snprintf(text, sizeof text, SCHEMA_TAG "%c%lld ", tag, (long long)*stored)
+                   : snprintf(text, sizeof text, SCHEMA_TAG "%c ", tag);
+    strbuf_add_cstr(d->out, text);
+    memmove(d->out->s + start + 1 + n, d->out->s + start + 1, content_n);
+    memcpy(d->out->s + start + 1, text, (size_t)n);
+}
+
+void decoding_add_real(struct decoding *d, uint64_t bits, bool single)
+{
+    size_t start = d->out->n;
+    jsondoc_add_real(d->out, bits, single);
+    decoding_tag(d, start, SCHEMA_TAG_NOT_FINITE, NULL);
 }
 
 static int schema_finish(struct trail *t, bool ok, struct strbuf *out, size_t start)

@@ -53,6 +53,22 @@ void schema_print_identity(const struct schema *s, enum schema_form form, struct
 /* Whether reader is backward compatible with writer. Each reason is one line, ended by a newline. */
 bool schema_can_read(const struct schema *reader, const struct schema *writer, struct strbuf *reasons);
 
+enum schema_spelling {
+    SCHEMA_AS_STORED, /* Avro's dates and times are numbers, and a fixed UUID is bytes */
+    SCHEMA_AS_SHOWN,  /* they are text, as SCHEMA_INPUT_TYPED reads it */
+    /* For comparisons in Avro and Protobuf. Every integer is a JSON number. A value that is shown as a
+     * string, but is not text, has a tag before that string's content: SCHEMA_TAG, a schema_tag, the number
+     * that is stored if that has a meaning, and a blank. No other string is written with that escape. */
+    SCHEMA_AS_TYPED,
+};
+#define SCHEMA_TAG "\\/"
+enum schema_tag {
+    SCHEMA_TAG_TIME = '@',
+    SCHEMA_TAG_DURATION = '+',
+    SCHEMA_TAG_CONSTANT = '#',
+    SCHEMA_TAG_NOT_FINITE = '!',
+};
+
 /* Makes a decoded record fit for people, where the format's own JSON is not. */
 struct schema_view {
     /* A field that has this name in the schema, under any of its names, becomes `hidden`. May be NULL. */
@@ -60,6 +76,8 @@ struct schema_view {
     const void *arg;
     const char *hidden; /* JSON */
     struct strbuf *message; /* gets the name of a Protobuf message other than the first; may be NULL */
+    enum schema_spelling spelling;
+    bool *varies; /* is set if another spelling may give another text; may be NULL */
 };
 
 /* payload is what follows the magic byte and the schema ID; for Protobuf it begins with the message indexes,
@@ -90,7 +108,11 @@ enum {
     SCHEMA_TAKES_NULL_AS_ZERO = 128, /* null is read back as 0, false or the first constant */
     SCHEMA_TAKES_SYMBOL = 256,       /* its text is a constant, or has a fixed form */
 };
-/* The JSON values that a field of the outermost record takes; 0 if the schema does not say. */
-unsigned schema_field_takes(const struct schema *s, const char *name);
+/* The JSON values that a field of the outermost record takes; 0 if the schema does not say. message is as for
+ * schema_encode. */
+unsigned schema_field_takes(const struct schema *s, const char *message, const char *name);
+/* Adds the full names of a Protobuf schema's outermost messages, each ended by a newline. Returns their
+ * number, which is 0 for another format. */
+int schema_list_messages(const struct schema *s, struct strbuf *out);
 
 #endif

@@ -66,7 +66,7 @@ static void schema_exercise(const struct schema *s, const struct schema *other, 
         strbuf_reset(&payload);
         strbuf_reset(&why);
     }
-    (void)schema_field_takes(s, "a");
+    (void)schema_field_takes(s, NULL, "a");
     decode_check(s, bytes);
     bool compatible = schema_can_read(s, other ? other : s, &why);
     ASSERT(compatible == !why.n);

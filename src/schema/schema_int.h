@@ -55,6 +55,12 @@ static inline void decoding_hide(struct decoding *d, size_t start)
     octets_truncate(d->out, start);
     strbuf_add_cstr(d->out, d->view->hidden);
 }
+/* Returns the spelling for a value that has several. */
+enum schema_spelling decoding_spelling(const struct decoding *d);
+/* Tags the value that was written from `start` on, if it is a string and the spelling is SCHEMA_AS_TYPED.
+ * stored may be NULL. */
+void decoding_tag(struct decoding *d, size_t start, enum schema_tag tag, const int64_t *stored);
+void decoding_add_real(struct decoding *d, uint64_t bits, bool single);
 
 typedef bool schema_parse_cb(struct schema *s, struct slice text, const struct schema_source *refs,
                              size_t refs_n, struct trail *t);
@@ -63,7 +69,7 @@ typedef void schema_print_cb(const struct schema *s, enum schema_form form, bool
 typedef void schema_compare_cb(struct compat *c);
 typedef bool schema_decode_cb(struct decoding *d);
 typedef bool schema_encode_cb(struct encoding *e, json_t *value);
-typedef unsigned schema_field_takes_cb(const struct schema *s, const char *name);
+typedef unsigned schema_field_takes_cb(const struct schema *s, const char *message, const char *name);
 
 schema_parse_cb avro_parse, proto_load, jsonschema_parse;
 schema_print_cb avro_print, proto_print, jsonschema_print;

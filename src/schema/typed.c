@@ -4,9 +4,11 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #define SHOWN_BYTES_MAX 60
 #define INT64_DIGITS 19
+#define DAY_SECONDS 86400
 
 bool typed_refuse(struct encoding *e, json_t *v, const char *problem)
 {
@@ -112,5 +114,30 @@ bool typed_time(struct encoding *e, json_t *v, int parts, int64_t *seconds, int3
         return typed_refuse(e, v, problems[parts]);
     *seconds = d.seconds;
     *nanos = d.nanos;
+    return true;
+}
+
+void typed_fraction_print(int32_t nanos, struct strbuf *out)
+{
+    int digits = 9;
+    for (; nanos && nanos % 1000 == 0; nanos /= 1000) digits -= 3;
+    if (nanos) strbuf_printf(out, ".%0*d", digits, nanos);
+}
+
+bool typed_time_print(int parts, int64_t seconds, int32_t nanos, struct strbuf *out)
+{
+    struct tm tm;
+    if (parts & DATE_DAY ? seconds < TYPED_SECONDS_MIN || seconds > TYPED_SECONDS_MAX
+                         : seconds < 0 || seconds >= DAY_SECONDS)
+        return false;
+
+    gmtime_r(&(time_t){seconds}, &tm);
+    strbuf_add_char(out, '"');
+    if (parts & DATE_DAY)
+        strbuf_printf(out, "%04d-%02d-%02d%s", tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday,
+                      parts & DATE_TIME ? "T" : "");
+    if (parts & DATE_TIME) strbuf_printf(out, "%02d:%02d:%02d", tm.tm_hour, tm.tm_min, tm.tm_sec);
+    typed_fraction_print(nanos, out);
+    strbuf_add_cstr(out, parts & DATE_ZONE ? "Z\"" : "\"");
     return true;
 }

@@ -29,4 +29,11 @@ bool typed_is_rounded(const struct encoding *e, const json_t *v, bool single);
  * from 1970, or from midnight if there is no date. */
 bool typed_time(struct encoding *e, json_t *v, int parts, int64_t *seconds, int32_t *nanos) MUST_USE;
 
+#define TYPED_SECONDS_MIN (-62135596800) /* the year 1 */
+#define TYPED_SECONDS_MAX 253402300799   /* the year 9999 */
+/* The reverse, as a JSON string in UTC. Returns false, and adds nothing, if it has no such spelling. */
+bool typed_time_print(int parts, int64_t seconds, int32_t nanos, struct strbuf *out);
+/* Adds a point and 3, 6 or 9 digits, unless nanos is 0. */
+void typed_fraction_print(int32_t nanos, struct strbuf *out);
+
 #endif

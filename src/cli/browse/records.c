@@ -8,6 +8,7 @@
 #include "connections/store_tool.h"
 #include "os/whole.h"
 #include "records/send_back.h"
+#include "records/sheet.h"
 #include "records/upload.h"
 #include "registry/remote.h"
 
@@ -15,7 +16,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define FILE_BYTES_MAX (1 << 30)
 #define OUT_BYTES 65536
 
 struct tool {
@@ -31,7 +31,7 @@ struct tool {
     struct strbuf out; /* whole records that are not written yet */
     int out_errno;     /* not 0: a write has failed */
     int64_t looked_at, found, found_max;
-    bool incomplete, to_terminal;
+    bool incomplete, to_terminal, only_counts;
 };
 
 static void modes_check(const struct cli_option *o)
@@ -64,48 +64,55 @@ static void options_read(struct tool *t)
     if (!upload_format_parse(usage_value(o, "upload-format", cli_given(o, "values") ? "lines" : "auto"),
                              &t->upload.format))
         usage_error("--upload-format takes one of " UPLOAD_FORMAT_NAMES);
+    if (cli_given(o, "separator") && !sheet_separator_parse(cli_value(o, "separator"), &t->upload.separator))
+        usage_error("--separator takes one of , ; | tab");
+    t->only_counts = cli_given(o, "count");
     t->filter = filter_new(usage_value(o, "search", ""), &t->line);
     if (!t->filter) usage_error("--search: %s", strbuf_cstr(&t->line));
     t->back = (struct send_back){.scan = s,
                                  .filter = t->filter,
                                  .view = &t->view,
                                  .to = cli_value(o, "to"),
-                                 .execute = cli_given(o, "execute")};
+                                 .execute = cli_given(o, "execute"),
+                                 .is_selection = cli_given(o, "search") || cli_given(o, "offset") ||
+                                                 cli_given(o, "time")};
     if (chosen->n) t->back.chosen = arena_zalloc(&t->arena, (size_t)chosen->n, sizeof *t->back.chosen);
     for (int i = 0; i < chosen->n; i++)
         if (!send_back_choice_parse(chosen->values[i], &t->back.chosen[t->back.chosen_n++]))
             usage_error("--record takes PARTITION:OFFSET");
 }
 
-static bool is_interrupted(void)
+static bool is_interrupted(void *arg, int64_t written)
 {
+    (void)arg;
+    (void)written;
     return rk_signal != 0;
 }
 
 static int upload(struct tool *t, const char *path, struct strbuf *why)
 {
     struct upload *u = &t->upload;
-    struct strbuf file = {0}, undecoded = {0};
+    struct strbuf file = {0};
     struct outbox to = {0};
     u->rules = (struct record_line_rules){.registry = t->view.registry,
                                           .keep_partitions = cli_given(t->o, "keep-partitions"),
                                           .keep_timestamps = cli_given(t->o, "keep-timestamps"),
                                           .key.wanted = t->view.parts[VIEW_KEY].wanted,
-                                          .value.wanted = t->view.parts[VIEW_VALUE].wanted};
+                                          .key.message = cli_value(t->o, "key-message"),
+                                          .value.wanted = t->view.parts[VIEW_VALUE].wanted,
+                                          .value.message = cli_value(t->o, "value-message")};
     u->file = path;
-    u->first_line = 1;
+    u->encoding = cli_value(t->o, "encoding");
     u->interrupted = is_interrupted;
-    int rc = os_read_file(NULL, strcmp(path, "-") == 0 ? "/dev/stdin" : path, FILE_BYTES_MAX, &file);
+    int rc = os_read_file(NULL, strcmp(path, "-") == 0 ? "/dev/stdin" : path, UPLOAD_BYTES_MAX, &file);
     if (rc)
         strbuf_printf(why, "%s cannot be read: %s", path,
                       rc == ERR_FORMAT ? "it is larger than 1 GB; split it" : os_why());
-    else if ((rc = text_decode(strbuf_slice(&file), cli_value(t->o, "encoding"), &t->line, &undecoded)) != 0)
-        strbuf_printf(why, "line %s, or name its encoding with --encoding", strbuf_cstr(&undecoded));
-    strbuf_fini(&undecoded);
-    strbuf_fini(&file);
     if (rc == 0) rc = outbox_open(&to, &t->admin.c, cli_value(t->o, "topic"), why);
     rk_defer_signals();
-    if (rc == 0) rc = upload_run(u, strbuf_slice(&t->line), false, &to, why);
+    if (rc == 0) rc = upload_check(u, slice_of(strbuf_cstr(&file), file.n), &to, why);
+    strbuf_fini(&file);
+    if (rc == 0) rc = upload_write(u, &to, why);
     fprintf(stderr, "%s%s", strbuf_cstr(&u->notes), strbuf_cstr(&u->warnings));
     printf("Records written: %lld\n", (long long)to.written);
     outbox_close(&to);
@@ -115,13 +122,23 @@ static int upload(struct tool *t, const char *path, struct strbuf *why)
 
 static int letters_send(struct tool *t, struct strbuf *why)
 {
-    int rc = 1;
-    send_back_begin(&t->back);
+    struct strbuf progress = {0};
+    int rc = send_back_begin(&t->back, why);
+    if (rc == 0) send_back_describe_progress(&t->back, &progress);
+    if (progress.n) fprintf(stderr, "%s\n", progress.s);
+    strbuf_fini(&progress);
+    if (rc == ERR_GROUP_AUTHORIZATION_FAILED)
+        strbuf_add_cstr(why, "; allow the login to read that group, or send all letters with --offset 0");
+
+    rc = rc ? rc : 1;
     while (rc > 0 && !rk_signal) rc = send_back_round(&t->back, why);
     if (rc > 0) strbuf_add_cstr(why, "interrupted");
     for (const struct send_back_target *x = t->back.targets; x && rc == 0; x = x->next) {
         if (x->problem) printf("%lld skipped: %s\n", (long long)x->count, x->problem);
         else printf("%lld to %s\n", (long long)x->count, x->topic);
+        if (x->problem && x->first.partition >= 0)
+            fprintf(stderr, "The first of those is --record %lld:%lld.\n", (long long)x->first.partition,
+                    (long long)x->first.offset);
         t->incomplete |= x->problem != NULL;
     }
     t->incomplete |= filter_undecided(t->filter) > 0 || (t->back.scan->withheld && !t->back.chosen);
@@ -142,6 +159,15 @@ static bool wants_records(const struct tool *t)
     return t->found < t->found_max && !t->out_errno && !rk_signal;
 }
 
+static void match_print(struct tool *t)
+{
+    strbuf_reset(&t->line);
+    record_view_print(&t->view, SIZE_MAX, &t->line);
+    strbuf_add_slice(&t->out, strbuf_slice(&t->line));
+    strbuf_add_char(&t->out, '\n');
+    if (t->to_terminal || t->out.n >= OUT_BYTES) output_write(t);
+}
+
 /* Returns whether more records are wanted. */
 static bool record_print(void *arg, const char *topic, int32_t partition, const struct record *r)
 {
@@ -149,11 +175,7 @@ static bool record_print(void *arg, const char *topic, int32_t partition, const 
     record_view_set(&t->view, topic, partition, r, NULL);
     t->looked_at++;
     if (filter_passes(t->filter, &t->view)) {
-        strbuf_reset(&t->line);
-        record_view_print(&t->view, SIZE_MAX, &t->line);
-        strbuf_add_slice(&t->out, strbuf_slice(&t->line));
-        strbuf_add_char(&t->out, '\n');
-        if (t->to_terminal || t->out.n >= OUT_BYTES) output_write(t);
+        if (!t->only_counts) match_print(t);
         t->found++;
     } else
         for (const struct record_view_part *p = t->view.parts; p < t->view.parts + VIEW_PARTS; p++) {
@@ -171,8 +193,10 @@ static void print_visit(void *arg, struct scan_lane *lane, const struct record *
     else record_print(t, lane->topic->name, lane->partition, r);
 }
 
-static int output_check(const struct tool *t, struct strbuf *why)
+static int output_end(struct tool *t, struct strbuf *why)
 {
+    if (t->only_counts && !rk_signal) strbuf_printf(&t->out, "%lld\n", (long long)t->found);
+    output_write(t);
     if (t->out_errno) strbuf_printf(why, "the standard output cannot be written: %s", strerror(t->out_errno));
     else if (rk_signal) strbuf_printf(why, "interrupted after %lld records", (long long)t->found);
     else return 0;
@@ -193,7 +217,7 @@ static int backup_search(struct tool *t, struct strbuf *why)
     int rc = records_backup_read(&conf, usage_number(t->o, "point", 0, 1, INT64_MAX), &t->scan, record_print,
                                  t, why);
     output_write(t);
-    if (rc == 0) rc = output_check(t, why);
+    if (rc == 0) rc = output_end(t, why);
     if (rc == 0)
         fprintf(stderr, "Looked at %lld records and found %lld.\n", (long long)t->looked_at,
                 (long long)t->found);
@@ -205,7 +229,7 @@ static int records_print(struct tool *t, struct strbuf *why)
 {
     int64_t total = scan_remaining(&t->scan);
     while (wants_records(t) && scan_round(&t->scan, print_visit, t)) output_write(t);
-    if (output_check(t, why)) return ERR_IO;
+    if (output_end(t, why)) return ERR_IO;
     fprintf(stderr, "Looked at %lld of %lld records and found %lld.\n",
             (long long)(total - scan_remaining(&t->scan)), (long long)total, (long long)t->found);
     return 0;
@@ -237,7 +261,8 @@ int records_main(int argc, char **argv)
     struct cli_option o[] = {
         USAGE_VALUE("bootstrap-server", "REQUIRED, unless --from is given: the cluster: host:port,host:port"),
         USAGE_VALUE("command-config", "a file of client properties"),
-        USAGE_VALUE("registry", "the URL of a schema registry"),
+        USAGE_VALUE("registry",
+                    "the URL of a schema registry (default: " REMOTE_URL_SETTING " in --command-config)"),
         USAGE_VALUE("topic", "REQUIRED: a topic; may be given several times", .repeat = CLI_EACH),
         USAGE_VALUE("partition", "only this partition", .repeat = CLI_ONCE),
         USAGE_VALUE("offset", "start at this offset instead of the oldest record", .excludes = "time"),
@@ -245,6 +270,7 @@ int records_main(int argc, char **argv)
         USAGE_VALUE("search", "text, or an expression such as 'value.total > 100 and key = ann'",
                     .repeat = CLI_ONCE),
         USAGE_VALUE("max-records", "stop after printing this many"),
+        USAGE_FLAG("count", "print only the number of matches", .excludes = "upload send-back"),
         USAGE_FLAG("uncommitted", "include open and aborted transactions", .yields_to = "upload"),
         USAGE_VALUE("value-format",
                     "one of " VIEW_FORMAT_NAMES "; with --upload, text ignores the topic's schema"),
@@ -256,7 +282,7 @@ int records_main(int argc, char **argv)
                    .excludes = "upload-format"),
         USAGE_FLAG("keep-partitions", "with --upload: use the partitions in the file", .needs = "upload"),
         USAGE_FLAG("keep-timestamps", "with --upload: use the timestamps in the file", .needs = "upload"),
-        USAGE_FLAG("send-back", "count dead letters by the topic that they came from",
+        USAGE_FLAG("send-back", "count the new dead letters by the topic that they came from",
                    .excludes = "max-records"),
         USAGE_VALUE("record", "with --send-back: only PARTITION:OFFSET; may be given several times",
                     .repeat = CLI_EACH, .needs = "send-back"),
@@ -266,6 +292,11 @@ int records_main(int argc, char **argv)
         USAGE_VALUE("upload-format", "with --upload: one of " UPLOAD_FORMAT_NAMES, .needs = "upload"),
         USAGE_VALUE("encoding", "with --upload: the file's encoding, such as WINDOWS-1252",
                     .needs = "upload"),
+        USAGE_VALUE("separator", "with --upload: what divides the cells of CSV: , ; | or tab",
+                    .needs = "upload"),
+        USAGE_VALUE("value-message", "with --upload: the Protobuf message of the values (default: the first)",
+                    .needs = "upload"),
+        USAGE_VALUE("key-message", "the same for keys", .needs = "upload"),
         USAGE_VALUE("from", "search this backup instead of a cluster: a directory, or s3://BUCKET/PREFIX",
                     .excludes = "bootstrap-server upload send-back"),
         USAGE_VALUE("point", "with --from: this point instead of the newest", .needs = "from"),
@@ -284,9 +315,9 @@ int records_main(int argc, char **argv)
     int rc = !cli_given(o, "from") ? admin_open(&t.admin, o, cli_value(o, "bootstrap-server"), NULL)
              : config              ? properties_file(&t.admin.props, config, why) /* for the registry */
                                    : 0;
-    if (rc == 0 && cli_given(o, "registry"))
-        rc = remote_new(NULL, cli_value(o, "registry"), properties_setting, &t.admin.props, &t.view.registry,
-                        why);
+    const char *registry = usage_value(o, "registry", properties_get(&t.admin.props, REMOTE_URL_SETTING));
+    if (rc == 0 && registry)
+        rc = remote_new(NULL, registry, properties_setting, &t.admin.props, &t.view.registry, why);
     if (rc == 0 && cli_given(o, "from")) rc = backup_search(&t, why);
     else if (rc == 0)
         rc = cli_given(o, "upload") ? upload(&t, cli_value(o, "upload"), why) : scan_run(&t, why);

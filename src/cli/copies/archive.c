@@ -269,7 +269,8 @@ static int line_print(struct archive *x, int32_t partition, const struct record 
 {
     record_view_set(&x->view, x->topic, partition, r, NULL);
     for (int i = VIEW_KEY; i <= VIEW_VALUE; i++) {
-        const struct record_view_part *p = record_view_part(&x->view, (enum record_view_which)i);
+        const struct record_view_part *p =
+            record_view_part(&x->view, (enum record_view_which)i, SCHEMA_AS_STORED);
         if (!p->registry_failed) continue;
         strbuf_printf(&x->admin.why, "offset %lld of %s-%d cannot be decoded: %s", (long long)r->offset,
                       x->topic, partition, strbuf_cstr(&p->problem));

@@ -1,6 +1,6 @@
 // Calls to the console, and parts of a page that keep themselves up to date.
 import { fill, h, notice } from "./dom.js";
-import { duration, sentence } from "./format.js";
+import { duration, sentence, withoutOptions } from "./format.js";
 
 const ROLES = ["none", "see", "work", "administer"];
 
@@ -23,7 +23,7 @@ export async function post(name, body = {}, signal = null) {
   const message =
     result?.error ??
     (response.status === 413 ? "the console accepts up to 4 MB at once" : `the console responded with status ${response.status}`);
-  throw Object.assign(new Error(sentence(message)), result, { status: response.status });
+  throw Object.assign(new Error(sentence(withoutOptions(message))), result, { status: response.status });
 }
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));

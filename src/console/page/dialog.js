@@ -56,7 +56,7 @@ export function actionDialog(page, { title, fields = null, verb, danger = false,
 
   function look(pause) {
     reveal(form);
-    submit.disabled = !quick;
+    fill(submit, verb).disabled = !quick;
     previewed = attempt(async (task) => {
       await sleep(pause);
       let result;
@@ -79,7 +79,17 @@ export function actionDialog(page, { title, fields = null, verb, danger = false,
     if (controls.inert) return;
     if (!result || result.blocked) return look(0);
     submit.disabled = controls.inert = true;
-    const message = await attempt((task) => act(valuesOf(form), task, result));
+    const message = await attempt((task) =>
+      Promise.resolve(act(valuesOf(form), task, result)).catch((error) => {
+        // Something may have been done or have changed, so the preview no longer holds.
+        if (!quick || !error.status || error.status === 409) {
+          previewed = null;
+          fill(outlook);
+          fill(submit, "Preview again");
+        }
+        throw error;
+      }),
+    );
     submit.disabled = controls.inert = false;
     if (!message) return submit.focus();
     dialog.close();

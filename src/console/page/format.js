@@ -10,6 +10,8 @@ export const count = known((n) => String(n).replace(/^-?\d+/, (whole) => whole.r
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;
 export const rate = known((x) => count(round(x)));
 export const sentence = (text) => text.replace(/^[a-z]+ /, (word) => word[0].toUpperCase() + word.slice(1)).replace(/[^.?!]$/, "$&.");
+/** A command's message names an option in parentheses, where the page has a field. */
+export const withoutOptions = (text) => text.replace(/ \(--[a-z][^()]*\)/g, "");
 export const sum = (rows, of) => rows.reduce((total, row) => total + of(row), 0);
 
 const scaled = (units) =>
@@ -63,25 +65,19 @@ function readable(string) {
   }
 }
 
-/** Lays JSON out token by token: parsing it would round large numbers. meaning(path, token) may explain a number. */
-export function json(text, indented, meaning) {
+/** Lays JSON out token by token: parsing it would round large numbers. */
+export function json(text, indented) {
   if (text.length > COLOURED_MAX) return text;
   const tokens = text.match(TOKEN) ?? [],
     out = h("span");
   let depth = 0;
-  const path = [];
   const line = (otherwise) => (indented ? "\n" + "  ".repeat(Math.max(depth, 0)) : otherwise);
   tokens.forEach((token, i) => {
-    if (token === "{" || token === "[") path.push(0);
-    else if (token === "}" || token === "]") path.pop();
-    else if (meaning && tokens[i + 1] === ":") path[path.length - 1] = token.slice(1, -1);
-    const explained = /^-?\d/.test(token) && meaning?.(path, token);
     if (token === "{" || token === "[") out.append(token + (depth++, line("")));
     else if (token === "}" || token === "]") out.append((depth--, line("")) + token);
     else if (token === "," || token === ":") out.append(token + (token === "," ? line(" ") : " "));
     else if (token[0] === '"') out.append(h(tokens[i + 1] === ":" ? "span.json-name" : "span.json-string", readable(token)));
-    else if (explained && !indented) out.append(h("span.json-other", explained));
-    else out.append(h("span.json-other", token), ...(explained ? [h("span.quiet", ` (${explained})`)] : []));
+    else out.append(h("span.json-other", token));
   });
   return out;
 }

@@ -23,13 +23,13 @@ const REASONS = [
   /exception[-.](cause-fqcn|fqcn|class\.name|class-name)$|errors\.exception$/,
 ];
 
-/** holder is a record with the part "key" or "value", or a header. holder.meanings has the logical types of each part. */
+/** holder is a record with the part "key" or "value", or a header. */
 function partText(holder, part, opened) {
   const text = opened ? holder[part] : holder[part]?.slice(0, LISTED),
     format = holder[`${part}_format`];
   if (holder[part] === null) return h("i.quiet", "null");
   if (format === "hex") return text.slice(0, 65536).replace(/../g, "$& ") + (text.length > 65536 ? "…" : "");
-  return format === "text" ? text || h("i.quiet", "empty") : json(text, opened, holder.meanings?.[part]);
+  return format === "text" ? text || h("i.quiet", "empty") : json(text, opened);
 }
 
 const matchIn = (text, pattern) => (pattern && text ? text.search(pattern) : -1);
@@ -54,12 +54,11 @@ export function formatCell(record) {
 }
 
 export function fieldCell(record, column, searched) {
-  const values = fieldOf(record, column),
-    meaning = record.meanings?.[column.match(/^[a-z]+/)[0]];
+  const values = fieldOf(record, column);
   if (!values.length) return record.truncated ? quiet("unknown") : null;
   const shown = values
     .slice(0, 20)
-    .map(({ text, path }, i) => [i > 0 && ", ", (path && (meaning?.(path, text) || json(text.slice(0, LISTED)))) || text.slice(0, LISTED)]);
+    .map(({ text, path }, i) => [i > 0 && ", ", (path && json(text.slice(0, LISTED))) || text.slice(0, LISTED)]);
   return h("code", searched ? h("mark", shown) : shown);
 }
 
@@ -112,11 +111,11 @@ function partBox(record, part, title, pattern) {
   );
 }
 
-/** A dead letter is corrected in the topic that it came from, without the headers that describe its failure. */
+/** A dead letter is corrected in the topic and partition that it came from, without the headers that describe its failure. */
 function produceAgain(page, record, last) {
-  const origin = failureOf(record, last)?.topic;
+  const origin = failureOf(record, last);
   const headers = record.headers.filter((x) => !origin || !last.failure_prefixes.some((prefix) => x.name.startsWith(prefix)));
-  produceDialog(page, origin ?? record.topic, { ...record, headers });
+  produceDialog(page, origin?.topic ?? record.topic, { ...record, headers }, origin?.partition);
 }
 
 /** one is the query for just this record. */

@@ -4,10 +4,9 @@ import { closeButton, openDialog } from "./dialog.js";
 import { button, checkbox, field, fill, h, heading, input, notice, quiet, reveal, select, toast, valuesOf, when } from "./dom.js";
 import { columnsOf, fieldsIn, termsOf } from "./fields.js";
 import { count, isoTime, plural, time, zone, zoneName } from "./format.js";
-import { logicalTypes } from "./logical.js";
 import { failureOf, fieldCell, formatCell, FORMATS, lacks, originLink, partCell, recordDetails } from "./record.js";
 import { table, tableRow } from "./table.js";
-import { downloadDialog, sendBackDialog } from "./transfer.js";
+import { downloadDialog, scan, sendBackDialog } from "./transfer.js";
 
 const STRUCTURED_KEYS = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
 const STEP = 50,
@@ -133,14 +132,15 @@ class Browser {
   none = h("p.empty");
   toggle = button("", () => (this.running ? this.stop() : this.go()));
   more = button("Show more", () => this.go());
+  counter = button("Count", () => this.countMatches());
+  counted = h("p", { role: "status" });
   grid = h(".records");
-  meanings = new Map(); // of each Avro schema, by its ID
   completing = Promise.resolve();
 
   constructor(page, topic) {
     this.page = page;
     this.topic = topic;
-    const chosen = () => [...this.grid.querySelectorAll(":checked")].map((box) => box.value);
+    this.grid.addEventListener("change", ({ target }) => this.search.ticked[target.checked ? "add" : "delete"](target.value));
     const rowOf = (event) => event.target.closest("tr.opened")?.previousSibling ?? event.target.closest("tr");
     this.grid.addEventListener(
       "click",
@@ -154,10 +154,11 @@ class Browser {
       if (opener) (opener.click(), opener.focus());
     });
     this.download = button("Download", () => downloadDialog(page, this.search.query));
-    this.sendBack = button("Send back", () => sendBackDialog(page, this.search.query, chosen()));
+    this.sendBack = button("Send back", () => sendBackDialog(page, this.search.query, [...this.search.ticked]));
     const buttons = h(
       ".row",
       this.toggle,
+      this.counter,
       button("Columns", () => this.chooseColumns()),
       this.download,
       this.sendBack,
@@ -165,7 +166,7 @@ class Browser {
     this.element = h(
       ".stack",
       { hidden: true },
-      h(".stack.tight", h(".row", this.status, buttons), this.bar),
+      h(".stack.tight", h(".row", this.status, buttons), this.bar, this.counted),
       this.notes,
       this.grid,
       this.none,
@@ -183,10 +184,13 @@ class Browser {
       undecided: 0,
       expired: 0,
       rows: [],
+      ticked: new Set(),
       last: undefined,
       reached: undefined,
     };
     this.download.hidden = query.from === "end";
+    this.counter.hidden = query.from === "end" || !query.search;
+    fill(this.counted);
     this.element.hidden = false;
     this.layOut();
     this.go();
@@ -202,6 +206,7 @@ class Browser {
       h("input", {
         type: "checkbox",
         value: `${r.partition}:${r.offset}`,
+        checked: s.ticked.has(`${r.partition}:${r.offset}`),
         "aria-label": `Select offset ${r.offset} of partition ${r.partition}`,
       });
     const opener = (r) =>
@@ -295,26 +300,26 @@ class Browser {
     else row.after(h("tr.opened", h("td", { colspan: row.cells.length }, recordDetails(this.page, r, s, this.queryFor(r)))));
   }
 
-  /** Without its schema, a record's times stay numbers. */
-  async explain(result) {
-    for (const [r, part] of result.data
-      .flatMap((r) => [
-        [r, "key"],
-        [r, "value"],
-      ])
-      .filter(([r, part]) => r[`${part}_format`] === "avro")) {
-      const id = r[`${part}_schema_id`];
-      if (id && !this.meanings.has(id))
-        this.meanings.set(
-          id,
-          await this.page
-            .call("subjects", { id })
-            .then((x) => logicalTypes(x.schema.schema))
-            .catch(() => null),
-        );
-      r.meanings = { ...r.meanings, [part]: this.meanings.get(id) };
+  /** Counts the matches in all that the search covers, without fetching them. */
+  async countMatches() {
+    const s = this.search;
+    let found = 0,
+      undecided = 0;
+    this.counter.disabled = true;
+    try {
+      for await (const result of scan(this.page, "count", s.query, { signal: this.page.signal, say: (text) => fill(this.counted, text) })) {
+        if (s !== this.search) return;
+        found += result.found;
+        undecided += result.undecided;
+      }
+      const others = undecided ? ` For ${count(undecided)} more, the search could not be decided.` : "";
+      fill(this.counted, `The search finds ${plural(found, "record")} in all.${others}`);
+    } catch (error) {
+      fill(this.counted, error.message);
+    } finally {
+      this.counter.disabled = false;
+      if (s !== this.search) fill(this.counted);
     }
-    return result;
   }
 
   stop(error) {
@@ -333,8 +338,10 @@ class Browser {
       do {
         this.update();
         if (live && s.last) await sleep(s.last.more ? 50 : 500);
-        const result = await this.explain(
-          await this.page.call("records", { ...s.query, cursor: s.last?.cursor, limit: live ? TAIL_STEP : goal - s.found }, signal),
+        const result = await this.page.call(
+          "records",
+          { ...s.query, cursor: s.last?.cursor, limit: live ? TAIL_STEP : goal - s.found },
+          signal,
         );
         signal.throwIfAborted();
         this.take(result);

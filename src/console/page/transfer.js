@@ -1,22 +1,57 @@
 // Records on their way in and out: producing, uploading, downloading, and sending dead letters back.
 import { actionDialog } from "./dialog.js";
-import { badge, checkbox, field, h, input, notice, quiet, select, textarea } from "./dom.js";
-import { bytes, count, plural, sum } from "./format.js";
+import { badge, checkbox, field, fill, h, input, notice, quiet, select, textarea } from "./dom.js";
+import { bytes, count, plural, sum, withoutOptions } from "./format.js";
 import { table } from "./table.js";
 
-const PIECE_CHARACTERS = 500000,
-  FILE_BYTES_MAX = 2 ** 28,
-  WHOLE_BYTES_MAX = 2 ** 21;
+const PIECE_BYTES = 2 ** 21,
+  FILE_BYTES_MAX = 2 ** 30;
 const FILE_FORMATS = {
   auto: "Detect",
   records: "Records, as in a download",
   json: "JSON values",
   csv: "CSV with names in the first row",
   lines: "One value on each line",
+  whole: "One value in all",
+};
+const SEPARATORS = { "": "Detect", ",": "Comma", ";": "Semicolon", tab: "Tab", "|": "Vertical bar" };
+const ENCODINGS = {
+  "": "UTF-8, or as marked",
+  "WINDOWS-1252": "Western (Windows-1252)",
+  "WINDOWS-1250": "Central European (Windows-1250)",
+  "WINDOWS-1251": "Cyrillic (Windows-1251)",
+  "WINDOWS-1253": "Greek (Windows-1253)",
+  "WINDOWS-1254": "Turkish (Windows-1254)",
+  "WINDOWS-1255": "Hebrew (Windows-1255)",
+  "WINDOWS-1256": "Arabic (Windows-1256)",
+  "WINDOWS-1257": "Baltic (Windows-1257)",
+  "WINDOWS-1258": "Vietnamese (Windows-1258)",
+  "WINDOWS-874": "Thai (Windows-874)",
+  CP932: "Japanese (Shift JIS)",
+  GB18030: "Simplified Chinese (GB 18030)",
+  CP950: "Traditional Chinese (Big5)",
+  CP949: "Korean (Windows-949)",
+  MACINTOSH: "Western (Mac Roman)",
+  "UTF-16LE": "UTF-16, little-endian",
+  "UTF-16BE": "UTF-16, big-endian",
 };
 
 /** What the console says about an upload. */
-const remarks = ({ notes, warnings }) => [notes && notice(notes.trim()), warnings && notice(warnings.trim(), "warn")];
+const remarks = ({ notes, warnings }) => [
+  notes && notice(withoutOptions(notes.trim())),
+  warnings && notice(withoutOptions(warnings.trim()), "warn"),
+];
+
+/** Adds to the error of a write what is known of its outcome. Without a response from the console, that is nothing. */
+function writeFailure(error, earlier = 0) {
+  const confirmed = earlier + (error.written ?? 0),
+    answered = error.written !== undefined || error.status < 500;
+  if (answered && !confirmed) return error;
+  const outcome = answered
+    ? `Confirmed as written: ${count(confirmed)}.`
+    : `The records may have been written${confirmed ? `, and ${count(confirmed)} were` : ""}. Look at the topic before you try again.`;
+  return new Error(`${error.message} ${outcome}`, { cause: error });
+}
 
 /** The console leaves the state of the brokers and the registry alone. Only administrators write to other internal topics. */
 export const isBarred = (topic) =>
@@ -68,7 +103,11 @@ function headersEditor(headers = []) {
     headers.map((x) => [lineOf(x), x.value_base64 ? { name: x.name, value_base64: x.value_base64 } : { name: x.name, value: x.value }]),
   );
   const box = textarea("headers", headers.map(lineOf).join("\n"), { rows: 2, placeholder: "name: value" });
-  const headerOf = (line) => known.get(line) ?? { ...line.match(/^(?<name>[^:]*):? ?(?<value>.*)$/s).groups };
+  function headerOf(line) {
+    const typed = line.match(/^(?<name>[^:]+): ?(?<value>.*)$/s)?.groups;
+    if (!known.has(line) && !typed) throw new Error(`Write the header "${line}" as name: value.`);
+    return known.get(line) ?? { ...typed };
+  }
   return [
     field("Headers, one per line", box),
     () =>
@@ -79,7 +118,7 @@ function headersEditor(headers = []) {
   ];
 }
 
-export function produceDialog(page, topic, record) {
+export function produceDialog(page, topic, record, partition = null) {
   const [keyFields, key] = partEditor(page, record, "key", "Key", 1),
     [valueFields, value] = partEditor(page, record, "value", "Value", 6);
   const [headerFields, headers] = headersEditor(record?.headers);
@@ -99,7 +138,7 @@ export function produceDialog(page, topic, record) {
       h(
         ".row.fields",
         field("Topic", input("topic", { required: true, value: topic }), "grow"),
-        field("Partition", input("partition", { type: "number", min: 0, placeholder: "by the key" })),
+        field("Partition", input("partition", { type: "number", min: 0, placeholder: "by the key", value: partition })),
       ),
       keyFields,
       valueFields,
@@ -114,21 +153,12 @@ export function produceDialog(page, topic, record) {
           throw new Error(error.message.replace(/^Line 1: (.)/, (_, first) => first.toUpperCase()));
         },
       ),
-    act: (values) => page.call("upload", body(values), null).then((r) => `Wrote offset ${r.offset} of ${values.topic}-${r.partition}.`),
+    act: (values, task, { plan }) =>
+      page.call("upload", { ...body(values), plan }, null).then(
+        (r) => `Wrote offset ${r.offset} of ${values.topic}-${r.partition}.`,
+        (error) => Promise.reject(writeFailure(error)),
+      ),
   });
-}
-
-async function textOf(file) {
-  if (file.size > FILE_BYTES_MAX) throw new Error(`The console uploads up to ${bytes(FILE_BYTES_MAX)}. Use moldau records --upload.`);
-  const data = new Uint8Array(await file.arrayBuffer());
-  const encoding = data[0] === 0xfe ? "utf-16be" : data[0] === 0xff ? "utf-16le" : "utf-8";
-  const refusal = `The file is not ${encoding.toUpperCase()} text. Save it as UTF-8, or use moldau records --upload with --encoding.`;
-  if (encoding === "utf-8" && data.includes(0)) throw new Error(refusal);
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(data);
-  } catch {
-    throw new Error(refusal);
-  }
 }
 
 /** Calls step() until it returns nothing more to do, and tells how much was written if that ends early. */
@@ -142,55 +172,109 @@ async function writeAll(task, total, step) {
       if (result.unreadable) throw new Error(`${result.problems[0]}.`);
     } while (result.more && !task.signal.aborted);
   } catch (error) {
-    const confirmed = written + (error.written ?? 0);
-    throw new Error(`${error.message} Confirmed as written: ${count(confirmed)}.${confirmed ? " Trying again writes those again." : ""}`, {
-      cause: error,
-    });
+    throw writeFailure(error, written);
   }
   return result.more
     ? `Stopped after ${plural(written, "record")}.`
     : `Wrote ${plural(written, "record")}${written < total ? ` of the ${count(total)} in the preview` : ""}.`;
 }
 
-/** Only a file whose records are lines can be cut at any line. */
-function hasLines(text, format) {
-  if (format === "lines" || format === "csv") return format === "lines";
-  return /^\s*\{.*\}[ \t]*(\r?\n|$)/.test(text);
+const base64Of = (blob) =>
+  new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(String(reader.result).split("base64,").at(-1));
+    reader.onerror = () => reject(new Error("The file cannot be read. If it has changed, choose it again."));
+    reader.readAsDataURL(blob);
+  });
+
+/** A file that the console holds for the preview and the upload. */
+class StagedFile {
+  constructor(page, topic, file) {
+    this.file = file;
+    this.call = (action, body = {}) => page.call("staging", { topic, action, staged: this.id, ...body }, null);
+  }
+
+  /** say(text) reports the progress. */
+  send(say) {
+    this.say = say;
+    return (this.sent ??= this.#sendPieces().catch((error) => {
+      this.drop();
+      throw error;
+    }));
+  }
+
+  async #sendPieces() {
+    const { size } = this.file;
+    if (size > FILE_BYTES_MAX) throw new Error(`A file can have up to ${bytes(FILE_BYTES_MAX)}. Split it.`);
+    this.id = (await this.call("begin", { size })).staged;
+    for (let at = 0; at < size && !this.dropped; at += PIECE_BYTES) {
+      this.say(`Sent ${bytes(at)} of ${bytes(size)}…`);
+      await this.call("append", { at, piece: await base64Of(this.file.slice(at, at + PIECE_BYTES)) });
+    }
+    if (this.dropped) this.drop();
+  }
+
+  /** This also stops an upload. A file that is not dropped expires. */
+  drop() {
+    this.dropped = true;
+    if (this.id) this.call("drop").catch(() => null);
+  }
+}
+
+/** Offers the messages of a Protobuf schema, once the console has named several. */
+function messageChooser(part, label) {
+  const control = select(`${part}-message`, []),
+    element = field(label, control);
+  element.hidden = true;
+  const offer = (names = "") => {
+    const [first, ...others] = names.split("\n").filter(Boolean);
+    if (!others.length || !element.hidden) return;
+    fill(control, [...select("", { "": first, ...Object.fromEntries(others.map((name) => [name, name])) }).children]);
+    element.hidden = false;
+  };
+  return { element, offer };
 }
 
 export function uploadDialog(page, topic) {
-  const chooser = input("file", { type: "file", required: true });
-  async function send(text, { format, ...options }, { at, line } = { at: 0, line: 1 }, signal = null) {
-    const end = (hasLines(text, format) && text.indexOf("\n", at + PIECE_CHARACTERS) + 1) || text.length,
-      lines = text.slice(at, end);
-    const how = format === "lines" ? { values: true } : { "upload-format": format };
-    const result = await page.call("upload", { ...options, ...how, topic, file: chooser.files[0].name, lines, "first-line": line }, signal);
-    return { ...result, at: end, line: line + lines.split("\n").length - 1, more: end < text.length };
-  }
+  const chooser = input("file", { type: "file", required: true }),
+    messages = { key: messageChooser("key", "Message of the keys"), value: messageChooser("value", "Message of the values") };
+  let staged;
+  const body = ({ format, ...options }) => ({ ...options, "upload-format": format, topic, file: staged.file.name, staged: staged.id });
+  const offerMessages = (result) => Object.entries(messages).forEach(([part, m]) => m.offer(result.messages?.[part]));
+
   async function preview(values, task) {
-    const text = await textOf(chooser.files[0]);
-    if (!hasLines(text, values.format) && chooser.files[0].size > WHOLE_BYTES_MAX) {
-      throw new Error(`The console uploads JSON arrays and CSV files up to ${bytes(WHOLE_BYTES_MAX)}. Use moldau records --upload.`);
+    if (staged?.file !== chooser.files[0] || staged.dropped) {
+      staged?.drop();
+      staged = new StagedFile(page, topic, chooser.files[0]);
     }
-    let total = 0,
-      first,
-      result,
-      warnings;
-    do {
-      total += (result = await send(text, { ...values, preview: true }, result, task.signal)).count;
-      first ??= result;
-      warnings ||= result.warnings;
-      task.say(`Checked ${plural(total, "record")}…`);
-    } while (result.more);
-    const samples = total > 0 && table("first records", [["The first records", (sample) => h("code", sample), "name"]], first.samples);
-    return {
-      command: first.command,
-      content: [notice(`The file has ${plural(total, "record")}.`), remarks({ ...first, warnings }), samples],
-      blocked: !total,
-      text,
-      total,
-    };
+    await staged.send(task.say);
+    task.say("Checking the file…");
+    const result = await page.call("upload", { ...body(values), preview: true }, task.signal).catch((error) => {
+      offerMessages(error);
+      if (error.status === 410) staged.drop();
+      throw error;
+    });
+    offerMessages(result);
+    const samples = result.count > 0 && table("first records", [["The first records", (sample) => h("code", sample), "name"]], result.samples);
+    return { ...result, content: [notice(`The file has ${plural(result.count, "record")}.`), remarks(result), samples], blocked: !result.count };
   }
+
+  async function act(values, task, { plan, count: total }) {
+    const say = ({ written }) => timer && task.say(`Wrote ${count(written)} of ${plural(total, "record")}…`);
+    let timer = setInterval(() => staged.call("watch").then(say, () => null), 1000);
+    try {
+      return `Wrote ${plural((await page.call("upload", { ...body(values), plan }, null)).written, "record")}.`;
+    } catch (error) {
+      throw writeFailure(error);
+    } finally {
+      clearInterval(timer);
+      timer = null;
+    }
+  }
+
+  const formats = ["Key", "Value"].map((part) =>
+    field(`${part}s as`, select(`${part.toLowerCase()}-format`, { auto: "The topic's schema, or text", text: "Text" })),
+  );
   actionDialog(page, {
     title: `Upload to ${topic}`,
     fields: [
@@ -198,23 +282,23 @@ export function uploadDialog(page, topic) {
       h(
         ".row.fields",
         field("The file has", select("format", FILE_FORMATS)),
-        page.cluster.registry &&
-          ["Key", "Value"].map((part) =>
-            field(`${part}s as`, select(`${part.toLowerCase()}-format`, { auto: "The topic's schema, or text", text: "Text" })),
-          ),
+        field("Separator", select("separator", SEPARATORS)),
+        field("Encoding", select("encoding", ENCODINGS)),
       ),
+      page.cluster.registry && h(".row.fields", formats, messages.key.element, messages.value.element),
       h(".row.fields", checkbox("Keep partitions", "keep-partitions"), checkbox("Keep timestamps", "keep-timestamps")),
     ],
     verb: "Upload",
     preview,
-    act: (values, task, { text, total }) => writeAll(task, total, (last) => send(text, values, last)),
+    act,
   });
+  chooser.closest("dialog").addEventListener("close", () => staged?.drop());
 }
 
 const leftOut = (undecided) => `This leaves out ${plural(undecided, "record")} that could not be decoded or fully searched.`;
 
 /** Yields the responses of a whole scan. */
-async function* scan(page, call, body, task) {
+export async function* scan(page, call, body, task) {
   /** @type {Record<string, any>} */
   let result;
   do {
@@ -234,8 +318,7 @@ export function downloadDialog(page, query) {
       unsure += undecided;
       pieces.push(new Blob(data.map((record) => JSON.stringify(record) + "\n")));
       total += data.length;
-      if (sum(pieces, (piece) => piece.size) > 4 * FILE_BYTES_MAX)
-        throw new Error("The console downloads up to 1 GB. Use the command line.");
+      if (sum(pieces, (piece) => piece.size) > FILE_BYTES_MAX) throw new Error("The console downloads up to 1 GB. Use the command line.");
     }
     const href = URL.createObjectURL(new Blob(pieces, { type: "application/jsonl" }));
     h("a", { href, download: `${query.topics.length > 1 ? "records" : query.topics[0]}.jsonl` }).click();
@@ -255,17 +338,24 @@ export function downloadDialog(page, query) {
   actionDialog(page, { title: "Download records", verb: "Download", preview, act });
 }
 
+const FROM_THE_START = { from: "offset", offset: 0 };
+
 export function sendBackDialog(page, query, selected) {
   const narrowed = query.search || query.partition || query.from === "time" || query.from === "offset";
   const choices = {
     ...(selected.length && { selected: `The ${count(selected.length)} selected` }),
     ...(narrowed && { found: "All that this search finds" }),
+    new: "All that were not sent back yet",
     all: "All in the topic",
   };
   const body = ({ which, to }) => ({
     topics: query.topics,
     to: to.trim(),
-    ...{ selected: { records: selected, uncommitted: query.uncommitted }, found: query }[which],
+    ...{
+      selected: { records: selected, uncommitted: query.uncommitted },
+      found: { ...query, ...(!["time", "offset"].includes(query.from) && FROM_THE_START) },
+      all: FROM_THE_START,
+    }[which],
   });
   async function preview(values, task) {
     const targets = new Map();
@@ -282,11 +372,10 @@ export function sendBackDialog(page, query, selected) {
     const columns = [
       ["To", (t) => t.topic || quiet("unknown"), "name"],
       ["Records", (t) => count(t.count), "number"],
-      ["Result", (t) => (t.problem ? [badge("Skipped", "warn"), ` ${t.problem}`] : badge("Ready", "good")), "name"],
+      ["Result", (t) => (t.problem ? [badge("Skipped", "warn"), ` ${withoutOptions(t.problem)}`] : badge("Ready", "good")), "name"],
     ];
-    const summary = notice(
-      `${plural(total, "record")} will be sent back. The dead letters stay in ${query.topics[0]}, so doing this twice sends them twice.`,
-    );
+    const earlier = first.progress || "Some may have been sent back before, and this run is not remembered.";
+    const summary = notice(`${plural(total, "record")} will be sent back. ${earlier}`);
     const content = [rows.length > 0 && table("destinations", columns, rows), summary, unsure > 0 && notice(leftOut(unsure), "warn")];
     return { command: first.command, content, blocked: !total, plan: first.plan, total };
   }

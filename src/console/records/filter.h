@@ -16,7 +16,7 @@ struct filter;
 struct filter *filter_new(const char *text, struct strbuf *why);
 void filter_free(struct filter *s);
 bool filter_passes(struct filter *s, struct record_view *v);
-/* The number of records that failed, but could not be decoded or took a regular expression too long. */
+/* The number of records for which the search could not be decided. */
 int64_t filter_undecided(const struct filter *s);
 
 /* Milliseconds since the epoch, or an ISO 8601 date with an optional time and zone (default: UTC). */

@@ -13,7 +13,7 @@ static void record_try(struct filter *s, struct slice bytes, const struct mask *
     const struct record r = {.key = bytes, .value = bytes};
     struct record_view v = {.parts[VIEW_KEY].wanted = (enum record_view_format)(bytes.n % (VIEW_HEX + 1))};
     struct strbuf line = {0}, why = {0};
-    struct record_line_rules rules = {0};
+    struct record_line_rules rules = {.topic = "t"};
     struct producer_record back;
     struct arena a;
     struct slice json;

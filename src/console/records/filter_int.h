@@ -34,8 +34,9 @@ struct term {
     enum term_field field;
     struct path_step *path; /* a header's name is one step */
     const char *literal;
-    bool null, numeric;
-    bool grouped; /* the literal is digits with separators, such as 1,000 */
+    struct slice text;      /* the literal; if it is a valid JSON string, with its escapes replaced */
+    struct slice structure; /* the literal without white space, if = compares with a JSON object or array */
+    bool quoted, null, numeric;
     struct decimal number;
     struct date time; /* it has no parts unless the literal is a time */
     struct pattern *pattern;

@@ -1,6 +1,7 @@
 #include "records/filter_int.h"
 #include "base/date.h"
 #include "base/text.h"
+#include "records/json_text.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -120,6 +121,7 @@ static void term_compile(struct parser *x, struct term *t)
     for (const char *p = t->literal; *p; p++) bytewise &= (uint8_t)*p < 0x80;
     unsigned flags = PATTERN_SEARCH | PATTERN_UNTRUSTED | PATTERN_BULK | (literal ? PATTERN_CASELESS : 0) |
                      (bytewise ? PATTERN_BYTES : 0);
+    t->numeric = decimal_parse(slice_cstr(t->literal), &t->number);
 
     struct strbuf why = {0};
     if (pattern_compile(slice_cstr(t->literal), literal ? PATTERN_LITERAL : PATTERN_PCRE, flags, &t->pattern,
@@ -154,27 +156,58 @@ static bool is_grouped_number(const char *text)
     return isdigit((uint8_t)*text) && !text[strspn(text, "0123456789.,'")] && strpbrk(text, ",'");
 }
 
+/* Whatever the page shows can be pasted: a string with its escapes, an object or a list. */
+static void take_literal(struct parser *x, struct term *t)
+{
+    struct arena *a = &x->filter->arena;
+    struct strbuf *scratch = &x->filter->scratch;
+    t->quoted = at_quote(x);
+    struct slice rest = slice_cstr(x->p), json = {0};
+    bool pasted = t->op < OP_MATCHES && *x->p && strchr("\"[{", *x->p) && json_text_take(&rest, &json) &&
+                  at_stop((const char *)json.p + json.n, ")&|");
+    if (pasted) {
+        x->p += json.n;
+        t->literal = arena_strndup(a, json.p + t->quoted, json.n - 2 * (size_t)t->quoted);
+        t->text = arena_slice_dup(a, json_text_content(json, scratch));
+        if (strstr(t->literal, "\\\"")) t->literal = arena_strndup(a, t->text.p, t->text.n);
+    } else t->text = slice_cstr(t->literal = take_text(x, "()"));
+
+    if (t->op != OP_EQ && t->op != OP_NE) return;
+    if (!json_text_valid(t->text, &json) || !(json_text_is(json, '{') || json_text_is(json, '['))) return;
+    strbuf_reset(scratch);
+    json_text_compact(scratch, json);
+    t->structure = arena_slice_dup(a, strbuf_slice(scratch));
+}
+
 static void parse_literal(struct parser *x, struct term *t)
 {
-    bool quoted = at_quote(x);
     int64_t ms = 0;
-    t->literal = take_text(x, "()");
+    take_literal(x, t);
     if (t->op >= OP_MATCHES) {
         term_compile(x, t);
         return;
     }
-    if (!quoted && (strstr(t->literal, "&&") || strstr(t->literal, "||")) && strpbrk(t->literal, "=<>~"))
+    if (!t->quoted && (strstr(t->literal, "&&") || strstr(t->literal, "||")) && strpbrk(t->literal, "=<>~"))
         parser_fail(x, "a space before && or ||, or text in quotes, is expected");
-    t->null = !quoted && strcmp(t->literal, "null") == 0;
-    t->grouped = is_grouped_number(t->literal);
+    t->null = !t->quoted && strcmp(t->literal, "null") == 0;
     if (t->field == ON_TIME && !filter_time(t->literal, &ms))
         parser_fail(x, "a time such as 2026-05-01T12:00Z is expected");
-    if (t->field == ON_TIME) t->literal = arena_printf(&x->filter->arena, "%lld", (long long)ms);
+    if (t->field == ON_TIME)
+        t->text = slice_cstr(t->literal = arena_printf(&x->filter->arena, "%lld", (long long)ms));
     t->numeric = decimal_parse(slice_cstr(t->literal), &t->number);
     if (!date_parse(slice_cstr(t->literal), &t->time)) t->time.parts = 0;
-    if (t->grouped && !quoted && t->op != OP_EQ && t->op != OP_NE)
+    if (is_grouped_number(t->literal) && !t->quoted && t->op != OP_EQ && t->op != OP_NE)
         parser_fail(x, "a number such as 1000 or 2.5, without separators, is expected");
     if (t->field >= ON_PARTITION && !t->numeric) parser_fail(x, "a number is expected");
+}
+
+/* "key in use" is plain text, but value.n in (1, 2) is meant as a comparison. */
+static bool at_operator_of_sql(struct parser x, const struct term *t)
+{
+    static const char *const words[] = {"in", "between", "like", "ilike", "is null", "is not null"};
+    (void)take(&x, "not");
+    return take_one_of(&x, words, NELEMS(words)) < NELEMS(words) &&
+           (t->path || at_quote(&x) || *x.p == '(' || !*x.p);
 }
 
 static struct term *parse_comparison(struct parser *x)
@@ -188,8 +221,8 @@ static struct term *parse_comparison(struct parser *x)
         size_t wide = take_one_of(x, wide_op_names, NELEMS(wide_op_names));
         if (wide < NELEMS(wide_op_names)) t->op = (enum term_op)wide;
     }
+    x->expression |= t->op <= OP_EXISTS || at_operator_of_sql(*x, t);
     if (t->op > OP_EXISTS) parser_fail(x, "one of = != < <= > >= ~ contains exists is expected");
-    else x->expression = true;
     if (t->op < OP_EXISTS) parse_literal(x, t);
     if (t->op != OP_NE) return t;
     t->op = OP_EQ;

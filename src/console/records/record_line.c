@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "records/json_text.h"
 #include "registry/remote.h"
+#include "schema/octets.h"
 
 #include <stdio.h>
 
@@ -121,6 +122,7 @@ static struct slice text_encode(struct reader *x, struct record_line_schema *s, 
     if (!text.p || x->rc || !by_schema || (!record_line_has_schema(x->rules, s) && s->rc == ERR_NOENT))
         return text_keep(x, part, text, s->wanted);
     int32_t id = s->rc ? -1 : s->id;
+    if (!x->message) x->message = s->message;
     strbuf_reset(&x->scratch);
     int rc = s->rc ? remote_resolve(x->rules->registry, s->subject, &id, &problem) : 0;
     if (rc == 0)
@@ -171,6 +173,64 @@ static struct slice part_read(struct reader *x, struct slice object, const char 
     return scratch_keep(x);
 }
 
+/* ---- a part that is given both as text and as bytes ---- */
+static bool part_reads_as(struct reader *x, struct record_view *v, enum record_view_which which,
+                          struct slice text, int64_t id)
+{
+    const struct record_view_part *p = which == VIEW_HEADER
+                                           ? record_view_header(v, KP_EMPTY, v->record->value)
+                                           : record_view_part(v, which, v->spelling);
+    struct strbuf printed = {0};
+    record_view_print_text(p, SIZE_MAX, &printed);
+    bool same = slice_eq(json_text_content(strbuf_slice(&printed), &x->scratch), text);
+    strbuf_fini(&printed);
+    return same && (id < 0 || id == p->schema_id);
+}
+
+/* Nothing tells which of the two was edited, so they must agree. r has the headers that may name a schema. */
+static void copies_compare(struct reader *x, struct slice object, enum record_view_which which,
+                           struct slice bytes, const struct producer_record *r)
+{
+    const char *part = which == VIEW_KEY ? "key" : "value";
+    if (x->rc || !x->rules->topic || !field_of(x, object, part, "_base64").p) return;
+    if (!json_text_member(object, part).p) return;
+    struct slice text = field_of(x, object, part, "");
+    const char *format = (const char *)field_of(x, object, part, "_format").p;
+    int64_t id = number_of(x, field_of(x, object, part, "_schema_id"), "a schema id", INT32_MAX);
+
+    struct strbuf headers = {0};
+    for (int32_t i = 0; r && i < r->headers_n; i++) {
+        octets_add_zigzag(&headers, (int64_t)r->headers[i].name.n);
+        strbuf_add_slice(&headers, r->headers[i].name);
+        octets_add_zigzag(&headers, r->headers[i].value.p ? (int64_t)r->headers[i].value.n : -1);
+        strbuf_add_slice(&headers, r->headers[i].value);
+    }
+    const struct record record = {
+        .key = bytes, .value = bytes, .headers = strbuf_slice(&headers), .headers_n = r ? r->headers_n : 0};
+
+    /* The text may come from a download or from the page, and with or without a registry. */
+    struct record_view v = {0};
+    if (format) (void)record_view_format_parse(format, &v.parts[which].wanted);
+    bool agree = false;
+    for (int way = 0; way < 3 && !agree && text.p; way++) {
+        v.registry = way < 2 ? x->rules->registry : NULL;
+        v.spelling = way == 1 ? SCHEMA_AS_SHOWN : SCHEMA_AS_STORED;
+        record_view_set(&v, x->rules->topic, 0, &record, NULL);
+        agree = part_reads_as(x, &v, which, text, id);
+    }
+    record_view_fini(&v);
+    strbuf_fini(&headers);
+    if (agree) return;
+
+    strbuf_printf(x->why,
+                  "%s\"%s\" is not what \"%s_base64\" means in this topic%s; remove \"%s_base64\" to write "
+                  "the text, or \"%s\" to write the bytes",
+                  which == VIEW_HEADER ? "a header's " : "", part, part,
+                  id >= 0 && !x->rules->registry ? " without a schema registry" : "", part, part);
+    x->rc = ERR_FORMAT;
+}
+
+/* ---- records ---- */
 /* [{"name": N, "value": V}, ...] or {N: V, ...} */
 static void headers_read(struct reader *x, struct slice json, struct producer_record *out)
 {
@@ -187,6 +247,7 @@ static void headers_read(struct reader *x, struct slice json, struct producer_re
         struct record_header *h = &out->headers[out->headers_n++];
         h->name = name.p ? content_of(x, name) : field_of(x, value, "name", "");
         h->value = name.p ? content_of(x, value) : part_read(x, value, "value", NULL);
+        if (!name.p) copies_compare(x, value, VIEW_HEADER, h->value, NULL);
         if (!h->name.p) reader_fail(x, "a header", "has no \"name\"");
     }
 }
@@ -245,6 +306,8 @@ static void record_read(struct reader *x, struct slice object, struct producer_r
     if (x->framed) header_remove(out, REMOTE_KEY_HEADER);
     out->value = part_read(x, object, "value", &x->rules->value);
     if (x->framed) header_remove(out, REMOTE_VALUE_HEADER);
+    copies_compare(x, object, VIEW_KEY, out->key, out);
+    copies_compare(x, object, VIEW_VALUE, out->value, out);
     if (!out->value.p && !json_text_member(object, "value").p)
         reader_fail(x, "\"value\"", "is missing; write null for a tombstone");
     if (x->rules->keep_partitions)

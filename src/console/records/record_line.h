@@ -9,6 +9,7 @@
 struct record_line_schema {
     const char *subject; /* NULL: there is none */
     enum record_view_format wanted; /* with VIEW_TEXT, such text is written as it is */
+    const char *message;            /* of Protobuf, unless a record names another; NULL: the first */
     /* The rest starts zeroed. */
     bool looked_up;
     int rc;
@@ -18,6 +19,8 @@ struct record_line_schema {
 
 struct record_line_rules {
     struct remote *registry; /* may be NULL */
+    const char
+        *topic; /* whose readers decode the records; with NULL, bytes are not compared with their text */
     bool keep_partitions, keep_timestamps;
     bool cells; /* the JSON is made from the rows of a CSV file */
     struct record_line_schema key, value;

@@ -97,8 +97,12 @@ static bool mask_hides_cb(const void *mask, const char *name)
 static bool part_decode_remotely(struct record_view *v, struct record_view_part *p,
                                  const struct remote_part *part, enum schema_type *type)
 {
-    const struct schema_view view = {v->mask ? mask_hides_cb : NULL, v->mask, "\"" MASK_TEXT "\"",
-                                     &p->message};
+    const struct schema_view view = {.hides = v->mask ? mask_hides_cb : NULL,
+                                     .arg = v->mask,
+                                     .hidden = "\"" MASK_TEXT "\"",
+                                     .message = &p->message,
+                                     .spelling = p->spelling,
+                                     .varies = &p->varies};
     int rc = remote_decode(v->registry, part, &view, type, &p->schema_id, &p->decoded, &p->problem);
     p->registry_failed = rc == ERR_IO;
     if (rc && rc != ERR_IO && v->mask) { /* the reason may quote the record */
@@ -128,6 +132,7 @@ static bool part_decode_by_schema(struct record_view *v, struct record_view_part
         strbuf_add_cstr(&p->problem, "the schema that it seems to name is not one of keys");
     else if (part_decode_remotely(v, p, &part, &type)) {
         p->format = type == SCHEMA_AVRO ? VIEW_AVRO : type == SCHEMA_PROTOBUF ? VIEW_PROTOBUF : VIEW_JSON;
+        p->is_typed = type != SCHEMA_JSON;
         p->text = strbuf_slice(&p->decoded);
         return true;
     }
@@ -190,7 +195,7 @@ static void part_decode(struct record_view *v, struct record_view_part *p, struc
     p->size = bytes.n;
     p->format = VIEW_TEXT;
     p->schema_id = -1;
-    p->registry_failed = p->may_have_schema = false;
+    p->registry_failed = p->may_have_schema = p->varies = p->is_typed = false;
     strbuf_reset(&p->message);
     strbuf_reset(&p->problem);
     bool by_schema = wanted <= VIEW_PROTOBUF && (wanted != VIEW_AUTO || p != &v->parts[VIEW_HEADER]);
@@ -302,11 +307,13 @@ struct slice record_view_header_bytes(const struct record *r, const char *name)
     return slice_of(NULL, 0);
 }
 
-const struct record_view_part *record_view_part(struct record_view *v, enum record_view_which which)
+const struct record_view_part *record_view_part(struct record_view *v, enum record_view_which which,
+                                                enum schema_spelling spelling)
 {
     struct record_view_part *p = &v->parts[which];
     bool key = which == VIEW_KEY;
-    if (p->ready) return p;
+    if (p->ready && (p->spelling == spelling || !p->varies)) return p;
+    p->spelling = spelling;
     part_show(v, p, key ? v->record->key : v->record->value, v->mask && (key ? v->mask->key : v->mask->all));
     p->ready = true;
     return p;
@@ -316,6 +323,7 @@ const struct record_view_part *record_view_header(struct record_view *v, struct 
                                                   struct slice value)
 {
     struct record_view_part *p = &v->parts[VIEW_HEADER];
+    p->spelling = v->spelling;
     part_show(v, p, value, v->mask && mask_hides_header(v->mask, name));
     return p;
 }
@@ -335,19 +343,25 @@ static struct slice cut(struct slice text, size_t bytes_max)
     return slice_of(text.p, bytes_max);
 }
 
+void record_view_print_text(const struct record_view_part *p, size_t bytes_max, struct strbuf *out)
+{
+    if (!p->text.p) strbuf_add_cstr(out, "null");
+    else if (p->format == VIEW_HEX) {
+        strbuf_add_char(out, '"');
+        hex_add(out, slice_of(p->bytes.p, min_size(p->bytes.n, min_size(bytes_max, VIEW_DECODE_BYTES_MAX))));
+        strbuf_add_char(out, '"');
+    } else strbuf_add_json(out, cut(p->text, bytes_max));
+}
+
 /* Returns whether it was cut. */
 static bool part_print(const struct record_view_part *p, const char *name, size_t bytes_max,
                        struct strbuf *out)
 {
     struct slice json;
     bool whole = max_size(p->text.n, p->bytes.n) <= bytes_max;
-    strbuf_printf(out, ",\"%s\":%s", name, p->text.p ? "" : "null");
+    strbuf_printf(out, ",\"%s\":", name);
+    record_view_print_text(p, bytes_max, out);
     if (!p->text.p) return false;
-    if (p->format == VIEW_HEX) {
-        strbuf_add_char(out, '"');
-        hex_add(out, slice_of(p->bytes.p, min_size(p->bytes.n, min_size(bytes_max, VIEW_DECODE_BYTES_MAX))));
-        strbuf_add_char(out, '"');
-    } else strbuf_add_json(out, cut(p->text, bytes_max));
     bool is_json = p->format == VIEW_TEXT && p->wanted != VIEW_TEXT && json_text_valid(p->text, &json) &&
                    (json_text_is(json, '{') || json_text_is(json, '['));
     strbuf_printf(out, ",\"%s_format\":\"%s\",\"%s_size\":%zu", name,
@@ -375,8 +389,8 @@ void record_view_print(struct record_view *v, size_t bytes_max, struct strbuf *o
     strbuf_add_json(out, slice_cstr(v->topic));
     strbuf_printf(out, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld", v->partition,
                   (long long)v->record->offset, (long long)v->record->time_ms);
-    bool truncated = part_print(record_view_part(v, VIEW_KEY), "key", bytes_max, out);
-    truncated |= part_print(record_view_part(v, VIEW_VALUE), "value", bytes_max, out);
+    bool truncated = part_print(record_view_part(v, VIEW_KEY, v->spelling), "key", bytes_max, out);
+    truncated |= part_print(record_view_part(v, VIEW_VALUE, v->spelling), "value", bytes_max, out);
     strbuf_add_cstr(out, ",\"headers\":[");
     int32_t n = 0;
     for (size_t from = out->n; out->n - from < bytes_max && record_header_next(&rest, &name, &value); n++) {

@@ -5,6 +5,7 @@
 
 #include "kp/batch.h"
 #include "records/mask.h"
+#include "schema/schema.h"
 
 struct remote;
 
@@ -38,13 +39,17 @@ struct record_view_part {
     bool registry_failed;  /* so another attempt may decode it */
     bool may_have_schema;  /* it is shown as a number, but begins like a schema's ID */
     struct strbuf message; /* its Protobuf message; empty for the schema's first */
+    enum schema_spelling spelling;
+    bool varies;   /* another spelling may give another text */
+    bool is_typed; /* an Avro or Protobuf schema has decoded it */
     bool ready;
     struct strbuf decoded, masked;
 };
 
-/* Zero it, then set the registry and the wanted formats. */
+/* Zero it, then set the registry, the spelling and the wanted formats. */
 struct record_view {
-    struct remote *registry; /* may be NULL */
+    struct remote *registry;       /* may be NULL */
+    enum schema_spelling spelling; /* of record_view_print */
     struct record_view_part parts[VIEW_PARTS];
     const char *topic;
     int32_t partition;
@@ -55,8 +60,9 @@ struct record_view {
 void record_view_fini(struct record_view *v);
 void record_view_set(struct record_view *v, const char *topic, int32_t partition, const struct record *r,
                      const struct mask *mask);
-/* The key or the value. */
-const struct record_view_part *record_view_part(struct record_view *v, enum record_view_which which);
+/* The key or the value. It is valid until another spelling is asked for. */
+const struct record_view_part *record_view_part(struct record_view *v, enum record_view_which which,
+                                                enum schema_spelling spelling);
 /* Valid until the next header is decoded. */
 const struct record_view_part *record_view_header(struct record_view *v, struct slice name,
                                                   struct slice value);
@@ -64,6 +70,8 @@ const struct record_view_part *record_view_header(struct record_view *v, struct 
 struct slice record_view_header_name(struct record_view *v, struct slice name);
 /* The value of the first header of this name; null if there is none. */
 struct slice record_view_header_bytes(const struct record *r, const char *name);
+/* Adds the JSON string, or null, that a download has for this part. */
+void record_view_print_text(const struct record_view_part *p, size_t bytes_max, struct strbuf *out);
 
 /* One JSON object, as docs/CONSOLE.md describes it. The key, the value and the headers are each cut after
  * about bytes_max. */

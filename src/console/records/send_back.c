@@ -5,19 +5,30 @@
 #include <stdlib.h>
 
 #define TARGETS_MAX 200
+#define FLUSH_BYTES (4 << 20)
 #define SOURCE_HEADER "moldau-sent-back-from"
 
 static const struct convention {
-    const char *topic, *partition;
-    bool binary; /* the partition is four bytes, not digits */
+    const char *topic, *partition, *offset;
+    bool binary;        /* the numbers are big-endian, not digits */
+    bool drops_headers; /* a letter has none of its record's */
 } conventions[] = {
-    {"kafka_original-topic", "kafka_original-partition", true},         /* Spring Kafka's retry topics */
-    {"kafka_dlt-original-topic", "kafka_dlt-original-partition", true}, /* Spring Kafka, moldau listen */
-    {"x-original-topic", "x-original-partition", true},                 /* Spring Cloud Stream */
-    {"__dlq.errors.topic", "__dlq.errors.partition", false},            /* share groups */
-    {"__connect.errors.topic", "__connect.errors.partition", false},
-    {"__streams.errors.topic", "__streams.errors.partition", false},
-    {"dead-letter-topic", "dead-letter-partition", false}, /* SmallRye, Quarkus */
+    /* Spring Kafka's retry topics; Spring Kafka and moldau listen; Spring Cloud Stream */
+    {"kafka_original-topic", "kafka_original-partition", "kafka_original-offset", true, false},
+    {"kafka_dlt-original-topic", "kafka_dlt-original-partition", "kafka_dlt-original-offset", true, false},
+    {"x-original-topic", "x-original-partition", "x-original-offset", true, false},
+    /* Share groups; Kafka Connect; Kafka Streams; SmallRye and Quarkus */
+    {"__dlq.errors.topic", "__dlq.errors.partition", "__dlq.errors.offset", false, true},
+    {"__connect.errors.topic", "__connect.errors.partition", "__connect.errors.offset", false, false},
+    {"__streams.errors.topic", "__streams.errors.partition", "__streams.errors.offset", false, false},
+    {"dead-letter-topic", "dead-letter-partition", "dead-letter-offset", false, false},
+};
+
+/* Where a letter says that its record lies. What it does not say is null or -1. */
+struct origin {
+    struct slice topic;
+    int64_t partition, offset;
+    bool drops_headers;
 };
 
 /* They describe the failure. A consumer that saw them again would take its retries as used up. */
@@ -47,9 +58,19 @@ static bool is_failure_header(struct slice name)
     return false;
 }
 
-/* Returns the topic of the last failure, or null. Earlier headers may be inherited from another record. A
+static int64_t header_number(const struct record *r, const char *name, size_t binary_bytes)
+{
+    struct slice bytes = record_view_header_bytes(r, name);
+    int64_t n = -1;
+    if (binary_bytes && bytes.n == binary_bytes)
+        n = bytes.n == 4 ? (int32_t)load_be32(bytes.p) : (int64_t)load_be64(bytes.p);
+    else if (!text_i64(bytes, &n)) n = -1;
+    return max_i64(n, -1);
+}
+
+/* Returns the place of the last failure. Earlier headers may be inherited from another record. A
  * retry or dead-letter topic stands for the topic before it. The page's failureOf has the same rule. */
-static struct slice origin_of(const struct record *r, int64_t *partition)
+static struct origin origin_of(const struct record *r)
 {
     const struct convention *chosen = NULL;
     struct record own = *r; /* without the inherited headers */
@@ -62,12 +83,10 @@ static struct slice origin_of(const struct record *r, int64_t *partition)
             chosen = c;
             topic = value;
         }
-    if (!chosen) return topic;
-
-    struct slice number = record_view_header_bytes(&own, chosen->partition);
-    if (chosen->binary && number.n == 4) *partition = load_be32(number.p);
-    else if (!text_i64(number, partition)) *partition = -1;
-    return topic;
+    if (!chosen) return (struct origin){.partition = -1, .offset = -1};
+    return (struct origin){topic, header_number(&own, chosen->partition, chosen->binary ? 4 : 0),
+                           header_number(&own, chosen->offset, chosen->binary ? 8 : 0),
+                           chosen->drops_headers};
 }
 
 static const char *target_open(struct send_back *b, struct send_back_target *t)
@@ -102,13 +121,14 @@ static struct send_back_target *target_of(struct send_back *b, struct slice topi
     }
     struct send_back_target *t = *to = arena_zalloc(&b->scan->arena, 1, sizeof *t);
     b->targets_n++;
+    t->first.partition = -1;
     t->topic = problem ? "" : arena_strndup(&b->scan->arena, topic.p, topic.n);
     t->problem = problem ? problem : target_open(b, t);
     return t;
 }
 
-static void letter_post(struct outbox *o, const struct scan_lane *lane, const struct record *r,
-                        int64_t partition)
+static void letter_post(struct outbox *o, const struct scan_lane *lane, int64_t letter_offset,
+                        const struct record *r, int64_t partition)
 {
     struct arena *a = &o->arena;
     struct slice rest = r->headers, name, value;
@@ -118,12 +138,12 @@ static void letter_post(struct outbox *o, const struct scan_lane *lane, const st
         .key = arena_slice_dup(a, r->key),
         .value = arena_slice_dup(a, r->value),
         .headers = arena_zalloc(a, (size_t)r->headers_n + 1, sizeof *copy.headers)};
-    while (record_header_next(&rest, &name, &value))
+    while (r->headers_n && record_header_next(&rest, &name, &value))
         if (!is_failure_header(name))
             copy.headers[copy.headers_n++] =
                 (struct record_header){arena_slice_dup(a, name), arena_slice_dup(a, value)};
     const char *source =
-        arena_printf(a, "%s:%d:%lld", lane->topic->name, lane->partition, (long long)r->offset);
+        arena_printf(a, "%s:%d:%lld", lane->topic->name, lane->partition, (long long)letter_offset);
     copy.headers[copy.headers_n++] = (struct record_header){slice_cstr(SOURCE_HEADER), slice_cstr(source)};
     producer_add(&o->producer, &copy);
 }
@@ -135,27 +155,69 @@ static int choice_cmp(const void *a, const void *b)
     return (x->offset > y->offset) - (x->offset < y->offset);
 }
 
+/* Returns why the letter cannot stand for its record, or NULL if it can. */
+static const char *letter_flaw(const struct send_back *b, const struct record *r, const struct origin *from)
+{
+    if (!r->key.p && !r->value.p)
+        return "they have neither key nor value, and their originals cannot be read";
+    if (!r->value.p && (from->drops_headers || record_view_header_bytes(r, "moldau_dlt-value-too-large").p ||
+                        record_view_header_bytes(r, "deserialization-failure-data").p ||
+                        record_view_header_bytes(r, "deserialization-failure-value-data").p))
+        return "their values may have been dropped and their originals cannot be read, so the copies would "
+               "be "
+               "tombstones";
+    return from->drops_headers && !b->to
+               ? "a share group keeps no headers and their originals cannot be read; to "
+                 "send just their keys and values, name the topic (--to)"
+               : NULL;
+}
+
+static bool part_matches(struct slice kept, struct slice original)
+{
+    return !kept.p || (original.p && slice_eq(kept, original));
+}
+
+/* Anybody can write a letter's headers, and the topic may have been created again. So a record counts as the
+ * original only if it has all that the letter has kept. If that is nothing, it must be the older of the two.
+ */
+static const struct record *original_of(struct send_back *b, const struct record *letter,
+                                        const struct origin *from)
+{
+    struct strbuf name = {0};
+    const struct record *r = NULL;
+    bool is_named = from->partition >= 0 && from->partition <= INT32_MAX && from->offset >= 0 &&
+                    from->offset < INT64_MAX && topic_name_check(from->topic, &name) == 0;
+    strbuf_add_slice(&name, from->topic);
+    if (is_named && (!b->may_read || b->may_read(b->arg, strbuf_cstr(&name))))
+        b->rc = originals_get(&b->originals, from->topic, (int32_t)from->partition, from->offset, &r, b->why);
+    strbuf_fini(&name);
+
+    if (!r || !part_matches(letter->key, r->key) || !part_matches(letter->value, r->value)) return NULL;
+    return letter->key.p || letter->value.p || r->time_ms <= letter->time_ms ? r : NULL;
+}
+
 static void letter_visit(void *arg, struct scan_lane *lane, const struct record *r)
 {
     struct send_back *b = arg;
     const struct send_back_choice here = {lane->partition, r->offset};
-    int64_t partition = -1;
     if (b->rc || (b->chosen && !bsearch(&here, b->chosen, b->chosen_n, sizeof here, choice_cmp))) return;
     b->found_n++;
     record_view_set(b->view, lane->topic->name, lane->partition, r, lane->topic->mask);
     if (!filter_passes(b->filter, b->view)) return;
-    struct slice topic = b->to ? slice_cstr(b->to) : origin_of(r, &partition);
-    const char *problem = !topic.n ? "no header says where they came from" : NULL;
-    if (!r->key.p && !r->value.p)
-        problem = "they have neither key nor value, so they hold no copy of the original";
-    else if (!r->value.p && record_view_header_bytes(r, "moldau_dlt-value-too-large").p)
-        problem = "their value was too large to be kept, so the copies would be tombstones";
-    else if (!r->value.p && (record_view_header_bytes(r, "deserialization-failure-data").p ||
-                             record_view_header_bytes(r, "deserialization-failure-value-data").p))
-        problem = "their value could not be deserialized and was dropped, so the copies would be tombstones";
+
+    const struct origin from = origin_of(r);
+    struct slice topic = b->to ? slice_cstr(b->to) : from.topic;
+    const char *flaw = letter_flaw(b, r, &from);
+    const struct record *original = flaw || from.drops_headers ? original_of(b, r, &from) : NULL;
+    const char *problem = flaw && !original ? flaw : !topic.n ? "no header says where they came from" : NULL;
     struct send_back_target *t = target_of(b, topic, problem);
-    t->count++;
-    if (b->execute && !t->problem) letter_post(&t->outbox, lane, r, partition);
+    if (!t->count++) t->first = here;
+    if (t->problem && !b->is_selection) b->progress.partitions[lane->partition].skipped++;
+    if (!b->execute || t->problem || b->rc) return;
+
+    letter_post(&t->outbox, lane, r->offset, original ? original : r, b->to ? -1 : from.partition);
+    /* Small letters can stand for large originals. */
+    if (t->outbox.arena.total_bytes > FLUSH_BYTES) b->rc = outbox_flush(&t->outbox, b->why);
 }
 
 bool send_back_choice_parse(const char *text, struct send_back_choice *out)
@@ -166,9 +228,8 @@ bool send_back_choice_parse(const char *text, struct send_back_choice *out)
            out->offset < INT64_MAX;
 }
 
-void send_back_begin(struct send_back *b)
+static void lanes_choose(struct send_back *b)
 {
-    if (!b->chosen) return;
     qsort(b->chosen, b->chosen_n, sizeof *b->chosen, choice_cmp);
     const struct send_back_choice *c = b->chosen, *end = c + b->chosen_n;
     for (struct scan_lane *l = b->scan->lanes; l < b->scan->lanes + b->scan->lanes_n; l++) {
@@ -178,6 +239,48 @@ void send_back_begin(struct send_back *b)
         else l->problem = NULL;
         l->first = c > first ? min_i64(max_i64(l->first, first->offset), l->end) : l->end;
     }
+}
+
+/* Storing the start at once shows that the login may do that, before anything is written. */
+static int lanes_resume(struct send_back *b, struct strbuf *why)
+{
+    struct scan *s = b->scan;
+    int rc = progress_load(&b->progress, s, b->to, why);
+    for (size_t i = 0; rc == 0 && i < s->lanes_n; i++) {
+        struct scan_lane *l = &s->lanes[i];
+        const struct progress_partition *p = &b->progress.partitions[i];
+        if (p->offset < 0 || !progress_covers(s, l)) continue;
+        b->has_earlier_run = true;
+        b->earlier_skipped += p->skipped;
+        if (p->offset > l->log_end) {
+            strbuf_printf(
+                why, "the last run ended beyond the end of %s-%d; delete the group %s, or choose the letters",
+                l->topic->name, l->partition, b->progress.group);
+            rc = ERR_INVALID_REQUEST;
+        } else if (b->is_planned && p->offset > l->first) {
+            strbuf_add_cstr(why, "another run has sent letters back since the preview");
+            rc = ERR_BUSY;
+        } else l->first = max_i64(l->first, p->offset);
+    }
+    return rc || !b->execute ? rc : progress_store(&b->progress, s, why);
+}
+
+int send_back_begin(struct send_back *b, struct strbuf *why)
+{
+    b->originals.caller = b->scan->caller;
+    b->is_selection |= b->chosen != NULL;
+    if (b->chosen) lanes_choose(b);
+    return b->is_selection ? 0 : lanes_resume(b, why);
+}
+
+void send_back_describe_progress(const struct send_back *b, struct strbuf *out)
+{
+    if (b->is_selection) return;
+    strbuf_add_cstr(out, b->has_earlier_run
+                             ? "This continues where the last run ended."
+                             : "No earlier run is known, so this begins with the oldest letter.");
+    if (b->earlier_skipped)
+        strbuf_printf(out, " Letters that earlier runs have skipped: %lld.", (long long)b->earlier_skipped);
 }
 
 int send_back_round(struct send_back *b, struct strbuf *why)
@@ -197,10 +300,13 @@ int send_back_round(struct send_back *b, struct strbuf *why)
         if (b->rc == 0 && !t->problem) b->rc = outbox_flush(&t->outbox, why);
         b->written += t->outbox.written;
     }
+    if (b->rc == 0 && more && b->execute && !b->is_selection)
+        b->rc = progress_store(&b->progress, b->scan, why);
     return b->rc ? b->rc : more;
 }
 
 void send_back_fini(struct send_back *b)
 {
     for (struct send_back_target *t = b->targets; t; t = t->next) outbox_close(&t->outbox);
+    originals_fini(&b->originals);
 }

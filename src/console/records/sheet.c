@@ -1,5 +1,6 @@
 /* CSV has no types, so they are decided for a whole column: one postcode 01067 makes all postcodes text. */
 #include "records/sheet.h"
+#include "base/props.h"
 #include "base/text.h"
 #include "records/json_text.h"
 #include "schema/decimal.h"
@@ -10,6 +11,8 @@
 
 #define SEPARATORS ",;\t|"
 #define SNIFFED_ROWS 5
+#define YEAR_MIN 1900
+#define YEAR_MAX 2100
 
 static bool cell_is_number(struct slice cell)
 {
@@ -42,27 +45,111 @@ static bool cell_is(struct slice cell, const char *word)
     return cell.n == strlen(word) && strncasecmp((const char *)cell.p, word, cell.n) == 0;
 }
 
-/* The one that divides the first row most often. If that row is a title, a later one decides, so that the
- * file is refused instead of being read as one column. */
-static char separator_of(struct slice text)
+static bool cell_is_year(struct slice cell)
 {
-    struct arena a = {0};
-    char best = ',';
-    for (int rows = 1, most = 1; rows <= SNIFFED_ROWS && most == 1; rows++)
-        for (const char *separator = SEPARATORS; *separator; separator++) {
-            struct csv c;
-            int n = 0;
-            csv_init(&c, text);
-            c.separator = *separator;
-            for (int i = 0; i < rows; i++) n = csv_row(&c, &a, NULL, 0);
-            if (n <= most) continue;
-            most = n;
-            best = *separator;
-        }
-    arena_fini(&a);
-    return best;
+    int64_t year;
+    return cell.n == 4 && text_i64(cell, &year) && year >= YEAR_MIN && year <= YEAR_MAX;
 }
 
+/* R writes this for a missing value, and puts quotes around text. */
+static bool cell_is_missing(struct slice cell, bool quoted)
+{
+    return !quoted && slice_eq_cstr(cell, "NA");
+}
+
+/* ---- the separator ---- */
+bool sheet_separator_parse(const char *name, char *out)
+{
+    *out = (char)(strcasecmp(name, "tab") == 0 ? '\t' : strlen(name) == 1 ? *name : 0);
+    return *out && strchr(SEPARATORS, *out);
+}
+
+const char *sheet_separator_name(char separator)
+{
+    return separator == ','    ? "commas"
+           : separator == ';'  ? "semicolons"
+           : separator == '\t' ? "tabs"
+           : separator == '|'  ? "vertical bars"
+                               : "the character in its first line";
+}
+
+/* Returns the number of cells in this row, counting from 1. */
+static int row_width(struct slice text, char separator, int row)
+{
+    struct arena a = {0};
+    struct csv c;
+    int n = 0;
+    csv_init(&c, text);
+    c.separator = separator;
+    while (row--) n = csv_row(&c, &a, NULL, 0);
+    arena_fini(&a);
+    return n;
+}
+
+static bool separator_fits(struct slice text, char separator, int width)
+{
+    struct arena a = {0};
+    struct csv c;
+    int n;
+    csv_init(&c, text);
+    c.separator = separator;
+    while ((n = csv_row(&c, &a, NULL, 0)) == width) arena_reset(&a);
+    arena_fini(&a);
+    return n == 0;
+}
+
+/* Whether each unquoted comma lies in a number such as 12,50. */
+static bool has_only_decimal_commas(struct slice text)
+{
+    struct arena a = {0};
+    struct csv c;
+    int n;
+    csv_init(&c, text);
+    while ((n = csv_row(&c, &a, NULL, 0)) == 1 || (n == 2 && cell_has_digits(java_trim(c.row))))
+        arena_reset(&a);
+    arena_fini(&a);
+    return n == 0;
+}
+
+/* The first row has one cell. If it is a title, a later row gives the separator, so that the file is refused
+ * instead of being read as one column. */
+static char separator_below(struct slice text)
+{
+    char best = ',';
+    for (int row = 2, most = 1; row <= SNIFFED_ROWS && most == 1; row++)
+        for (const char *separator = SEPARATORS; *separator; separator++) {
+            int n = row_width(text, *separator, row);
+            if (n > most) best = *separator;
+            if (n > most) most = n;
+        }
+    return (char)(best == ',' && has_only_decimal_commas(text) ? ';' : best);
+}
+
+/* Chooses the one that divides all rows equally. If none does, the errors are those of the one that divides
+ * the first row most often. Returns 0 if two fit. */
+static char separator_choose(struct slice text, char preferred, struct strbuf *why)
+{
+    char best = 0, fitting[sizeof SEPARATORS] = "";
+    int most = 1, dividing_n = 0, fitting_n = 0, widths[sizeof SEPARATORS];
+    for (size_t i = 0; SEPARATORS[i]; i++) {
+        widths[i] = row_width(text, SEPARATORS[i], 1);
+        dividing_n += widths[i] > 1;
+        if (widths[i] > most) best = SEPARATORS[i];
+        if (widths[i] > most) most = widths[i];
+    }
+    if (!dividing_n) return separator_below(text);
+    for (size_t i = 0; dividing_n > 1 && SEPARATORS[i]; i++)
+        if (widths[i] > 1 && separator_fits(text, SEPARATORS[i], widths[i]))
+            fitting[fitting_n++] = SEPARATORS[i];
+
+    if (preferred && strchr(fitting, preferred)) return preferred;
+    if (fitting_n < 2) return (char)(fitting_n ? fitting[0] : best);
+    strbuf_printf(why, "line 1: both %s and %s divide every row equally; choose the separator (--separator)",
+                  sheet_separator_name(fitting[0]), sheet_separator_name(fitting[1]));
+    return 0;
+}
+
+/* ---- rows ---- */
 /* As csv_row, but spreadsheets write an empty row as separators. The cells are valid until the next call. */
 static int row_take(struct sheet *s, struct csv *c)
 {
@@ -76,6 +163,15 @@ static int row_take(struct sheet *s, struct csv *c)
     }
 }
 
+#define NAMELESS "the first row must name the columns, but it has a number"
+
+/* Years name columns, and so do the numbers from 0 on that pandas gives them. */
+static bool number_is_name(const struct sheet *s, struct slice name, int column)
+{
+    int64_t n;
+    return cell_is_year(name) || (s->index && text_i64(name, &n) && n == column - 1);
+}
+
 static const char *names_read(struct sheet *s, const struct slice *padded, int n)
 {
     s->columns = arena_zalloc(&s->arena, (size_t)n + 1, sizeof *s->columns);
@@ -85,37 +181,86 @@ static const char *names_read(struct sheet *s, const struct slice *padded, int n
         s->columns[s->columns_n].is_aligned = padded[s->columns_n].n > name.n;
         if (name.n >= 3 && memcmp(name.p, "```", 3) == 0)
             return "CSV cannot have a Markdown fence; remove it";
-        if (cell_is_number(name)) return "the first row must name the columns, but it has a number";
+        if (!s->columns_n && !name.n) s->index = SHEET_ROW_NUMBERS;
+        if (cell_is_number(name) && !number_is_name(s, name, s->columns_n)) return NAMELESS;
         for (int i = 0; name.n && i < s->columns_n; i++)
             if (slice_eq(name, s->columns[i].name)) return "two columns have the same name";
     }
     return NULL;
 }
 
+static void doubt_note(struct sheet_doubt *d, int line, bool quoted)
+{
+    if (!d->line) d->line = line;
+    if (!d->unquoted_line && !quoted) d->unquoted_line = line;
+}
+
+static void cell_note(struct sheet_column *c, struct slice cell, bool quoted, int line, char separator)
+{
+    bool is_number = cell_is_number(cell),
+         is_value = is_number || cell_is(cell, "true") || cell_is(cell, "false");
+    bool thousands = separator == ';' && decimal_may_be_thousands(cell);
+    if (cell_is_missing(cell, quoted)) {
+        if (!c->missing_line) c->missing_line = line;
+        return;
+    }
+
+    c->has_digits |= cell_has_digits(cell);
+    c->has_values |= is_value;
+    c->has_fraction |= is_number && !thousands && memchr(cell.p, '.', cell.n);
+    c->has_non_year |= !cell_is_year(cell);
+    if (thousands) doubt_note(&c->thousands, line, quoted);
+    if (cell_is_rounded(cell)) doubt_note(&c->rounded, line, quoted);
+    if (!c->text_line && !is_value) c->text_line = line;
+}
+
+/* The first column is kept unless it just counts the rows. */
+static void index_note(struct sheet *s, struct slice cell)
+{
+    int64_t n;
+    bool is_number = text_i64(cell, &n);
+    if (!s->rows_n) s->first_row_number = is_number && n == 1;
+    if (!is_number || n != s->first_row_number + s->rows_n) s->index = SHEET_INDEX;
+}
+
 static const char *cells_check(struct sheet *s, int n, int line)
 {
+    if (s->index) index_note(s, s->cells[0]);
+    s->rows_n++;
     for (int i = 0; i < n; i++) {
         struct slice cell = s->cells[i];
         if (!cell.n && i < s->columns_n && !s->columns[i].empty_line) s->columns[i].empty_line = line;
         if (!cell.n) continue;
-        if (i >= s->columns_n || !s->columns[i].name.n)
-            return arena_printf(&s->arena,
-                                "cell %d has no name in the first row; remove any title, and quote cells "
-                                "that contain the separator",
-                                i + 1);
-        struct sheet_column *c = &s->columns[i];
-        c->has_digits |= cell_has_digits(cell);
-        if (!c->thousands_line && s->csv.separator == ';' && decimal_may_be_thousands(cell))
-            c->thousands_line = line;
-        if (!c->rounded_line && cell_is_rounded(cell)) c->rounded_line = line;
-        if (!c->text_line && !cell_is_number(cell) && !cell_is(cell, "true") && !cell_is(cell, "false"))
-            c->text_line = line;
+        if (i >= s->columns_n || (i && !s->columns[i].name.n))
+            return arena_printf(
+                &s->arena,
+                "cell %d has no name in the first row; remove any title, quote cells that contain "
+                "the separator, or choose another (--separator)",
+                i + 1);
+        cell_note(&s->columns[i], cell, s->csv.quoted[i], line, s->csv.separator);
     }
     while (n < s->columns_n && !s->columns[n].name.n) n++;
     return n < s->columns_n ? "the row has fewer cells than the first row has names" : NULL;
 }
 
-int sheet_init(struct sheet *s, struct slice text, struct strbuf *why)
+/* What only the whole of a column tells. */
+static const char *columns_settle(struct sheet *s)
+{
+    for (struct sheet_column *c = s->columns; c < s->columns + s->columns_n; c++) {
+        /* A year above other years is the first of the data. */
+        if (cell_is_year(c->name) && c->has_values && !c->has_non_year) return NAMELESS;
+        if (s->index == SHEET_INDEX && slice_eq_cstr(c->name, SHEET_INDEX_NAME))
+            return "the first column has no name";
+        if (c->has_fraction) c->thousands = (struct sheet_doubt){0};
+        int quoted_line = c->thousands.line ? c->thousands.line : c->rounded.line;
+        if (!c->text_line) c->text_line = c->has_values ? quoted_line : c->missing_line;
+    }
+    if (s->index && !s->columns->has_non_year && !s->columns->has_values) s->index = SHEET_NO_INDEX;
+    if (s->index == SHEET_INDEX) s->columns->name = slice_cstr(SHEET_INDEX_NAME);
+    return NULL;
+}
+
+int sheet_init(struct sheet *s, struct slice text, char separator, char preferred, struct strbuf *why)
 {
     struct csv c;
     const char *problem = NULL;
@@ -123,10 +268,15 @@ int sheet_init(struct sheet *s, struct slice text, struct strbuf *why)
     s->cells = arena_zalloc(&s->arena, SHEET_COLUMNS_MAX, sizeof *s->cells);
     csv_init(&c, text);
     c.padded = arena_zalloc(&s->arena, SHEET_COLUMNS_MAX, sizeof *c.padded);
+    c.quoted = arena_zalloc(&s->arena, SHEET_COLUMNS_MAX, sizeof *c.quoted);
     if (c.text.n > 5 && memcmp(c.text.p, "sep=", 4) == 0 && (c.text.p[5] == '\r' || c.text.p[5] == '\n')) {
-        c.separator = (char)c.text.p[4]; /* Excel's hint */
+        if (!separator) separator = (char)c.text.p[4]; /* Excel's hint */
         c.text = slice_of(c.text.p + 5, c.text.n - 5);
-    } else c.separator = separator_of(text);
+    }
+    if (!separator) separator = separator_choose(text, preferred, why);
+    if (!separator) return ERR_FORMAT;
+
+    c.separator = separator;
     if (!text_is_utf8(text, &c.line)) problem = "the file is not UTF-8; save it as CSV in UTF-8";
     for (int n; !problem && (n = row_take(s, &c)) != 0;) {
         if (n < 0) problem = "a quote is not closed, or text follows it";
@@ -137,8 +287,56 @@ int sheet_init(struct sheet *s, struct slice text, struct strbuf *why)
             s->csv = c;
         }
     }
+    if (!problem && s->columns && (problem = columns_settle(s)) != NULL) c.line = s->csv.line;
     if (problem) strbuf_printf(why, "line %d: %s", c.line, problem);
     return problem ? ERR_FORMAT : 0;
+}
+
+static bool column_takes_number(const struct sheet_column *c)
+{
+    return !sheet_column_is_text(c) || c->takes & SCHEMA_TAKES_NUMERAL;
+}
+
+static int cell_refuse(const struct sheet_column *c, int line, const char *problem, struct strbuf *why)
+{
+    if (line)
+        strbuf_printf(why, "line %d: column %.*s: %s", line, (int)c->name.n, (const char *)c->name.p,
+                      problem);
+    return line ? ERR_FORMAT : 0;
+}
+
+static int column_check(const struct sheet_column *c, struct strbuf *why)
+{
+    bool is_number = column_takes_number(c);
+    /* Without the doubtful cells, the column would hold numbers. */
+    bool is_nearly_number = sheet_column_is_open(c) && c->text_line == c->thousands.line;
+    int rc =
+        cell_refuse(c,
+                    is_number          ? c->thousands.line
+                    : is_nearly_number ? c->thousands.unquoted_line
+                                       : 0,
+                    "a number such as 1.500 may have a separator of thousands; write 1500 or 1.5000, or put "
+                    "text in quotes",
+                    why);
+    if (rc == 0)
+        rc = cell_refuse(
+            c, is_number ? c->rounded.line : c->rounded.unquoted_line,
+            "a spreadsheet may have dropped the last digits of a number such as 4.00638E+12; write all "
+            "digits, or put text in quotes",
+            why);
+    if (rc == 0 && c->takes & SCHEMA_TAKES_NULL_AS_ZERO)
+        rc = cell_refuse(c, c->empty_line ? c->empty_line : c->missing_line,
+                         "the cell is empty, but its field is not optional; write 0, false or a constant",
+                         why);
+    return rc;
+}
+
+int sheet_check_cells(const struct sheet *s, struct strbuf *why)
+{
+    int rc = 0;
+    for (int i = 0; rc == 0 && i < s->columns_n; i++)
+        if (s->columns[i].name.n) rc = column_check(&s->columns[i], why);
+    return rc;
 }
 
 void sheet_fini(struct sheet *s)
@@ -180,9 +378,10 @@ bool sheet_use_as_records(struct sheet *s)
 }
 
 static void cell_add(struct strbuf *json, const struct sheet_column *c, struct slice cell,
-                     struct slice padded)
+                     struct slice padded, bool quoted)
 {
     bool text = sheet_column_is_text(c);
+    if (column_takes_number(c) && cell_is_missing(cell, quoted)) cell.n = padded.n = 0;
     bool parsed =
         c->takes & (SCHEMA_TAKES_NUMERAL | SCHEMA_TAKES_TIME | SCHEMA_TAKES_BASE64 | SCHEMA_TAKES_SYMBOL);
     if (text && !parsed && !c->is_aligned) cell = padded; /* RFC 4180, 2.4 */
@@ -204,7 +403,8 @@ bool sheet_next(struct sheet *s, struct strbuf *json)
     strbuf_reset(json);
     strbuf_add_char(json, '{');
     for (int i = 0; i < n && i < s->columns_n; i++)
-        if (s->columns[i].name.n) cell_add(json, &s->columns[i], s->cells[i], s->csv.padded[i]);
+        if (s->columns[i].name.n)
+            cell_add(json, &s->columns[i], s->cells[i], s->csv.padded[i], s->csv.quoted[i]);
     strbuf_add_char(json, '}');
     return n > 0;
 }

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #define FLUSH_BYTES (2 << 20)
+#define RECORDS_OR_VALUES "choose records (--upload-format records) or JSON values (--upload-format json)"
 #define AS_LINES "to send whole lines, upload them as values (--values)"
 
 /* One pass over the file. */
@@ -23,7 +24,7 @@ struct pass {
 
 bool upload_format_parse(const char *name, enum upload_format *out)
 {
-    static const char *const names[] = {"auto", "records", "json", "csv", "lines"};
+    static const char *const names[] = {"auto", "records", "json", "csv", "lines", "whole"};
     for (size_t i = 0; i < NELEMS(names); i++) {
         if (strcasecmp(name, names[i]) != 0) continue;
         *out = (enum upload_format)i;
@@ -32,10 +33,15 @@ bool upload_format_parse(const char *name, enum upload_format *out)
     return false;
 }
 
-static bool is_named_csv(const char *file)
+static bool has_ending(const char *file, const char *wanted)
 {
     const char *ending = file ? strrchr(file, '.') : NULL;
-    return ending && (strcasecmp(ending, ".csv") == 0 || strcasecmp(ending, ".tsv") == 0);
+    return ending && strcasecmp(ending, wanted) == 0;
+}
+
+static bool is_named_csv(const char *file)
+{
+    return has_ending(file, ".csv") || has_ending(file, ".tsv");
 }
 
 /* The text from this place on, without leading white space. */
@@ -54,8 +60,7 @@ static bool text_is_array(struct slice text, struct slice *array)
 static int PRINTF_LIKE(3, 4) pass_fail(struct pass *p, const uint8_t *at, const char *fmt, ...)
 {
     va_list ap;
-    strbuf_printf(p->why, "line %lld: ",
-                  (long long)p->upload->first_line - 1 + text_place(p->text, (size_t)(at - p->text.p)).line);
+    strbuf_printf(p->why, "line %d: ", text_place(p->text, (size_t)(at - p->text.p)).line);
     va_start(ap, fmt);
     strbuf_vprintf(p->why, fmt, ap);
     va_end(ap);
@@ -87,7 +92,7 @@ static int record_pass(struct pass *p, enum record_line_kind kind, struct slice 
     struct upload *u = p->upload;
     struct strbuf problem = {0};
     struct producer_record r;
-    if (u->interrupted && u->interrupted())
+    if (u->interrupted && u->interrupted(u->arg, p->to->written))
         return p->writing ? pass_interrupt(p, at) : pass_fail(p, at, "interrupted while checking the file");
     arena_reset(&p->checked);
     int rc = record_line_read(&u->rules, kind, text, p->writing ? &p->to->arena : &p->checked, &r, &problem);
@@ -140,9 +145,7 @@ static int array_pass(struct pass *p, struct slice array)
         bool record = detect && record_line_is_record(element);
         if (detect && !u->count) records = record;
         if (detect && (record != records || (record && is_doubtful_record(u, element))))
-            return pass_fail(p, element.p,
-                             "the array may hold records or values; choose records (--upload-format records) "
-                             "or JSON values (--upload-format json)");
+            return pass_fail(p, element.p, "the array may hold records or values; " RECORDS_OR_VALUES);
         rc = record_pass(p, records ? RECORD_LINE_RECORD : RECORD_LINE_JSON, element, element.p);
     }
     pass_note(p, records ? "Each element of the JSON array is a record."
@@ -194,7 +197,7 @@ static int json_pass(struct pass *p)
 {
     struct slice rest = text_from(p->text, p->text.p), value;
     bool values = p->upload->format == UPLOAD_JSON;
-    bool may_warn = p->upload->format == UPLOAD_AUTO && !p->writing;
+    bool detect = p->upload->format == UPLOAD_AUTO && !p->writing;
     int rc = 0;
     if (text_is_array(p->text, &value)) return array_pass(p, value);
     while (rc == 0 && rest.n) {
@@ -204,13 +207,8 @@ static int json_pass(struct pass *p)
         bool alone = !after.n || memchr(value.p + value.n, '\n', (size_t)(after.p - value.p) - value.n);
         if (!alone && !json_text_is(value, '{')) return json_refuse(p, rest);
         if (intruder_of(after)) return json_refuse(p, after);
-        if (may_warn && record_line_is_record(value) && is_doubtful_record(p->upload, value)) {
-            strbuf_add_cstr(
-                &p->upload->warnings,
-                "Each line is read as a record, so fields beside \"value\", such as \"timestamp\", are "
-                "dropped. To keep whole lines, choose JSON values (--upload-format json).\n");
-            may_warn = false;
-        }
+        if (detect && is_doubtful_record(p->upload, value) && record_line_is_record(value))
+            return pass_fail(p, value.p, "the line may be a record or a value; " RECORDS_OR_VALUES);
         rc = record_pass(p, values ? RECORD_LINE_JSON : RECORD_LINE_RECORD, value, value.p);
         rest = text_from(p->text, after.p);
     }
@@ -218,25 +216,8 @@ static int json_pass(struct pass *p)
 }
 
 /* ---- CSV ---- */
-static void cell_warn(const struct sheet_column *c, int line, const char *doubt, struct strbuf *warnings)
-{
-    if (line)
-        strbuf_printf(warnings, "In line %d, the column \"%.*s\" %s.\n", line, (int)c->name.n,
-                      (const char *)c->name.p, doubt);
-}
-
 static void column_warn(const struct sheet_column *c, struct strbuf *warnings)
 {
-    if (!sheet_column_is_text(c) || c->takes & SCHEMA_TAKES_NUMERAL)
-        cell_warn(c, c->thousands_line, "has a number such as 1.500, which is read as 1.5 and not as 1500",
-                  warnings);
-    cell_warn(c, c->rounded_line,
-              "has a number such as 4.00638E+12, whose last digits a spreadsheet may have dropped", warnings);
-    if (c->takes & SCHEMA_TAKES_NULL_AS_ZERO)
-        cell_warn(c, c->empty_line,
-                  "is empty, but its field is not optional, so it becomes 0, false or the first constant",
-                  warnings);
-
     if (sheet_column_is_open(c) && c->text_line && c->has_digits)
         strbuf_printf(warnings,
                       "The column \"%.*s\" is text, because its cell in line %d is not a plain number.\n",
@@ -252,80 +233,145 @@ static void column_warn(const struct sheet_column *c, struct strbuf *warnings)
                       c->takes & SCHEMA_TAKES_BASE64 ? "base64" : "one byte for each character");
 }
 
+static void sheet_report(struct upload *u, const struct sheet *s, bool records)
+{
+    for (int i = 0; i < s->columns_n; i++)
+        if (s->columns[i].name.n) column_warn(&s->columns[i], &u->warnings);
+    strbuf_add_cstr(&u->notes,
+                    records ? "Each row of the CSV file is a key and a value.\n"
+                            : "Each row of the CSV file is a JSON object with the names in the first row.\n");
+    if (s->columns_n > 1)
+        strbuf_printf(&u->notes, "Its cells are separated by %s.\n", sheet_separator_name(s->csv.separator));
+    else strbuf_add_cstr(&u->notes, "It has one column.\n");
+    if (s->index)
+        strbuf_printf(&u->notes, "The first column has no name, and %s.\n",
+                      s->index == SHEET_INDEX ? "is called \"" SHEET_INDEX_NAME "\""
+                                              : "is left out since it only counts the rows");
+}
+
+static const struct schema *schema_of(const struct record_line_rules *rules, struct record_line_schema *s)
+{
+    return s->wanted != VIEW_TEXT && record_line_has_schema(rules, s) ? remote_schema(rules->registry, s->id)
+                                                                      : NULL;
+}
+
 static int csv_pass(struct pass *p)
 {
-    struct record_line_rules *rules = &p->upload->rules;
+    struct upload *u = p->upload;
     struct strbuf row = {0};
     struct sheet s;
-    int rc = sheet_init(&s, p->text, p->why);
-    bool typed = rc == 0 && rules->value.wanted != VIEW_TEXT && record_line_has_schema(rules, &rules->value);
-    for (int i = 0; typed && i < s.columns_n; i++) {
+    int rc = sheet_init(&s, p->text, u->separator, has_ending(u->file, ".tsv") ? '\t' : 0, p->why);
+    const struct schema *schema = rc ? NULL : schema_of(&u->rules, &u->rules.value);
+    for (int i = 0; schema && i < s.columns_n; i++) {
         struct sheet_column *c = &s.columns[i];
-        c->takes = remote_field_takes(rules->registry, rules->value.id,
-                                      arena_strndup(&s.arena, c->name.p, c->name.n));
+        c->takes =
+            schema_field_takes(schema, u->rules.value.message, arena_strndup(&s.arena, c->name.p, c->name.n));
     }
     bool records = sheet_use_as_records(&s);
-    for (int i = 0; rc == 0 && !p->writing && i < s.columns_n; i++)
-        column_warn(&s.columns[i], &p->upload->warnings);
+    if (rc == 0) rc = sheet_check_cells(&s, p->why);
+    if (rc == 0 && !p->writing) sheet_report(u, &s, records);
+
     while (rc == 0 && sheet_next(&s, &row))
         rc = record_pass(p, records ? RECORD_LINE_RECORD : RECORD_LINE_JSON, strbuf_slice(&row), s.csv.row.p);
-    pass_note(p, records ? "Each row of the CSV file is a key and a value."
-                         : "Each row of the CSV file is a JSON object with the names in the first row.");
     sheet_fini(&s);
     strbuf_fini(&row);
     return rc;
 }
 
 /* ---- the whole ---- */
-static int file_pass(struct upload *u, struct slice text, bool writing, struct outbox *to, struct strbuf *why)
+static int file_pass(struct upload *u, bool writing, struct outbox *to, struct strbuf *why)
 {
+    struct slice text = slice_of(strbuf_cstr(&u->text), u->text.n);
     struct pass p = {.upload = u, .text = text, .to = to, .writing = writing, .why = why};
-    bool csv = u->format == UPLOAD_CSV ||
+    bool csv = u->format == UPLOAD_CSV || (u->format == UPLOAD_AUTO && u->separator) ||
                (u->format == UPLOAD_AUTO && is_named_csv(u->file) && !json_text_is(java_trim(text), '{'));
     u->count = 0;
     u->rules.cells = csv;
-    int rc = u->format == UPLOAD_LINES ? lines_pass(&p) : csv ? csv_pass(&p) : json_pass(&p);
+    u->rules.topic = writing ? NULL : to->topic;
+    int rc = u->separator && !csv        ? pass_fail(&p, text.p, "only CSV has a separator")
+             : u->format == UPLOAD_WHOLE ? record_pass(&p, RECORD_LINE_TEXT, text, text.p)
+             : u->format == UPLOAD_LINES ? lines_pass(&p)
+             : csv                       ? csv_pass(&p)
+                                         : json_pass(&p);
     arena_fini(&p.checked);
     return rc;
 }
 
-static void schema_report(struct upload *u, struct record_line_schema *s, const char *parts)
+int upload_messages(struct upload *u, struct record_line_schema *s, struct strbuf *out)
 {
-    if (s->encoded) strbuf_printf(&u->notes, "The schema %s encodes the %s.\n", s->subject, parts);
+    const struct schema *schema = s->looked_up ? schema_of(&u->rules, s) : NULL;
+    return schema ? schema_list_messages(schema, out) : 0;
+}
+
+static int schema_report(struct upload *u, struct record_line_schema *s, const char *part, struct strbuf *why)
+{
+    struct strbuf names = {0};
+    int messages_n = upload_messages(u, s, &names);
+    if (s->encoded) strbuf_printf(&u->notes, "The schema %s encodes the %ss", s->subject, part);
+    if (s->encoded && s->message) strbuf_printf(&u->notes, " as the message %s", s->message);
+    else if (s->encoded && messages_n > 1)
+        strbuf_printf(&u->notes, " as its first message, %.*s, unless you choose another (--%s-message)",
+                      (int)strcspn(names.s, "\n"), names.s, part);
+    if (s->encoded) strbuf_add_cstr(&u->notes, ".\n");
+    strbuf_fini(&names);
+
     if (s->bare && record_line_has_schema(&u->rules, s))
         strbuf_printf(
             &u->warnings,
-            "The topic has the schema %s. Consumers that expect it will fail on %s without a schema.\n",
-            s->subject, parts);
+            "The topic has the schema %s. Consumers that expect it will fail on %ss without a schema.\n",
+            s->subject, part);
+    if (!s->message || !u->count || (s->encoded && messages_n)) return 0;
+    strbuf_printf(why,
+                  "a message is chosen (--%s-message), but no Protobuf schema of the topic encodes the %ss",
+                  part, part);
+    return ERR_FORMAT;
 }
 
-static void upload_report(struct upload *u, struct slice text)
+static int upload_report(struct upload *u, struct strbuf *why)
 {
     struct slice array;
-    schema_report(u, &u->rules.key, "keys");
-    schema_report(u, &u->rules.value, "values");
     bool csv = is_named_csv(u->file);
-    if (u->format == UPLOAD_LINES && (csv || text_is_array(text, &array)))
+    if (u->format == UPLOAD_LINES && (csv || text_is_array(strbuf_slice(&u->text), &array)))
         strbuf_printf(&u->warnings,
-                      "Each line is a value, although the file is %s. Without --values, its %s are read.\n",
+                      "Each line is a value, although the file is %s. To read its %s, have the format "
+                      "detected (--upload-format auto).\n",
                       csv ? "CSV" : "a JSON array", csv ? "rows" : "elements");
+    int rc = schema_report(u, &u->rules.key, "key", why);
+    return rc ? rc : schema_report(u, &u->rules.value, "value", why);
 }
 
-int upload_run(struct upload *u, struct slice text, bool dry_run, struct outbox *to, struct strbuf *why)
+static int file_decode(struct upload *u, struct slice file, struct strbuf *why)
+{
+    struct strbuf problem = {0};
+    const char *encoding = u->encoding ? u->encoding : text_marked_encoding(file);
+    int rc = text_decode(file, u->encoding, &u->text, &problem);
+    if (rc) strbuf_printf(why, "line %s, or choose its encoding (--encoding)", strbuf_cstr(&problem));
+    else if (u->file) strbuf_printf(&u->notes, "The file is read as %s.\n", encoding ? encoding : "UTF-8");
+    strbuf_fini(&problem);
+    return rc;
+}
+
+int upload_check(struct upload *u, struct slice file, struct outbox *to, struct strbuf *why)
 {
     u->rules.key.subject = arena_printf(&u->arena, "%s-key", to->topic);
     u->rules.value.subject = arena_printf(&u->arena, "%s-value", to->topic);
-    int rc = file_pass(u, text, false, to, why);
-    if (rc == 0) upload_report(u, text);
-    else strbuf_reset(&u->notes);
-    if (rc || dry_run) return rc;
-    rc = file_pass(u, text, true, to, why);
+    int rc = file_decode(u, file, why);
+    if (rc == 0) rc = file_pass(u, false, to, why);
+    if (rc == 0) rc = upload_report(u, why);
+    if (rc) strbuf_reset(&u->notes);
+    return rc;
+}
+
+int upload_write(struct upload *u, struct outbox *to, struct strbuf *why)
+{
+    int rc = file_pass(u, true, to, why);
     return rc ? rc : outbox_flush(to, why);
 }
 
 void upload_fini(struct upload *u)
 {
     for (size_t i = 0; i < UPLOAD_SAMPLES; i++) strbuf_fini(&u->samples[i]);
+    strbuf_fini(&u->text);
     strbuf_fini(&u->notes);
     strbuf_fini(&u->warnings);
     arena_fini(&u->arena);

@@ -103,7 +103,7 @@ static json_t *history_pack(const struct archive_part *part, struct marks *marks
     for (int i = 0; i < marks->n; i++) {
         const struct mark *m = &marks->v[i];
         json_array_append_new(list, json_pack("[I, I, i, I]", (json_int_t)m->offset, (json_int_t)m->time_ms,
-                                              m->epoch, (json_int_t)m->crc));
+                                              m->epoch, (json_int_t)(m->cleaned ? 0 : m->crc)));
     }
     return json_pack("[I, I, o]", (json_int_t)part->passed, (json_int_t)part->doubted_ms, list);
 }

@@ -10,7 +10,8 @@ struct mark mark_of_batch(const struct batch_head *h)
                          .time_ms = h->max_time_ms,
                          .epoch = h->leader_epoch,
                          .crc = h->crc,
-                         .offsets_n = (int32_t)min_i64(h->last_offset - h->base_offset + 1, INT32_MAX)};
+                         .offsets_n = (int32_t)min_i64(h->last_offset - h->base_offset + 1, INT32_MAX),
+                         .cleaned = mark_batch_is_cleaned(h)};
 }
 
 bool mark_batch_is_cleaned(const struct batch_head *h)
@@ -22,7 +23,7 @@ struct mark mark_of_copied_batch(const struct batch_head *h)
 {
     struct mark m = mark_of_batch(h);
     m.epoch = -1;
-    if (mark_batch_is_cleaned(h)) m.crc = 0;
+    if (m.cleaned) m.crc = 0;
     return m;
 }
 
@@ -34,7 +35,7 @@ enum mark_result mark_compare_batch(const struct mark *m, const struct batch_hea
     if (is.offset != m->offset || (m->offsets_n && is.offsets_n != m->offsets_n)) return MARK_LOST;
     if (m->epoch >= 0 && is.epoch != m->epoch) return MARK_LOST;
     if (is.crc == m->crc) return MARK_SAME;
-    return !m->crc || mark_batch_is_cleaned(h) ? MARK_UNKNOWN : MARK_LOST;
+    return !m->crc || m->cleaned || is.cleaned ? MARK_UNKNOWN : MARK_LOST;
 }
 
 /* ---- records ---- */

@@ -23,6 +23,7 @@ struct mark {
     uint32_t crc;      /* 0: unknown */
     int32_t offsets_n; /* that the batch covers; 0: unknown */
     enum mark_result result;
+    bool cleaned; /* compaction had changed the batch, so another replica may have it with another checksum */
 };
 
 struct mark mark_of_batch(const struct batch_head *h);

@@ -30,6 +30,17 @@ TEST(a_batch_is_lost_unless_compaction_explains_the_difference)
         CHECK(mark_compare_batch(&m, &cases[i].found) == cases[i].result);
 }
 
+TEST(the_mark_of_a_compacted_batch_holds_in_a_replica_that_has_all_of_it)
+{
+    const struct batch_head whole = {.last_offset = 2, .leader_epoch = 3, .count = 3, .crc = 7};
+    const struct batch_head cleaned = {.last_offset = 2, .leader_epoch = 3, .count = 1, .crc = 8};
+    const struct batch_head later = {.last_offset = 2, .leader_epoch = 4, .count = 3, .crc = 7};
+    const struct mark m = mark_of_batch(&cleaned);
+    CHECK(mark_compare_batch(&m, &cleaned) == MARK_SAME);
+    CHECK(mark_compare_batch(&m, &whole) == MARK_UNKNOWN);
+    CHECK(mark_compare_batch(&m, &later) == MARK_LOST);
+}
+
 TEST(only_the_marks_before_the_first_lost_one_vouch)
 {
     static const enum mark_result results[] = {MARK_UNCHECKED, MARK_SAME, MARK_UNKNOWN, MARK_LOST, MARK_SAME};

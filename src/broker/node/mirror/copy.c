@@ -628,7 +628,7 @@ static bool copy_place(struct link *l, struct copy *c, struct part *p)
         if (rc) return false;
         last = mark_of_batch(&h);
         last.offset = c->asked_end - 1;
-        if (mark_batch_is_cleaned(&h)) last.crc = 0;
+        if (last.cleaned) last.crc = 0;
         x->compare = h.count ? NULL : empty_compare_cb;
         x->compacted = p->cfg.cleanup_compact;
         copy_state_step(&c->state, COPY_ON_BROKEN);

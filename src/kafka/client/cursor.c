@@ -28,6 +28,7 @@ struct leader {
     struct arena names; /* a cursor may be freed while its request is under way */
     enum cursor_api api;
     int64_t sent_ms, connection;
+    int64_t mark_bytes; /* of the last batch that was compared with a mark */
     bool responded;
 };
 
@@ -143,8 +144,9 @@ static void cursor_begin(struct cursor *c, enum cursor_step step)
     cursor_step_begin(c, step);
     (void)cursor_step_finish(c);
     cursor_requeue(c);
-    if (c->queue == &c->set->unrouted) cursors_lookup_after(c->set, 0);
-    if (c->queue) cursors_wake(c->set);
+    if (!c->queue) return;
+    if (!c->routed) cursors_lookup_after(c->set, 0);
+    cursors_wake(c->set);
 }
 
 void cursor_read(struct cursor *c, int64_t limit)
@@ -243,12 +245,15 @@ static void fetch_size(struct leader *l, int64_t next_ms)
             ? conf->partition_bytes_max
             : (int32_t)max_i64(PARTITION_BYTES_MIN, r->conf.bytes_max / r->partitions_n);
 
-    /* A mark needs one batch. Only the first partition is sure to get one that exceeds its limit. */
+    /* A mark needs one batch. Only the first partition is sure to get one that exceeds its limit. The limits
+     * fit the response, so an empty answer means that a limit was too low. */
+    int64_t first_bytes = max_i64(l->mark_bytes + l->mark_bytes / 4, MARK_BYTES_MIN), total_bytes = 0;
     for (int i = 0; i < r->partitions_n; i++) {
         const struct cursor *c = r->partitions[i].arg;
         if (c->step != CURSOR_COMPARING) continue;
-        int64_t bytes = backoff_after_ms(2 * (int64_t)c->starved_n + 1, MARK_BYTES_MIN, MARK_BYTES_MAX);
+        int64_t bytes = backoff_after_ms(2 * (int64_t)c->starved_n + 1, first_bytes, MARK_BYTES_MAX);
         r->partitions[i].bytes_max = i ? (int32_t)bytes : 1;
+        if ((total_bytes += bytes) > r->conf.bytes_max) r->partitions_n = (int)max_i64(i, 1);
     }
     if (conf->adjust) conf->adjust(l->set, r);
 }
@@ -360,6 +365,7 @@ static int cursor_receive(struct leader *l, struct cursor *c, struct reader_part
     struct cursor_response x = response_of(l, p);
     struct cursor_event e;
     struct reader_batch mark;
+    if (c->step == CURSOR_COMPARING && x.batch) l->mark_bytes = x.head.bytes;
     enum cursor_outcome outcome = cursor_step(c, &x, &e);
     bool resumes = outcome == CURSOR_RESUMES && reader_take_batch(p, &mark);
     if (resumes) {

@@ -78,7 +78,8 @@ static int probes_step(struct restore *r, struct restore_topic *t, struct pull *
     for (size_t i = 0; rc == 0 && i < pull->parts_n; i++) {
         struct probe *p = pull->parts[i].arg;
         if (p->low >= p->high) continue;
-        p->lost |= p->mark.result == MARK_LOST;
+        /* A mark that is due ends beyond the topic, although its batch begins within it. */
+        p->lost |= p->mark.result == MARK_LOST || p->mark.result == MARK_DUE;
         if (!p->lost && p->mark.result != MARK_SAME)
             restore_warn(
                 r,

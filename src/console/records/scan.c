@@ -6,7 +6,7 @@
 #define UNPACKED_BYTES_MAX (256 << 20)
 #define WINDOW_RECORDS_MIN 16
 #define WINDOWS_BYTES (64 << 20) /* of all lanes together */
-#define PATIENCE_MS 1000         /* enough to follow a leader that has moved */
+#define PATIENCE_MS 10000        /* for a leader that has moved, or that returns no records yet */
 #define VISITS_PER_CLOCK 64
 
 static bool is_backward(const struct scan *s)

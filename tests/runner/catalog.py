@@ -17,7 +17,7 @@ PROGRAMS = {"reference": "java javac mvn keytool", "go": "go", "node": "node npm
 RELEASE_VARIANTS = {"tsan", "fuzz"}  # only cases of the release tier may use them
 # The packaged programs are the hardened objects, linked with other libraries and in another way. These subjects depend on that.
 LINKED_FOLDERS = "listen/", "security/"
-LINKED_SUBJECTS = re.compile(r"(?<![a-z])(ssl|tls|sasl|scram|kerberos|oauth|logins?|utf-?(16|32)|latin-?1|iso-?8859|cp125|windows-125|encodings?(?!=)|"
+LINKED_SUBJECTS = re.compile(r"(?<![a-z])(ssl|tls|sasl|scram|kerberos|oauth|iam|s3|signed|credentials|logins?|utf-?(16|32)|latin-?1|iso-?8859|cp125|windows-125|encodings?(?!=)|"
                              r"identities|production)(?![a-z])|--msk|connect-standalone|[\"']listen[\"']|moldau listen", re.I)
 
 

@@ -102,6 +102,15 @@ int text_decode(struct slice file, const char *encoding, struct strbuf *out, str
     return ERR_FORMAT;
 }
 
+int text_decode_file(struct slice file, struct strbuf *out, struct strbuf *why)
+{
+    struct strbuf problem = {0};
+    int rc = text_decode(file, NULL, out, &problem);
+    if (rc) strbuf_printf(why, "line %s", strbuf_cstr(&problem));
+    strbuf_fini(&problem);
+    return rc;
+}
+
 void text_add_printable(struct strbuf *out, struct slice text)
 {
     for (size_t i = 0, n; i < text.n; i += max_size(n, 1)) {

@@ -36,15 +36,16 @@ static void upkeep(struct timer *t, struct shard *s)
 
 static int address_read(const struct setup *s, struct arena *a, struct web_config *to, struct strbuf *why)
 {
-    const char *text = s->listen ? s->listen : "8080", *colon = strrchr(text, ':');
-    size_t bracket = *text == '[' && colon && colon[-1] == ']';
-    int64_t port;
-    if (!text_i64(slice_cstr(colon ? colon + 1 : text), &port) || port < 0 || port > UINT16_MAX) {
+    const char *text = s->listen ? s->listen : "8080";
+    const struct url u =
+        url_split(slice_cstr(strchr(text, ':') ? text : arena_printf(a, "localhost:%s", text)));
+    int32_t port = url_port(&u);
+    if (port < 0 || u.scheme.p || u.login.p || u.rest.n) {
         strbuf_printf(why, "--listen must be HOST:PORT or PORT, not %s", text);
         return ERR_INVALID_CONFIG;
     }
     to->port = (uint16_t)port;
-    to->host = colon ? arena_strndup(a, text + bracket, (size_t)(colon - text) - 2 * bracket) : "localhost";
+    to->host = arena_strndup(a, u.host.p, u.host.n);
     if (!foreign_can_reach(to->host) || s->no_login || setup_has_logins(s)) return 0;
     strbuf_printf(why,
                   "anybody who can reach %s could use the cluster; add users with --config, or accept that "

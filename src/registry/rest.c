@@ -227,9 +227,8 @@ static size_t count_values(struct slice json)
 
 static json_t *read_body(struct rest *q)
 {
-    struct slice text = q->request->body;
+    struct slice text = text_skip_mark(q->request->body);
     json_error_t e;
-    if (text.n >= 3 && memcmp(text.p, "\xef\xbb\xbf", 3) == 0) text = slice_of(text.p + 3, text.n - 3);
     if (count_values(text) > BODY_VALUES_MAX)
         return rest_fail(q, REST_BAD_REQUEST, "The request body has more than %d values.", BODY_VALUES_MAX);
     json_t *body = rest_keep(q, json_loadb((const char *)text.p, text.n, 0, &e));

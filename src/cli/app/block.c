@@ -1,4 +1,5 @@
 #include "app/block.h"
+#include "base/text.h"
 
 #include <time.h>
 
@@ -7,14 +8,8 @@
 
 bool block_wait_ms(struct slice value, int64_t *out)
 {
-    int64_t n = 0;
-    size_t i = value.n && value.p[0] == '+';
-    if (i == value.n) return false;
-    for (; i < value.n; i++) {
-        if (value.p[i] < '0' || value.p[i] > '9') return false;
-        n = n * 10 + (value.p[i] - '0');
-        if (n > INT32_MAX) return false;
-    }
+    int64_t n;
+    if (!text_i64(value, &n) || *value.p == '-' || n > INT32_MAX) return false;
     *out = n * SECOND_MS;
     return true;
 }

@@ -1,5 +1,6 @@
 /* Each request has at most 2,000 records in flight, and stops sending if the client disconnects. */
 #include "app/send.h"
+#include "base/text.h"
 #include "base/percent.h"
 #include "base/grow.h"
 
@@ -8,15 +9,8 @@
 
 int32_t send_count_parse(struct slice text)
 {
-    int64_t n = 0;
-    size_t i = text.n && text.p[0] == '+';
-    if (i == text.n) return 0;
-    for (; i < text.n; i++) {
-        if (text.p[i] < '0' || text.p[i] > '9') return 0;
-        n = n * 10 + (text.p[i] - '0');
-        if (n > INT32_MAX) return 0;
-    }
-    return (int32_t)n;
+    int64_t n;
+    return text_i64(text, &n) && n > 0 && n <= INT32_MAX ? (int32_t)n : 0;
 }
 
 static void form_decode(struct slice s, struct strbuf *out)

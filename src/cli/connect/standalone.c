@@ -1,5 +1,6 @@
 /* The worker: checks all settings, then runs the connectors until a signal arrives or one of them fails. */
 #include "connect/connect_int.h"
+#include "base/text.h"
 #include "cli/tools.h"
 #include "options/values.h"
 #include "rk/close.h"
@@ -42,12 +43,16 @@ static const char *setting_required(const struct properties *p, const char *path
  * Returns false if the file is not a JSON object. */
 static bool settings_from_json(struct properties *p, const char *path)
 {
-    struct strbuf text = {0};
+    struct strbuf file = {0}, text = {0}, undecoded = {0};
     struct stat st;
     json_error_t error;
     bool object = stat(path, &st) == 0 && S_ISREG(st.st_mode) && /* a pipe can be read only once */
-                  os_read_file(NULL, path, SETTINGS_BYTES_MAX, &text) == 0 && text.n &&
-                  text.s[strspn(text.s, " \t\r\n")] == '{';
+                  os_read_file(NULL, path, SETTINGS_BYTES_MAX, &file) == 0;
+    int rc = object ? text_decode_file(strbuf_slice(&file), &text, &undecoded) : 0;
+    object = text.n && text.s[strspn(text.s, " \t\r\n")] == '{';
+    if (object && rc) cli_die("%s, %s.", path, undecoded.s);
+    strbuf_fini(&file);
+    strbuf_fini(&undecoded);
     json_t *root = object ? json_loadb(text.s, text.n, 0, &error) : NULL, *value;
     strbuf_fini(&text);
     if (!object) return false;

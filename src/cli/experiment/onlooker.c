@@ -1,4 +1,5 @@
 #include "experiment/onlooker.h"
+#include "base/text.h"
 #include "kp/consumer_protocol_assignment.h"
 #include "kp/describe_groups.h"
 #include "kp/offset_fetch.h"
@@ -24,13 +25,10 @@ struct onlooker {
 static int consumer_of(const struct onlooker *k, struct slice client_id)
 {
     static const char prefix[] = "consumer-";
-    int n = 0;
+    int64_t n;
     if (client_id.n < sizeof prefix || memcmp(client_id.p, prefix, sizeof prefix - 1) != 0) return -1;
-    for (size_t i = sizeof prefix - 1; i < client_id.n; i++) {
-        if (client_id.p[i] < '0' || client_id.p[i] > '9' || n > LEDGER_CONSUMERS_MAX) return -1;
-        n = n * 10 + client_id.p[i] - '0';
-    }
-    return n <= k->ledger->consumers_n ? n - 1 : -1;
+    struct slice digits = slice_of(client_id.p + sizeof prefix - 1, client_id.n - (sizeof prefix - 1));
+    return text_i64(digits, &n) && n > 0 && n <= k->ledger->consumers_n ? (int)n - 1 : -1;
 }
 static void take_member(struct onlooker *k,
                         const struct kp_describe_groups_response_described_group_member *m)

@@ -280,7 +280,8 @@ static EVP_PKEY *jks_decrypt(const struct openssl *o, struct slice in, struct sl
     return key;
 }
 
-/* The cipher takes the password in UTF-16. Ours is in UTF-8, or else in Latin-1, as Java reads properties. */
+/* The cipher takes the password in UTF-16. Ours is in UTF-8, but Java reads the bytes of a properties file as
+ * Latin-1, so a store that works there can have that reading as its password. */
 static EVP_PKEY *jks_unlock(const struct entries *e, struct slice in, const char *password)
 {
     EVP_PKEY *key = NULL;

@@ -1,4 +1,5 @@
 #include "auth/aws_login.h"
+#include "base/text.h"
 #include "base/uuid_hex.h"
 #include "auth/jaas.h"
 #include "auth/sasl_int.h"
@@ -348,7 +349,7 @@ static int read_row(struct aws_key *k, const struct ini *i, struct strbuf *why)
     *to = xstrndup(i->value.p, i->value.n);
     return 0;
 }
-int aws_sections_read(struct slice in, struct sasl_rules *r, struct strbuf *why)
+static int sections_parse(struct slice in, struct sasl_rules *r, struct strbuf *why)
 {
     struct aws_key *k = NULL;
     struct ini i;
@@ -367,6 +368,15 @@ int aws_sections_read(struct slice in, struct sasl_rules *r, struct strbuf *why)
         if (row == INI_END) return 0;
         if (row == INI_SECTION) k = aws_keys_add(r);
     }
+}
+int aws_sections_read(struct slice in, struct sasl_rules *r, struct strbuf *why)
+{
+    struct strbuf text = {0};
+    int rc =
+        text_decode_file(in, &text, why) ? ERR_INVALID_CONFIG : sections_parse(strbuf_slice(&text), r, why);
+    if (text.n) explicit_bzero(text.s, text.n);
+    strbuf_fini(&text);
+    return rc;
 }
 int aws_keys_read(struct slice in, struct sasl_rules *r, struct strbuf *why)
 {

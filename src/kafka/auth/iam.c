@@ -145,17 +145,18 @@ static void identity_load_policy(struct loading *x, struct iam_identity *who, co
 {
     if (texts_have(who->files, who->policies_n, path)) return;
     const struct iam_identity *old = iam_find(x->before, who->arn);
-    struct strbuf text = {0}, why = {0}, fault = {0};
+    struct strbuf file = {0}, text = {0}, why = {0}, fault = {0};
     struct policy *p = NULL;
-    if (file_read(x, path, &text))
+    if (file_read(x, path, &file))
         strbuf_printf(&fault, "the policy %s cannot be read: %s\n", path, os_why());
-    else if (policy_read(strbuf_slice(&text), &p, &why))
+    else if (text_decode_file(strbuf_slice(&file), &text, &why) || policy_read(strbuf_slice(&text), &p, &why))
         strbuf_printf(&fault, "%s, %s\n", path, strbuf_cstr(&why));
     lines_add_once(x->faults, &fault);
 
     for (int i = 0; !p && old && i < old->policies_n; i++)
         if (strcmp(old->files[i], path) == 0) p = policy_get(old->policies[i]);
     identity_take_policy(who, path, p);
+    strbuf_fini(&file);
     strbuf_fini(&text);
     strbuf_fini(&why);
     strbuf_fini(&fault);

@@ -1,4 +1,5 @@
 #include "auth/jaas_file.h"
+#include "base/text.h"
 #include "base/grow.h"
 #include "base/percent.h"
 #include "os/os.h"
@@ -142,7 +143,6 @@ int jaas_file_parse(struct slice text, const char *java_options, struct jaas_fil
     struct parser x = {.at = copy, .java_options = java_options};
     const char *wrong = strlen(copy) < text.n ? "it is not a text file" : NULL;
     *out = (struct jaas_file){0};
-    if (strncmp(copy, "\xef\xbb\xbf", 3) == 0) x.at += 3; /* a byte-order mark */
     x.token = token_read(&x);
     while (!wrong && x.token != TOKEN_END) wrong = section_parse(&x, out);
     if (wrong) {
@@ -161,17 +161,20 @@ int jaas_file_load(struct jaas_file *out, struct strbuf *why)
 {
     const char *options = getenv("KAFKA_OPTS");
     struct slice named = java_property(options, slice_cstr("java.security.auth.login.config"));
-    struct strbuf text = {0}, wrong = {0};
+    struct strbuf file = {0}, text = {0}, wrong = {0};
     *out = (struct jaas_file){0};
     if (!named.n) return 0;
     size_t skipped = named.p[0] == '='; /* tells Java to read no other file */
     char *name = xstrndup(named.p + skipped, named.n - skipped), *path = percent_file_path(name);
-    int rc = os_read_file(NULL, path ? path : name, FILE_BYTES_MAX, &text);
+    int rc = os_read_file(NULL, path ? path : name, FILE_BYTES_MAX, &file);
     if (rc) strbuf_add_cstr(&wrong, os_why());
-    else rc = jaas_file_parse(strbuf_slice(&text), options, out, &wrong);
+    else rc = text_decode_file(strbuf_slice(&file), &text, &wrong);
+    if (rc == 0) rc = jaas_file_parse(strbuf_slice(&text), options, out, &wrong);
     if (rc)
         strbuf_printf(why, "the JAAS file %s of KAFKA_OPTS cannot be used: %s", name, strbuf_cstr(&wrong));
     if (text.n) explicit_bzero(text.s, text.n);
+    if (file.n) explicit_bzero(file.s, file.n);
+    strbuf_fini(&file);
     strbuf_fini(&text);
     strbuf_fini(&wrong);
     free(path);

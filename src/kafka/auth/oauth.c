@@ -1,4 +1,5 @@
 #include "auth/oauth.h"
+#include "base/backoff.h"
 #include "auth/aws_login.h"
 #include "aws/aws_ask.h"
 #include "libs/jansson.h"
@@ -215,7 +216,7 @@ static int server_ask(const struct aws_ask *q, const struct setting_source *s, s
     struct strbuf cause = {0};
     int rc;
     for (; (rc = aws_ask(q, body, &cause)) == ERR_BUSY && os_now_mono_ms() + pause_ms < end_ms;
-         pause_ms *= 2) {
+         pause_ms = backoff_next_ms(pause_ms, 1, INT32_MAX)) {
         os_sleep_ms(pause_ms);
         strbuf_reset(body);
         strbuf_reset(&cause);

@@ -1,7 +1,9 @@
 #include "lag/config_int.h"
+#include "base/url.h"
 #include "base/text.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -156,18 +158,10 @@ static bool host_name(const char *s)
 bool conf_host_port(const char *s, bool blank)
 {
     char host[300];
-    const char *colon = strrchr(s, ':');
-    if (!colon || (size_t)(colon - s) >= sizeof host) return false;
-    size_t digits = strspn(colon + 1, "0123456789");
-    if (!digits || colon[1 + digits] || digits > 5 || (int)text_leading_i64(colon + 1, 0) > 65535)
+    struct in6_addr ip;
+    const struct url u = url_split(slice_cstr(s));
+    if (u.server.n != strlen(s) || u.host.n >= sizeof host || url_port(&u) < 0 || !isdigit(*u.port.p))
         return false;
-    snprintf(host, sizeof host, "%.*s", (int)(colon - s), s);
-    if (*host == '[') {
-        struct in6_addr ip;
-        size_t n = strlen(host);
-        if (host[n - 1] != ']') return false;
-        host[n - 1] = 0;
-        return inet_pton(AF_INET6, host + 1, &ip) == 1;
-    }
-    return *host ? host_name(host) : blank;
+    snprintf(host, sizeof host, "%.*s", (int)u.host.n, (const char *)u.host.p);
+    return *s == '[' ? inet_pton(AF_INET6, host, &ip) == 1 : *host ? host_name(host) : blank;
 }

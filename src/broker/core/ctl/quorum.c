@@ -1,5 +1,6 @@
 /* What control records and the quorum-state file say of the metadata quorum. */
 #include "ctl/quorum.h"
+#include "base/text.h"
 #include "kp/kraft_version_record.h"
 #include "kp/voters_record.h"
 
@@ -121,14 +122,10 @@ static struct slice value_of(struct slice text, const char *key)
 static int number_of(struct slice text, const char *key, int32_t *out)
 {
     struct slice s = value_of(text, key);
-    int64_t v = 0;
-    size_t i = 0;
-    if (s.n > 2 && s.p[0] == '-' && s.p[1] == '1') {
-        *out = -1;
-        return 0;
-    }
-    for (; i < s.n && s.p[i] >= '0' && s.p[i] <= '9' && v < INT32_MAX; i++) v = v * 10 + (s.p[i] - '0');
-    if (i == 0 || i == s.n || v >= INT32_MAX) return ERR_FORMAT;
+    int64_t v;
+    size_t n = s.n && s.p[0] == '-';
+    while (n < s.n && s.p[n] >= '0' && s.p[n] <= '9') n++;
+    if (n == s.n || !text_i64(slice_of(s.p, n), &v) || v < -1 || v >= INT32_MAX) return ERR_FORMAT;
     *out = (int32_t)v;
     return 0;
 }

@@ -3,6 +3,7 @@
  * settings name: a new file there, such as a certificate that is renewed, is found. The file of AWS keys is
  * looked through like the settings, for its policies. */
 #include "server/sandbox.h"
+#include "base/text.h"
 #include "auth/aws_login.h"
 #include "aws/aws_profile.h"
 #include "base/ini.h"
@@ -125,10 +126,13 @@ static void add_settings(struct reach *r, const struct conf *c)
 }
 static void add_policies(struct reach *r, const char *keys)
 {
-    struct strbuf text;
+    struct strbuf file = {0}, text = {0}, unused = {0};
     struct ini i;
-    strbuf_init(&text);
-    if (keys && os_read_file(NULL, keys, FILE_BYTES_MAX, &text)) text.n = 0; /* who opens it tells why not */
+    if (keys && (os_read_file(NULL, keys, FILE_BYTES_MAX, &file) ||
+                 text_decode_file(strbuf_slice(&file), &text, &unused)))
+        text.n = 0; /* who opens it tells why not */
+    strbuf_fini(&file);
+    strbuf_fini(&unused);
     ini_init(&i, strbuf_slice(&text));
     for (enum ini_row row; (row = ini_next(&i)) != INI_END;) {
         if (row != INI_SETTING || !ini_is(&i, "policy") || !i.value.n) continue;

@@ -191,6 +191,7 @@ const base64Of = (blob) =>
 class StagedFile {
   constructor(page, topic, file) {
     this.file = file;
+    this.sent = null;
     this.call = (action, body = {}) => page.call("staging", { topic, action, staged: this.id, ...body }, null);
   }
 
@@ -255,8 +256,13 @@ export function uploadDialog(page, topic) {
       throw error;
     });
     offerMessages(result);
-    const samples = result.count > 0 && table("first records", [["The first records", (sample) => h("code", sample), "name"]], result.samples);
-    return { ...result, content: [notice(`The file has ${plural(result.count, "record")}.`), remarks(result), samples], blocked: !result.count };
+    const samples =
+      result.count > 0 && table("first records", [["The first records", (sample) => h("code", sample), "name"]], result.samples);
+    return {
+      ...result,
+      content: [notice(`The file has ${plural(result.count, "record")}.`), remarks(result), samples],
+      blocked: !result.count,
+    };
   }
 
   async function act(values, task, { plan, count: total }) {

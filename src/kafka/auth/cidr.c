@@ -1,4 +1,5 @@
 #include "auth/cidr.h"
+#include "base/text.h"
 #include "base/ip.h"
 
 #define V4_PREFIX_BITS 96 /* of ::ffff:a.b.c.d */
@@ -37,11 +38,9 @@ static bool cidr_parse(struct slice s, struct cidr *out)
     if (!slash) return false;
     size_t n = (size_t)(slash - s.p);
     if (n + 1 == s.n || !cidr_parse_address(slice_of(s.p, n), &out->ip)) return false;
-    out->bits = 0;
-    for (size_t i = n + 1; i < s.n; i++) {
-        if (s.p[i] < '0' || s.p[i] > '9' || out->bits > 128) return false;
-        out->bits = out->bits * 10 + s.p[i] - '0';
-    }
+    int64_t bits;
+    if (s.p[n + 1] < '0' || !text_i64(slice_of(slash + 1, s.n - n - 1), &bits) || bits > 128) return false;
+    out->bits = (int)bits;
     if (cidr_is_v4(&out->ip)) out->bits += V4_PREFIX_BITS;
     return out->bits <= 128;
 }

@@ -89,6 +89,7 @@ static void cursor_requeue(struct cursor *c)
 {
     struct cursors *set = c->set;
     struct list *queue = c->step == CURSOR_IDLE ? NULL : &set->unrouted;
+    ASSERT(set);
     if (queue && c->routed) {
         struct leader *l = leader_of(set, c->leader);
         queue = cursor_step_api(c) == CURSOR_FETCH ? &l->fetching : &l->asking;

@@ -1,6 +1,8 @@
 """A monotonic clock that a test stops and advances, so that it can check a deadline on a machine of any speed."""
+import contextlib
 import mmap
 import tempfile
+import threading
 import time
 from pathlib import Path
 
@@ -8,7 +10,7 @@ from broker import ROOT, sh
 
 
 class Clock:
-    """A program that is started with `env` reads this clock. Its sleeps are not shortened: it notices a change when it next wakes."""
+    """A program that is started with `env` reads this clock. A change wakes its event loops, but not a thread that just sleeps."""
 
     def __init__(self):
         self.folder = tempfile.TemporaryDirectory(prefix="moldau-clock-")
@@ -34,6 +36,20 @@ class Clock:
 
     def advance(self, seconds):
         self.control[0] += int(seconds * 1e9) * (-1 if self.control[0] < 0 else 1)
+
+    @contextlib.contextmanager
+    def racing(self):
+        """Runs a hundred times as fast, for a program that can only wait for its deadline."""
+        def race():
+            while not done.wait(0.05):
+                self.advance(5)
+        done, thread = threading.Event(), threading.Thread(target=race)
+        thread.start()
+        try:
+            yield
+        finally:
+            done.set()
+            thread.join()
 
     def __enter__(self):
         return self

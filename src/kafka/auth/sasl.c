@@ -104,6 +104,7 @@ bool sasl_blocks(const struct sasl *s)
 }
 SASL_STEP(sasl_step)
 {
+    s->key_unknown = false;
     enum sasl_result r = mechanisms[s->mechanism].step(s, w, in, out, why);
     s->step++;
     return r;

@@ -81,7 +81,7 @@ const char *sasl_hint(const struct sasl *s);
 bool sasl_by_token(const struct sasl *s);
 /* Why a token was refused, or "". Its client learns that in a challenge, and need not answer. */
 const char *sasl_complaint(const struct sasl *s);
-/* A token names a key that is not among token_keys: it may have come since they were read. */
+/* The last step's token names a key that is not among token_keys: it may have come since they were read. */
 bool sasl_key_unknown(const struct sasl *s);
 /* Undoes that step, so that its message can be tried again with other keys. */
 void sasl_step_undo(struct sasl *s);

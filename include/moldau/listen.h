@@ -110,7 +110,7 @@ enum moldau_given_up {
     MOLDAU_DEAD_LETTER /* to the dead-letter topic first; the default */
 };
 enum moldau_start_at {
-    MOLDAU_START_COMMITTED, /* else auto.offset.reset */
+    MOLDAU_START_COMMITTED, /* else as from_beginning, from_end or auto.offset.reset say */
     MOLDAU_START_OFFSET,    /* value: the offset; negative: so many before the end */
     MOLDAU_START_BEGINNING,
     MOLDAU_START_END,

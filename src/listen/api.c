@@ -214,8 +214,6 @@ static const char *wrong(const struct moldau_container_options *o)
         return "enable.auto.commit is managed by the container: remove it and choose an ack_mode";
     if (o->from_beginning + o->from_end + has(o, "auto.offset.reset", &v) > 1)
         return "give only one of from_beginning, from_end and auto.offset.reset";
-    if ((o->from_beginning || o->from_end) && o->partitions_n)
-        return "from_beginning and from_end require topics: each given partition has its own start";
     if (has(o, "group.id", &v)) return "set the group in `group`, not in the properties";
     return NULL;
 }

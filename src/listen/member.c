@@ -344,9 +344,7 @@ static void member_log_cb(const rd_kafka_t *rk, int level, const char *facility,
     (void)level;
     if (rk_reset_read(facility, text, &reset))
         member_log(m, "WARN", "%s-%d: offset %lld is out of range; continuing at the %s", reset.topic,
-                   reset.partition, (long long)reset.offset,
-                   m->reset_latest && properties_get(&m->properties, "auto.offset.reset") ? "end"
-                                                                                          : "beginning");
+                   reset.partition, (long long)reset.offset, m->reset_latest ? "end" : "beginning");
 }
 
 /* ---- the thread ---- */
@@ -516,6 +514,7 @@ void member_start(struct member *m)
 {
     if (m->tracker) subscribe(m);
     if (m->tracker && m->c.index == 0) tracker_poll(m->tracker); /* before the program sends records */
+    if (m->o->partitions_n && !m->c.topics) member_store_starts(m); /* likewise */
     m->thread = os_thread_start_roomy(run, m);
 }
 

@@ -11,6 +11,7 @@
 
 #define COMMIT_RETRIES 3 /* Spring's */
 #define ASK_AGAIN_MS 1000
+#define FIRST_TRY_MS 2000 /* for which a container's start waits for each response */
 
 /* ---- commits ---- */
 static rd_kafka_topic_partition_list_t *list_of_commits(struct member *m, const struct container_commit *c,
@@ -240,13 +241,46 @@ void member_pause_again(struct member *m, struct place *p, int64_t offset)
     seek_or_fail(m, p, offset);
 }
 
+/* For a given partition with neither a commit nor auto.offset.reset. An expired group looks like a new one,
+ * so only the user can let it pass records. The start is committed, so that the next run need not ask. */
+static rd_kafka_resp_err_t start_choose(struct member *m, rd_kafka_topic_partition_list_t *l, int wait_ms)
+{
+    rd_kafka_topic_partition_t *p = l->elems;
+    int64_t low, high;
+    char why[900];
+    rd_kafka_resp_err_t err =
+        rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition, &low, &high, wait_ms);
+    p->offset = RD_KAFKA_OFFSET_BEGINNING;
+    if (err)
+        return err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION ? 0 : err; /* all of its records will be new */
+    if (high > low && !m->o->from_end) {
+        snprintf(why, sizeof why,
+                 "%s-%d has records, but group %s has no offset in it: the group is new to it, or its "
+                 "offsets have expired. Choose its start with from_beginning or from_end",
+                 p->topic, p->partition, m->o->group);
+        member_fatal(m, why);
+        return 0;
+    }
+
+    p->offset = high;
+    if ((err = commit_now(m, l)) != 0) member_log(m, "WARN", "commit failed: %s", rd_kafka_err2str(err));
+    if (high > low)
+        member_log(
+            m, "WARN",
+            "%s-%d: skipped %lld existing records: group %s has no offset there, so it begins at the end",
+            p->topic, p->partition, (long long)(high - low), m->o->group);
+    return 0;
+}
+
 static rd_kafka_resp_err_t committed_offset(struct member *m, const char *topic, int32_t partition,
-                                            int64_t *out)
+                                            int wait_ms, int64_t *out)
 {
     rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(1);
     const rd_kafka_topic_partition_t *p = rd_kafka_topic_partition_list_add(l, topic, partition);
-    rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, l, MEMBER_CALL_MS);
+    rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, l, wait_ms);
     if (!err) err = p->err;
+    if (!err && p->offset < 0 && !properties_get(&m->properties, "auto.offset.reset"))
+        err = start_choose(m, l, wait_ms);
     *out = p->offset >= 0 ? p->offset : m->reset_latest ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
     rd_kafka_topic_partition_list_destroy(l);
     return err;
@@ -268,10 +302,10 @@ void member_apply_order(struct member *m, const struct order *o)
     if (!m->places[place].held) return;
     rd_kafka_resp_err_t err = position_of(m->rk, o->topic, o->partition, o->start, o->value, &offset);
     if (!err && offset == RD_KAFKA_OFFSET_STORED && !m->tracker)
-        err = committed_offset(m, o->topic, o->partition, &offset);
+        err = committed_offset(m, o->topic, o->partition, MEMBER_CALL_MS, &offset);
     if (err)
         member_log(m, "WARN", "%s-%d: the seek failed: %s", o->topic, o->partition, rd_kafka_err2str(err));
-    else seek_to(m, place, offset);
+    else if (!m->fatal) seek_to(m, place, offset);
 }
 
 /* ---- rebalances ---- */
@@ -401,7 +435,19 @@ static rd_kafka_resp_err_t given_start(struct member *m, const struct moldau_par
     rd_kafka_resp_err_t err = position_of(m->rk, p->topic, p->partition, p->start, p->value, out);
     if (err || *out != RD_KAFKA_OFFSET_STORED || properties_get(&m->properties, "auto.offset.reset"))
         return err;
-    return committed_offset(m, p->topic, p->partition, out);
+    return committed_offset(m, p->topic, p->partition, MEMBER_CALL_MS, out);
+}
+
+void member_store_starts(struct member *m)
+{
+    int64_t offset;
+    if (properties_get(&m->properties, "auto.offset.reset")) return;
+    for (size_t i = (size_t)m->c.index; i < m->o->partitions_n && !m->fatal; i += (size_t)m->o->concurrency) {
+        const struct moldau_partition *p = &m->o->partitions[i];
+        if (p->start == MOLDAU_START_COMMITTED &&
+            committed_offset(m, p->topic, p->partition, FIRST_TRY_MS, &offset))
+            return;
+    }
 }
 
 /* Partitions that are given: those of this member, from where they say. Waits for brokers. */
@@ -420,7 +466,9 @@ void member_assign_given(struct member *m)
         }
         rd_kafka_topic_partition_list_add(l, p->topic, p->partition)->offset = offset;
     }
-    hold(m, l);
-    rd_kafka_assign(m->rk, l);
+    if (!m->fatal) {
+        hold(m, l);
+        rd_kafka_assign(m->rk, l);
+    }
     rd_kafka_topic_partition_list_destroy(l);
 }

@@ -119,6 +119,8 @@ void member_rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
                        void *opaque);
 /* Connects m->tracker to the member's client. */
 void member_track(struct member *m);
+/* Commits the starts of given partitions that have no commit, if the cluster responds at once. */
+void member_store_starts(struct member *m);
 void member_assign_given(struct member *m);
 void member_pauses_changed(struct member *m);
 /* For a partition that has delivered the record at this offset although it was paused. librdkafka silently

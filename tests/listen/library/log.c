@@ -91,6 +91,7 @@ int main(int argc, char **argv)
 {
     struct moldau_container_options o;
     struct moldau_property props[20] = {{"auto.offset.reset", "earliest"}};
+    struct moldau_partition given[8];
     const char *topic;
     char why[500];
     sigset_t set;
@@ -114,7 +115,13 @@ int main(int argc, char **argv)
         else if (strcmp(argv[i], "defaults") == 0) o.properties_n = 0;
         else if (strcmp(argv[i], "from-beginning") == 0) o.from_beginning = true;
         else if (strcmp(argv[i], "from-end") == 0) o.from_end = true;
-        else if (strcmp(argv[i], "folder") == 0) setenv("FOLDER", v, 1);
+        else if (strcmp(argv[i], "partitions") == 0) {
+            o.topics_n = 0;
+            o.partitions = given;
+            for (; (int)o.partitions_n < atoi(v) && o.partitions_n < 8; o.partitions_n++)
+                given[o.partitions_n] =
+                    (struct moldau_partition){.topic = topic, .partition = (int32_t)o.partitions_n};
+        } else if (strcmp(argv[i], "folder") == 0) setenv("FOLDER", v, 1);
         else if (strcmp(argv[i], "script") == 0) {
             setenv("SCRIPT", v, 1);
             o.on_record = script_run;

@@ -65,7 +65,9 @@ struct tracker {
     struct strbuf subscription; /* for stamps */
     bool subscribed, unstamped;
     bool started;    /* a partition without a commit is younger than the group's subscription */
+    bool has_ends;   /* it has chosen the start, so a later try must not choose again */
     int start_tries; /* that found a partition without a leader */
+    int doubt_tries; /* that found a group whose subscription is unknown */
     struct map partitions;
     struct tracked *last;
 

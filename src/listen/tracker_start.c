@@ -5,6 +5,10 @@
  * A group whose offsets have expired looks the same as a new one, and its backlog must not be passed. So if
  * such a topic has records, the group begins only if the user has chosen the end.
  *
+ * The commits' stamps say what the group has subscribed to. If it exists without any, it may be new to a
+ * topic, or have waited for it. Then not even that choice tells which records are owed, and the consumer
+ * stops.
+ *
  * The ends are read before the group is examined. If two first consumers start together, each one's ends are
  * therefore older than the other's commit, and it does not matter whose commit comes last. */
 #include "listen/tracker_int.h"
@@ -20,6 +24,7 @@
 #include <stdlib.h>
 
 #define LEADER_TRIES 10
+#define DOUBT_TRIES 16 /* in which a running consumer finds a new topic, joins and commits */
 
 struct entry {
     struct subscription_entry given;
@@ -31,6 +36,7 @@ struct start {
     int entries_n;
     struct map committed; /* the topics of the OffsetFetch response */
     struct arena arena;
+    bool in_doubt; /* the group exists, but nothing says what it has subscribed to */
     bool deferred; /* the group has members, and refused the ends */
 };
 
@@ -158,19 +164,18 @@ static int history_read(struct start *s)
     const struct kp_offset_fetch_request req = {.group_id = slice_cstr(s->t->group), .topics_n = -1};
     struct kp_offset_fetch_response resp = {0};
     struct client_call call;
-    bool all_old = false;
     int rc = group_call(s->t, &call, KP_API_OFFSET_FETCH, 7, &req, &resp);
     for (int32_t i = 0; rc == 0 && i < resp.topics_n; i++) {
         const struct kp_offset_fetch_response_topic *topic = &resp.topics[i];
         char *name = arena_strndup(&s->arena, topic->name.p, topic->name.n);
         if (!topic->partitions_n || start_has_commit(s, name)) continue;
         map_put(&s->committed, hash_bytes(0, name, strlen(name)), name);
-        /* After an offset reset, or another client, the subscription is assumed to be the same. */
-        all_old |= !stamps_take(s, topic) && start_subscribes(s, name, 0);
+        /* An offset reset, or another client, leaves no stamp. */
+        s->in_doubt |= !stamps_take(s, topic) && start_subscribes(s, name, 0);
     }
     /* Deleting a topic deletes its commits, but the empty group stays for a while. */
-    if (rc == 0 && !s->committed.n) rc = group_exists(s->t, &all_old);
-    for (int i = 0; i < s->entries_n; i++) s->entries[i].old |= all_old;
+    if (rc == 0 && !s->committed.n) rc = group_exists(s->t, &s->in_doubt);
+    for (int i = 0; i < s->entries_n; i++) s->entries[i].old |= s->t->has_ends;
     client_call_fini(&call);
     return rc;
 }
@@ -224,19 +229,29 @@ static void ends_report(struct tracker *t, const struct survey_partition *v, int
     }
 }
 
-/* Returns false, and fails the tracker, if only the user can say where the group begins. */
-static bool ends_are_allowed(struct tracker *t, const struct survey_partition *v, int n)
+/* Fails the tracker if only the user can say where the group begins. ERR_BUSY: another consumer may yet. */
+static int ends_check(const struct start *s, const struct survey_partition *v, int n)
 {
-    for (int i = 0; i < n && !t->from_end; i++) {
-        if (v[i].end <= v[i].low) continue;
+    struct tracker *t = s->t;
+    int i = 0;
+    while (i < n && v[i].end <= v[i].low) i++;
+    if (i == n || (t->from_end && !s->in_doubt)) return 0;
+    if (s->in_doubt && ++t->doubt_tries < DOUBT_TRIES) return ERR_BUSY;
+    if (s->in_doubt)
+        tracker_fail(
+            t,
+            "topic %s has records, but group %s has no offset in it, and may have subscribed before they "
+            "were written. Choose its start with --from-beginning (in the C library, from_beginning), or "
+            "skip them with `moldau consumer-groups --reset-offsets --to-latest --execute --group %s --topic "
+            "%s`",
+            v[i].topic, t->group, t->group, v[i].topic);
+    else
         tracker_fail(t,
                      "topic %s has records, but group %s has no offset in it: the group is new to it, or its "
                      "offsets have expired. Choose its start with --from-beginning or --from-end (in the C "
                      "library, from_beginning or from_end)",
                      v[i].topic, t->group);
-        return false;
-    }
-    return true;
+    return ERR_INVALID_CONFIG;
 }
 
 static int ends_store(struct start *s, const struct survey_result *r)
@@ -249,11 +264,13 @@ static int ends_store(struct start *s, const struct survey_result *r)
         if (r->v[i].answered) v[n++] = r->v[i];
         else offline_n++;
     }
-    if (!ends_are_allowed(t, v, n)) return ERR_INVALID_CONFIG;
+    int rc = ends_check(s, v, n);
+    if (rc) return rc;
     if (offline_n && ++t->start_tries < LEADER_TRIES) return ERR_LEADER_NOT_AVAILABLE;
     if (offline_n)
         tracker_log(t, "WARN", "%d of the partitions are offline, and will be read from their beginning",
                     offline_n);
+    t->has_ends = true;
     if (!n) return s->committed.n || tracker_keep_group(t) ? 0 : ERR_COORDINATOR_NOT_AVAILABLE;
     /* If the commit fails, its attempt may have created the group, and these stand in for it. That also
      * serves a group that has members, which refuses commits from outside. */
@@ -262,7 +279,7 @@ static int ends_store(struct start *s, const struct survey_result *r)
         p->next = v[i].end;
         p->stamp = v[i].stamp;
     }
-    int rc = ends_commit(s, v, n);
+    rc = ends_commit(s, v, n);
     if (rc == ERR_OFFSET_METADATA_TOO_LARGE) {
         tracker_commit_failed(t, RD_KAFKA_RESP_ERR_OFFSET_METADATA_TOO_LARGE);
         rc = ends_commit(s, v, n);
@@ -327,7 +344,7 @@ bool tracker_start(struct tracker *t)
             tracker_log(t, "INFO", "group %s gets every record that is written from now on", t->group);
         else if (rc == ERR_GROUP_AUTHORIZATION_FAILED || rc == ERR_TOPIC_AUTHORIZATION_FAILED)
             tracker_fail(t, "cannot store where group %s begins: %s", t->group, err_text(rc));
-        else if (!t->failure)
+        else if (!t->failure && rc != ERR_BUSY)
             tracker_log_outage(t, "WARN", "cannot store where group %s begins: %s; retrying", t->group,
                                err_text(rc));
     }

@@ -1,7 +1,8 @@
 /* A share group's default start, the end, also applies to a topic that is created later or again, and is
  * looked up only at the first fetch. So the first listener stores the present ends, and then lets everything
  * else start at the beginning. As in listen/tracker_start.c, the ends are read before the group is examined,
- * and existing records are passed only with --from-end.
+ * and existing records are passed only with --from-end. A later listener cannot tell a topic that is new to
+ * the group from one that it has waited for, so it refuses that option if such a topic has records.
  *
  * The broker's default also delivers aborted records, so the listener sets the group's isolation level first.
  */
@@ -16,6 +17,7 @@
 #define RETRY_MS 200
 #define LEADER_TRIES 10
 #define TRIES_MAX 25 /* while the group has members */
+#define DOUBT_TRIES 40 /* in which a running member is given a new topic, and fetches from it */
 #define ISOLATION_SETTING "share.isolation.level"
 
 struct share_start {
@@ -26,7 +28,7 @@ struct share_start {
     bool from_end;
     struct strbuf why, value;
     bool unreadable; /* the login may not describe the group's settings */
-    int leader_tries;
+    int leader_tries, doubt_tries;
 };
 
 static int16_t start_call_code(const struct client_call *call)
@@ -76,7 +78,20 @@ static bool has_start(const struct kp_describe_share_group_offsets_response_grou
     return false;
 }
 
-static int ends_store(struct share_start *s, const struct survey_result *r)
+static int doubt_refuse(struct share_start *s, const char *topic)
+{
+    if (++s->doubt_tries < DOUBT_TRIES) return ERR_BUSY;
+    strbuf_printf(
+        &s->why,
+        "topic %s has records, but the group has no offset in it, and may have subscribed before they were "
+        "written. To handle them, remove --from-end. To skip them, run `moldau share-groups --reset-offsets "
+        "--to-latest --execute --group %s --topic %s`",
+        topic, s->tool->conf.group, topic);
+    return ERR_INVALID_CONFIG;
+}
+
+/* If the group has begun already, this only checks that --from-end has nothing to skip. */
+static int ends_store(struct share_start *s, const struct survey_result *r, bool has_begun)
 {
     struct kp_describe_share_group_offsets_request_group group = {slice_cstr(s->tool->conf.group), NULL, -1};
     const struct kp_describe_share_group_offsets_request describe = {&group, 1};
@@ -94,6 +109,10 @@ static int ends_store(struct share_start *s, const struct survey_result *r)
     for (int i = 0; rc == 0 && i < r->n; i++) {
         const struct survey_partition *p = &r->v[i];
         if (has_start(described.groups, p)) continue;
+        if (has_begun) {
+            if (p->answered && p->stamp.high > p->low) rc = doubt_refuse(s, p->topic);
+            continue;
+        }
         offline_n += !p->answered;
         if (!p->answered) continue;
         if (p->stamp.high > p->low && !s->from_end) {
@@ -160,9 +179,10 @@ static int start_try(struct share_start *s, const rd_kafka_topic_partition_list_
     while (!(r = survey_wait(s->survey, SURVEY_CALL_MS))) {
     }
     rc = share_tool_own_setting(s->tool, SHARE_START_SETTING, &s->value, &s->why);
-    if (rc || s->value.n) return rc;
-    rc = r->failure ? ERR_BUSY : ends_store(s, r);
-    return rc ? rc : setting_store(s, SHARE_START_SETTING, "earliest");
+    bool has_begun = s->value.n > 0;
+    if (rc || (has_begun && (!s->from_end || strcmp(s->value.s, "earliest") != 0))) return rc;
+    rc = r->failure ? ERR_BUSY : ends_store(s, r, has_begun);
+    return rc || has_begun ? rc : setting_store(s, SHARE_START_SETTING, "earliest");
 }
 
 static void refusal_explain(struct share_start *s, int rc)
@@ -207,7 +227,7 @@ void listen_share_start(struct share_tool *tool, const struct properties *p, con
             break;
         bool away = rc <= ERR_IO || kafka_error_retriable(err_kafka(rc));
         if (!away && (rc != ERR_NON_EMPTY_GROUP || ++tries == TRIES_MAX)) break;
-        if (away && (s.why.n || ++tries > TRIES_MAX) && !outages++)
+        if (away && !s.doubt_tries && (s.why.n || ++tries > TRIES_MAX) && !outages++)
             rk_say("WARN", "%s; retrying", s.why.n ? s.why.s : err_text(rc));
     }
     rd_kafka_topic_partition_list_destroy(topics);

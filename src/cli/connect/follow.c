@@ -5,7 +5,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,6 +20,9 @@
 #define EMPTY_GZIP_BYTES_MAX 300 /* with a name in its head */
 #define WINDOW_BYTES 4096 /* stored checksums depend on it */
 #define HOLE_BYTES_MIN 4  /* fewer can be part of a character in UTF-16 or UTF-32 */
+#define FOLLOW_GAP_SETTING "moldau.skip.gap"
+#define GAP_ADVICE                                                                                           \
+    "To continue with the current file, add " FOLLOW_GAP_SETTING "=%s to the connector's properties"
 
 static int64_t inode_of(const struct stat *st)
 {
@@ -158,14 +163,15 @@ static int folder_walk_cb(void *arg, const char *name, bool is_dir)
     return 0;
 }
 
-/* Visits the regular files in the file's folder. */
-static void folder_walk(const struct follow *f, struct folder_walk w)
+/* Visits the regular files in the folder of a path. */
+static void folder_walk(const struct follow *f, const char *path, struct folder_walk w)
 {
-    char *file = follow_real_path(f);
-    w.folder = dirname(file);
-    if (os_list_dir(NULL, w.folder, folder_walk_cb, &w))
-        rk_say("WARN", "[%s] Cannot list %s: %s", f->c->name, w.folder, os_why());
-    free(file);
+    char *copy = xstrdup(path);
+    w.folder = dirname(copy);
+    int rc = os_list_dir(NULL, w.folder, folder_walk_cb, &w);
+    if (rc && rc != ERR_NOENT)
+        connector_fail(f->c, "Cannot list %s to look for rotated files: %s", w.folder, os_why());
+    free(copy);
 }
 
 struct inode_search {
@@ -183,7 +189,9 @@ static void inode_find_cb(void *arg, const char *path, const struct stat *st)
 static char *inode_find(const struct follow *f, int64_t inode)
 {
     struct inode_search s = {.inode = inode};
-    folder_walk(f, (struct folder_walk){.file_cb = inode_find_cb, .arg = &s});
+    char *file = follow_real_path(f);
+    folder_walk(f, file, (struct folder_walk){.file_cb = inode_find_cb, .arg = &s});
+    free(file);
     return s.path;
 }
 
@@ -205,7 +213,8 @@ static void follow_close(struct follow *f)
     follow_rewind(f);
 }
 
-static bool follow_has_missed_none(struct follow *f, const struct stat *held, int64_t current_inode);
+static bool follow_may_pass(struct follow *f, const struct stat *held, struct connect_offset from,
+                            int64_t current_inode);
 
 void follow_init(struct follow *f, struct connector *c)
 {
@@ -219,7 +228,7 @@ void follow_init(struct follow *f, struct connector *c)
     const struct connect_offset stored = connect_offsets_get(c, false);
     if (!stored.identified || !follow_find(f->rotated, connect_offsets_get(c, true)))
         follow_close(f->rotated);
-    if (follow_find(f, stored)) return;
+    if (follow_find(f, stored) || c->failed) return;
 
     for (bool warned = false; !follow_open(f, c->file); warned = true) {
         if (*c->stopping) return;
@@ -228,7 +237,7 @@ void follow_init(struct follow *f, struct connector *c)
     }
     bool replaced = stored.identified && !stored.position && stored.inode != f->inode;
     bool is_lost = !f->is_stream && (replaced || !follow_seek(f, stored)) && !c->failed;
-    if (is_lost && follow_has_missed_none(f, NULL, f->inode)) follow_start_over(f);
+    if (is_lost && follow_may_pass(f, NULL, stored, f->inode)) follow_start_over(f);
     if (f->rotated->inode == f->inode) follow_close(f->rotated);
     follow_store(f);
 }
@@ -344,29 +353,72 @@ static void missed_find_cb(void *arg, const char *path, const struct stat *st)
     m->written_ms = max_i64(m->written_ms, age.written_ns / 1000000);
 }
 
-/* Returns whether no rotated file can lie between the one that was read and the current one, and otherwise
- * fails the connector. It waits while one is still written, since that may become the archive of `held`. */
-static bool follow_has_missed_none(struct follow *f, const struct stat *held, int64_t current_inode)
+/* Returns the open file's path for the caller to free, or NULL. A deleted file has its last one. */
+static char *follow_held_path(const struct follow *f, const struct stat *held)
 {
-    char *own = held ? inode_find(f, f->inode) : NULL, *current = follow_real_path(f);
+    static const char deleted[] = " (deleted)";
+    char link[40], path[PATH_MAX];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", f->fd);
+    ssize_t n = readlink(link, path, sizeof path), mark_n = held->st_nlink ? 0 : (ssize_t)strlen(deleted);
+    return n > mark_n && n < PATH_MAX ? xstrndup(path, (size_t)(n - mark_n)) : inode_find(f, f->inode);
+}
+
+static bool folders_differ(const char *a, const char *b)
+{
+    return name_of(a) - a != name_of(b) - b || strncmp(a, b, (size_t)(name_of(a) - a)) != 0;
+}
+
+/* Looks beside the current file, and wherever the rotation has put the one that was read. */
+static void missed_find(struct missed *m, const struct stat *held)
+{
+    const struct follow *f = m->f;
+    const struct folder_walk walk = {.file_cb = missed_find_cb, .arg = m};
+    char *own = held ? follow_held_path(f, held) : NULL, *current = follow_real_path(f);
+    bool is_renamed = own && held->st_nlink && strcmp(name_of(own), name_of(current)) != 0;
+    m->series = series_of(name_of(f->c->file), name_of(current), is_renamed ? name_of(own) : NULL);
+    folder_walk(f, current, walk);
+    if (own && folders_differ(own, current)) folder_walk(f, own, walk);
+    free(current);
+    free(own);
+}
+
+/* Names the step from an offset to the beginning of a file, so that consent to it covers no other step. */
+static uint32_t gap_id(struct connect_offset from, int64_t inode)
+{
+    const int64_t parts[] = {from.position, from.inode, from.checksum, inode};
+    return crc32c(0, parts, sizeof parts);
+}
+
+/* Returns true if no line can lie between `from` and the current file, or if the user accepts that gap.
+ * Otherwise it fails the connector, but waits while a rotated file is still written, since that may become
+ * the archive of `held`. held is NULL if the offset's file was not found. */
+static bool follow_may_pass(struct follow *f, const struct stat *held, struct connect_offset from,
+                            int64_t current_inode)
+{
+    const char *accepted = properties_get(&f->c->settings, FOLLOW_GAP_SETTING);
+    char id[9];
+    snprintf(id, sizeof id, "%08x", gap_id(from, current_inode));
+    if (accepted && strcmp(accepted, id) == 0) return true;
+
     struct missed m = {.f = f,
-                       .series = series_of(name_of(f->c->file), name_of(current), own ? name_of(own) : NULL),
                        .excluded = {f->inode, current_inode, f->rotated->inode},
                        .after = held ? age_of(f->fd, "", held) : (struct age){0}};
-    folder_walk(f, (struct folder_walk){.file_cb = missed_find_cb, .arg = &m});
-    bool none = !m.paths.n;
+    missed_find(&m, held);
+    bool is_gone = !held && from.identified && from.inode != current_inode, none = !m.paths.n && !is_gone;
     if (!none && !f->doubt_ms) f->doubt_ms = os_now_mono_ms();
     bool waits = held && llabs(os_now_wall_ms() - m.written_ms) < QUIET_MS &&
                  os_now_mono_ms() - f->doubt_ms < ARCHIVE_MS_MAX;
-    if (!none && !waits)
+    if (m.paths.n && !waits)
+        connector_fail(
+            f->c, "These files may have been rotated from %s with lines that were not sent: %s. " GAP_ADVICE,
+            f->c->file, m.paths.s, id);
+    else if (is_gone)
         connector_fail(f->c,
-                       "These files may have been rotated from %s with lines that were not sent: %s. To "
-                       "continue with the current file, move them to another directory",
-                       f->c->file, m.paths.s);
+                       "The former %s (inode %lld) has left its directory, and any lines after byte %lld "
+                       "were not sent. " GAP_ADVICE,
+                       f->c->file, (long long)from.inode, (long long)from.position, id);
     strbuf_fini(&m.paths);
-    free(current);
-    free(own);
-    return none;
+    return none && !f->c->failed;
 }
 
 /* Goes on to the next file. Editors and rsync replace a file by a longer copy. */
@@ -374,7 +426,8 @@ static bool follow_successor(struct follow *f, const struct stat *held, const st
 {
     if (follow_ends_line(f) || follow_has_more(f->rotated)) return true;
     struct follow next = {.c = f->c, .rotated = f->rotated, .fd = -1, .chunk = f->chunk};
-    bool opened = follow_has_missed_none(f, held, inode_of(named)) && follow_open(&next, f->c->file);
+    bool opened =
+        follow_may_pass(f, held, follow_offset(f), inode_of(named)) && follow_open(&next, f->c->file);
     if (opened && next.inode != inode_of(named)) { /* it was rotated again meanwhile */
         os_close(NULL, next.fd);
         return true;

@@ -3,7 +3,8 @@
  * A position is valid only in a file that has the same bytes before it. Those bytes, the window, are compared
  * at each read, and by their checksum after a restart. A renamed file is found by its inode, and is read to
  * its end before its successor. Some writers go on using it, so a second follower then takes it over until
- * the next rotation. No other rotated file is read: if one may have been missed, the connector fails. */
+ * the next rotation. No other rotated file is read: if one may have been missed, or the stored one is gone,
+ * the connector fails until the user accepts that gap. */
 #ifndef MOLDAU_CONNECT_FOLLOW_H
 #define MOLDAU_CONNECT_FOLLOW_H
 

@@ -3,18 +3,21 @@
  * A partition's n-th such record gets offset n. That translates a group's position exactly, and lets an
  * interrupted restore go on at the partition's end, once its records have been compared with the backup's.
  *
- * Every restore acts as the same idempotent producer, and a record's sequence number is its offset. So if two
- * run at once, the broker appends each record only once, and refuses a run that has fallen behind.
+ * Restores of the same records act as the same idempotent producer, and a record's sequence number is its
+ * offset. So if two run at once, the broker appends each record only once, and refuses a run that has fallen
+ * behind. Any other restore is another producer, whose records show as offsets that are not the expected
+ * ones.
  */
 #include "copies/pull.h"
 #include "copies/restore.h"
 #include "base/grow.h"
+#include "base/hash.h"
 #include "client/producer.h"
 #include "os/blocking.h"
 
 #include <stdlib.h>
 
-#define PRODUCER_ID ((int64_t)0x4d53 << 48) /* brokers assign IDs from 0 upwards */
+#define PRODUCER_ID_MIN ((int64_t)0x4d53 << 48) /* brokers assign IDs from 0 upwards */
 #define BATCH_BYTES (512 << 10)
 #define QUEUED_BYTES_MAX ((size_t)8 << 20)
 #define UNPACKED_BYTES_MAX ((size_t)256 << 20)
@@ -374,6 +377,15 @@ static void positions_collect(struct restore *r)
         }
 }
 
+static int64_t producer_id_of(const struct restore *r, const struct restore_topic *t)
+{
+    const struct slice name = t->from->stored->name;
+    uint64_t h =
+        hash_bytes((uint64_t)r->plan.step, r->plan.point.backup_id.b, sizeof r->plan.point.backup_id.b);
+    h = hash_bytes(h ^ (uint64_t)r->plan.time_ms, name.p, name.n);
+    return PRODUCER_ID_MIN + (int64_t)(h >> 16);
+}
+
 static void producer_open(struct restore *r, struct restore_topic *t, struct topic_producer *out)
 {
     out->topic = t;
@@ -391,7 +403,7 @@ static void producer_open(struct restore *r, struct restore_topic *t, struct top
     for (int32_t i = 0; i < t->from->parts_n; i++) {
         struct produced *p = t->from->parts[i].arg;
         t->ranges[i].end = p->present;
-        producer_resume(&out->producer, PRODUCER_ID, i, (int32_t)(p->present & INT32_MAX));
+        producer_resume(&out->producer, producer_id_of(r, t), i, (int32_t)(p->present & INT32_MAX));
         positions_sort(p);
     }
 }

@@ -185,8 +185,6 @@ EXCUSES = {"topic": "deleted|created|resized|no longer|only here", "records": "l
 
 
 def is_named(kind, name, line):
-    if kind in ("opened", "gained") and re.search("[Aa]nyone may use the topics and groups without ACLs", line):
-        return kind == "opened"
     if kind in ("gained", "denied"):
         return names_an_acl(line, kind, name)
     return kind not in ("missing records", "skipped", "opened", "metadata") and re.search(r"\b%s\b" % name, line) and re.search(EXCUSES.get(kind, "(?i)" + kind), line)

@@ -78,6 +78,9 @@ int run_access_read(struct run *r)
     const struct kp_backup_point *last = &r->copy->point;
     struct kp_backup_point *p = &r->point;
     int rc = state_read_access(r->admin, p, &r->arena);
+    if (rc == 0) p->default_access = (int8_t)state_read_default_access(r->admin);
+    if (!p->default_access && last->default_access == STATE_ACCESS_CLOSED)
+        p->default_access = STATE_ACCESS_CLOSED;
     if (last->acls_n && state_omits(p, STATE_ACLS)) {
         loss_note(r, "the ACLs", KP_EMPTY, KERR_CLUSTER_AUTHORIZATION_FAILED, true);
         p->acls = last->acls;

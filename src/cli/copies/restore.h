@@ -51,12 +51,13 @@ struct restore {
     bool is_source;     /* or its mirror, by the ids of its topics */
     bool was_produced;  /* an earlier run has produced records */
     bool has_copies;    /* of the backup's topics, by their names, other than those that are being restored */
-    bool is_open;       /* it is known to have allow.everyone.if.no.acl.found */
+    enum state_access access;
     struct slice *own_topics; /* those that the backup does not have, sorted */
     int32_t own_topics_n;
     /* Its state before the restore. It lists all of the restore's topics, with settings if they exist. */
     struct kp_backup_point present;
     struct kp_backup_point changes; /* the groups, ACLs and quotas to write, with the topics' new names */
+    int32_t refused_n;              /* the groups and their settings that the cluster cannot take */
     struct strbuf warnings;         /* printable lines */
     struct arena arena;
 };

@@ -180,7 +180,7 @@ static int cluster_open(struct restore_tool *t)
     r->cluster_id = arena_slice_dup(&r->arena, m.cluster_id);
     r->has_source_id = slice_eq(m.cluster_id, r->plan.point.cluster_id);
     r->brokers = brokers_count(&t->admin, m.brokers_n);
-    r->is_open = state_read_default_access(&t->admin) == STATE_ACCESS_OPEN;
+    r->access = state_read_default_access(&t->admin);
     r->own_topics = arena_zalloc(&r->arena, (size_t)m.topics_n, sizeof *r->own_topics);
     for (int32_t i = 0; i < m.topics_n; i++) {
         struct restore_topic *x = restore_topic_named(r, m.topics[i].name);
@@ -303,6 +303,14 @@ static int check_and_run(struct restore_tool *t)
     int rc = plan_check(t);
     if (rc == 0) restore_plan_print(&t->restore);
     if (rc == 0 && cli_given(t->o, "execute")) rc = execute(t);
+    if (rc == 0 && t->restore.refused_n) {
+        strbuf_reset(&t->admin.why);
+        strbuf_printf(&t->admin.why,
+                      "the cluster cannot take the groups or settings that are named above; everything else "
+                      "%s restored",
+                      cli_given(t->o, "execute") ? "is" : "can be");
+        return ERR_UNSUPPORTED_VERSION;
+    }
     return rc == 0 && t->restore.tiers ? restore_tiers_check_whole(t->restore.tiers, &t->admin.why) : rc;
 }
 

@@ -173,16 +173,6 @@ static int settings_sift(struct restore *r, struct restore_topic *t, int32_t *ac
     return 0;
 }
 
-/* The cluster's default for such a setting might delete restored records. */
-static bool decides_what_is_kept(struct slice name)
-{
-    static const char *const names[] = {"cleanup.policy", "retention.ms", "retention.bytes",
-                                        "delete.retention.ms", "min.compaction.lag.ms"};
-    for (size_t i = 0; i < NELEMS(names); i++)
-        if (slice_eq_cstr(name, names[i])) return true;
-    return false;
-}
-
 static int topic_fit(struct choosing *x, struct restore_topic *t)
 {
     struct restore *r = x->restore;
@@ -199,7 +189,7 @@ static int topic_fit(struct choosing *x, struct restore_topic *t)
         struct refusal refusal = {.setting = t->settings[accepted]};
         rc = settings_validate(r, *t, t->settings, accepted + 1);
         if (rc != ERR_INVALID_CONFIG || restore_pair_value(r->set, refusal.setting.name)) break;
-        if (decides_what_is_kept(refusal.setting.name)) {
+        if (state_setting_keeps_records(refusal.setting.name)) {
             strbuf_printf(&r->admin->why,
                           " (%.*s decides which records are kept; give another value with --set, or take the "
                           "cluster's with --set %.*s=)",

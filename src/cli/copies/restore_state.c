@@ -46,7 +46,9 @@ static void groups_want(struct restore *r, struct kp_backup_point *wanted)
             p.topic = t->name;
             g.positions[g.positions_n++] = p;
         }
-        if (g.share && g.positions_n && r->connected && !r->has_share_groups)
+        bool refused = g.share && g.positions_n && r->connected && !r->has_share_groups;
+        r->refused_n += refused;
+        if (refused)
             restore_warn(r, "group %.*s is left out, because the cluster has no share groups",
                          SLICE_ARGS(g.name));
         else if (g.positions_n || r->is_whole) wanted->groups[wanted->groups_n++] = g;
@@ -191,12 +193,47 @@ static void denials_add(struct restore *r)
     free(found.v);
 }
 
+static bool topic_is_listed(const struct kp_backup_point *s, struct slice topic)
+{
+    for (int32_t i = 0; i < s->acls_n; i++)
+        if (acl_covers(&s->acls[i], topic)) return true;
+    return false;
+}
+
+/* No ACL can stand for a source's default of denying, so the cluster must have it too. */
+static int default_access_check(struct restore *r)
+{
+    const enum state_access source = (enum state_access)r->plan.point.default_access;
+    const char *reason =
+        r->access == STATE_ACCESS_OPEN ? "allow.everyone.if.no.acl.found=true" : "no authorizer";
+    if (!r->with_denials || !state_access_exposes(source, r->access, false)) return 0;
+    strbuf_reset(&r->admin->why);
+    if (state_access_exposes(source, r->access, true)) {
+        strbuf_printf(&r->admin->why,
+                      "the source denied what no ACL allowed, but this cluster has %s, so anyone could use "
+                      "the copy. Change that, or add --skip acls",
+                      reason);
+        return ERR_POLICY_VIOLATION;
+    }
+    for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++) {
+        if (topic_is_listed(&r->changes, t->name) || topic_is_listed(&r->present, t->name)) continue;
+        strbuf_printf(
+            &r->admin->why,
+            "anyone could use %.*s, because it has no ACL and this cluster has %s, and the backup does "
+            "not say whether the source had that too. Give the topic an ACL here, or add --skip acls",
+            SLICE_ARGS(t->name), reason);
+        return ERR_POLICY_VIOLATION;
+    }
+    return 0;
+}
+
 /* Names the access that arises because the backup's ACLs and topics meet the cluster's. */
 static void access_warn(struct restore *r)
 {
     struct kp_backup_point *point = &r->plan.point;
     struct slice *restored = arena_zalloc(&r->arena, (size_t)r->topics_n, sizeof *restored);
-    if (r->is_open)
+    bool is_open = r->access == STATE_ACCESS_OPEN;
+    if (is_open)
         restore_warn(r, "anyone may use the topics and groups without ACLs, because the cluster has "
                         "allow.everyone.if.no.acl.found=true");
     if (!point->acls_n) return;
@@ -216,7 +253,7 @@ static void access_warn(struct restore *r)
             restore_warn(r, "the backup's ACL of %.*s on %.*s also applies to the cluster's own topic %.*s",
                          SLICE_ARGS(e->principal), SLICE_ARGS(e->resource_name), SLICE_ARGS(*name));
     }
-    if (r->is_open && r->changes.acls_n)
+    if (is_open && r->changes.acls_n)
         restore_warn(r, "the restored ACLs can lock this login out halfway, unless it is a super user or "
                         "they name it. To be safe, restore with --skip acls first, and then with --regrant");
 }
@@ -276,6 +313,7 @@ static int group_check(struct restore *r, struct kp_backup_point_group *g)
         if (rc == 0) g->settings[kept++] = g->settings[i];
         if (rc != ERR_INVALID_CONFIG && rc != ERR_INVALID_REQUEST && rc != ERR_UNKNOWN_SERVER_ERROR) continue;
         restore_warn(r, "%.*s is left out: %s", SLICE_ARGS(g->settings[i].name), strbuf_cstr(&r->admin->why));
+        r->refused_n++;
         rc = 0;
     }
     g->settings_n = kept;
@@ -305,7 +343,8 @@ int restore_state_plan(struct restore *r)
                                     .quotas_n = r->with_quotas ? point->quotas_n : 0}};
     groups_want(r, &x.wanted);
     int rc = r->connected && x.wanted.groups_n ? state_read_groups(r->admin, &r->present, &r->arena) : 0;
-    if (rc == 0 && r->connected && (r->is_whole || point->acls_n || some_topic_is_renamed(r)))
+    if (rc == 0 && r->connected &&
+        (r->is_whole || point->acls_n || r->access == STATE_ACCESS_OPEN || some_topic_is_renamed(r)))
         rc = state_read_access(r->admin, &r->present, &r->arena);
     if (rc) return rc;
     x.withholds_grants = had_acls(r) && !r->regrants;
@@ -319,7 +358,8 @@ int restore_state_plan(struct restore *r)
                      text_of_count(x.other_acls, "ACL").text);
     denials_add(r);
     access_warn(r);
-    return r->connected ? changes_check(r) : 0;
+    rc = r->connected ? changes_check(r) : 0;
+    return rc ? rc : default_access_check(r);
 }
 
 int restore_denials_plan(struct restore *r)

@@ -36,13 +36,6 @@ int state_read_access(struct admin *a, struct kp_backup_point *point, struct are
 /* The groups are sorted by name, and have only positions in the point's topics. */
 int state_read_groups(struct admin *a, struct kp_backup_point *point, struct arena *arena) MUST_USE;
 
-/* The access to a resource without ACLs. Apache Kafka hides the value of allow.everyone.if.no.acl.found. */
-enum state_access {
-    STATE_ACCESS_UNKNOWN,
-    STATE_ACCESS_NO_AUTHORIZER,
-    STATE_ACCESS_OPEN,
-    STATE_ACCESS_CLOSED
-};
 enum state_access state_read_default_access(struct admin *a);
 /* Returns its default.replication.factor, or 3 if the login may not read that. */
 int32_t state_read_default_replicas(struct admin *a);

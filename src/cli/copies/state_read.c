@@ -192,13 +192,13 @@ int state_read_access(struct admin *a, struct kp_backup_point *point, struct are
 static bool broker_settings_read(struct admin *a, struct slice *keys, int32_t keys_n,
                                  struct kp_describe_configs_response *resp)
 {
-    enum { BROKER = 4 };
     struct kp_metadata_response m;
     *resp = (struct kp_describe_configs_response){0};
     int rc = cluster_metadata(a, false, &m);
     if (rc == 0 && m.brokers_n) {
         struct kp_describe_configs_request_resource broker = {
-            BROKER, slice_cstr(arena_printf(&a->c.arena, "%d", m.brokers->node_id)), keys, keys_n};
+            STATE_RESOURCE_BROKER, slice_cstr(arena_printf(&a->c.arena, "%d", m.brokers->node_id)), keys,
+            keys_n};
         rc =
             cluster_call(a, m.brokers->node_id, KP_API_DESCRIBE_CONFIGS, -1,
                          &(struct kp_describe_configs_request){.resources = &broker, .resources_n = 1}, resp);
@@ -218,20 +218,13 @@ int32_t state_read_default_replicas(struct admin *a)
 
 enum state_access state_read_default_access(struct admin *a)
 {
-    struct slice keys[] = {slice_cstr("authorizer.class.name"), slice_cstr("allow.everyone.if.no.acl.found")};
+    struct kp_metadata_response m;
     struct kp_describe_configs_response resp;
-    if (!broker_settings_read(a, keys, NELEMS(keys), &resp)) return STATE_ACCESS_UNKNOWN;
-
-    enum state_access access = STATE_ACCESS_CLOSED;
-    for (int32_t i = 0; i < resp.results->configs_n; i++) {
-        const struct kp_describe_configs_response_resource_result *c = &resp.results->configs[i];
-        if (c->is_sensitive) access = STATE_ACCESS_UNKNOWN;
-        else if (slice_eq(c->name, keys[0]) && !c->value.n) return STATE_ACCESS_NO_AUTHORIZER;
-        else if (c->value.n == strlen("true") &&
-                 strncasecmp((const char *)c->value.p, "true", c->value.n) == 0)
-            access = STATE_ACCESS_OPEN;
-    }
-    return access;
+    bool told = cluster_metadata(a, false, &m) == 0 && m.brokers_n &&
+                cluster_call(a, m.brokers->node_id, KP_API_DESCRIBE_CONFIGS, -1,
+                             state_access_request(m.brokers->node_id, &a->c.arena), &resp) == 0;
+    strbuf_reset(&a->why);
+    return told ? state_access_of(&resp) : STATE_ACCESS_UNKNOWN;
 }
 
 /* ---- groups ---- */

@@ -60,6 +60,54 @@ enum state_setting_kind state_setting_kind(struct slice name)
     return STATE_SETTING_PLAIN;
 }
 
+bool state_setting_keeps_records(struct slice name)
+{
+    static const char *const names[] = {"cleanup.policy", "retention.ms", "retention.bytes",
+                                        "delete.retention.ms", "min.compaction.lag.ms"};
+    for (size_t i = 0; i < NELEMS(names); i++)
+        if (slice_eq_cstr(name, names[i])) return true;
+    return false;
+}
+
+#define AUTHORIZER_SETTING "authorizer.class.name"
+#define OPEN_SETTING "allow.everyone.if.no.acl.found"
+
+struct kp_describe_configs_request *state_access_request(int32_t node, struct arena *a)
+{
+    struct kp_describe_configs_request *q = arena_zalloc(a, 1, sizeof *q);
+    struct slice *keys = arena_zalloc(a, 2, sizeof *keys);
+    keys[0] = slice_cstr(AUTHORIZER_SETTING);
+    keys[1] = slice_cstr(OPEN_SETTING);
+    q->resources = arena_zalloc(a, 1, sizeof *q->resources);
+    q->resources[q->resources_n++] = (struct kp_describe_configs_request_resource){
+        STATE_RESOURCE_BROKER, slice_cstr(arena_printf(a, "%d", node)), keys, 2};
+    return q;
+}
+
+enum state_access state_access_of(const struct kp_describe_configs_response *r)
+{
+    if (!r->results_n || r->results->error_code || !r->results->configs_n) return STATE_ACCESS_UNKNOWN;
+
+    enum state_access access = STATE_ACCESS_CLOSED;
+    for (int32_t i = 0; i < r->results->configs_n; i++) {
+        const struct kp_describe_configs_response_resource_result *c = &r->results->configs[i];
+        if (slice_eq_cstr(c->name, AUTHORIZER_SETTING) && !c->is_sensitive && !c->value.n)
+            return STATE_ACCESS_NO_AUTHORIZER;
+        if (!slice_eq_cstr(c->name, OPEN_SETTING)) continue;
+        if (c->is_sensitive) access = STATE_ACCESS_UNKNOWN;
+        else if (c->value.n == strlen("true") &&
+                 strncasecmp((const char *)c->value.p, "true", c->value.n) == 0)
+            access = STATE_ACCESS_OPEN;
+    }
+    return access;
+}
+
+bool state_access_exposes(enum state_access source, enum state_access copy, bool is_listed)
+{
+    if (source == STATE_ACCESS_CLOSED) return copy == STATE_ACCESS_OPEN || copy == STATE_ACCESS_NO_AUTHORIZER;
+    return source == STATE_ACCESS_UNKNOWN && copy == STATE_ACCESS_OPEN && !is_listed;
+}
+
 struct slice state_setting(const struct kp_backup_point_setting *v, int32_t n, const char *name)
 {
     for (int32_t i = 0; i < n; i++)

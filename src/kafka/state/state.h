@@ -11,7 +11,7 @@
 #include "kp/describe_client_quotas.h"
 #include "kp/describe_configs.h"
 
-enum { STATE_RESOURCE_TOPIC = 2, STATE_RESOURCE_GROUP = 32 };
+enum { STATE_RESOURCE_TOPIC = 2, STATE_RESOURCE_BROKER = 4, STATE_RESOURCE_GROUP = 32 };
 
 /* ---- what a copy has ---- */
 /* False for the topics that a cluster keeps for itself. `named` says that the user's pattern selects it. */
@@ -32,6 +32,24 @@ enum state_setting_kind {
     STATE_SETTING_LOCAL,   /* names brokers, and is never copied */
 };
 enum state_setting_kind state_setting_kind(struct slice name);
+
+/* Whether the cluster's default, in place of this setting, might delete copied records. */
+bool state_setting_keeps_records(struct slice name);
+
+/* The access to a resource without ACLs. Apache Kafka hides the value of allow.everyone.if.no.acl.found.
+ * Backups store these numbers. */
+enum state_access {
+    STATE_ACCESS_UNKNOWN,
+    STATE_ACCESS_NO_AUTHORIZER,
+    STATE_ACCESS_OPEN,
+    STATE_ACCESS_CLOSED
+};
+/* Makes the request for the settings of a broker that tell it. */
+struct kp_describe_configs_request *state_access_request(int32_t node, struct arena *a);
+enum state_access state_access_of(const struct kp_describe_configs_response *r);
+/* Whether a cluster would let everyone use what its source did not. If the source does not tell, that is
+ * judged by each topic: is_listed says that the cluster has an ACL for it. */
+bool state_access_exposes(enum state_access source, enum state_access copy, bool is_listed);
 
 #define STATE_MINIMUM "min.insync.replicas"
 /* Whether the difference is only that the copy has a higher min.insync.replicas. */

@@ -188,6 +188,7 @@ struct topic_settings {
     struct plan *plan;
     const struct plan_topic *topic;
     struct kp_alter_imports_request_import_change *change;
+    bool may_lose_records;
 };
 
 static bool source_reveals(const struct plan_topic *t, struct slice setting)
@@ -214,7 +215,7 @@ static bool forbids_unclean_elections(const struct kp_backup_point_setting *s)
 
 static void plan_settings_cb(void *arg, const struct state_difference *d)
 {
-    const struct topic_settings *x = arg;
+    struct topic_settings *x = arg;
     struct plan *p = x->plan;
     struct kp_alter_imports_request_import_change *c = x->change;
     const struct kp_backup_point_setting *wanted = d->source.setting;
@@ -227,10 +228,17 @@ static void plan_settings_cb(void *arg, const struct state_difference *d)
         plan_say_difference(
             &p->details, arena_printf(p->arena, "Topic %.*s keeps this cluster's setting: ", TEXT(d->name)),
             d, "");
-    else if (wanted && conf_topic_validate(name, wanted->value, &why))
+    else if (!wanted || !conf_topic_validate(name, wanted->value, &why))
+        setting_change(p, c, name, wanted ? wanted->value : (struct slice){0});
+    else if (state_setting_keeps_records(name)) {
+        x->may_lose_records = true;
+        plan_say(&p->problems,
+                 "Topic %.*s: the setting %.*s decides which records are kept, and cannot be copied; change "
+                 "it at the source: %s",
+                 TEXT(d->name), TEXT(name), strbuf_cstr(&why));
+    } else
         plan_say(&p->notes, "Topic %.*s: the setting %.*s is not copied: %s", TEXT(d->name), TEXT(name),
                  strbuf_cstr(&why));
-    else setting_change(p, c, name, wanted ? wanted->value : (struct slice){0});
     strbuf_fini(&why);
 }
 
@@ -249,14 +257,16 @@ static void plan_minimum(struct plan *p, const struct kp_backup_point_topic *cop
                        slice_cstr(arena_printf(p->arena, "%lld", (long long)wanted)));
 }
 
-/* The copy needs an override for each of the source's settings, except those that both clusters inherit. */
-static void plan_settings(struct plan *p, const struct plan_topic *t, const struct defaults *d,
+/* The copy needs an override for each of the source's settings, except those that both clusters inherit.
+ * Returns false if it cannot have one that decides which records are kept. */
+static bool plan_settings(struct plan *p, const struct plan_topic *t, const struct defaults *d,
                           struct kp_alter_imports_request_import_change *c)
 {
     const struct image_configs *local = image_configs(p->im, STATE_RESOURCE_TOPIC, t->name);
     struct kp_backup_point_topic source = {.name = t->name}, copy = source;
     bool hidden = false;
-    if (!t->configs) return;
+    struct topic_settings x = {.plan = p, .topic = t, .change = c};
+    if (!t->configs) return true;
     int32_t n = state_settings_of(t->configs, p->arena, &source.settings, &hidden);
     if (hidden) plan_say(&p->notes, "Topic %.*s has a setting whose value the source hides.", TEXT(t->name));
     int64_t minimum = state_setting_number(source.settings, n, STATE_MINIMUM, 1);
@@ -267,9 +277,9 @@ static void plan_settings(struct plan *p, const struct plan_topic *t, const stru
         copy.settings[copy.settings_n++] =
             (struct kp_backup_point_setting){local->v[i].name, local->v[i].value, false};
     state_compare(&(struct kp_backup_point){.topics = &source, .topics_n = 1},
-                  &(struct kp_backup_point){.topics = &copy, .topics_n = 1}, plan_settings_cb,
-                  &(struct topic_settings){p, t, c});
+                  &(struct kp_backup_point){.topics = &copy, .topics_n = 1}, plan_settings_cb, &x);
     plan_minimum(p, &copy, minimum, d, c);
+    return !x.may_lose_records;
 }
 
 /* ---- changes of topics ---- */
@@ -364,8 +374,17 @@ static bool plan_change(struct plan *p, const struct plan_topic *t, const struct
     };
     if (local && !owned && !plan_take_over(p, t, local, c)) return false;
     if (!owned && p->acls_uncopied) return false;
+    if (!owned && t->exposed) {
+        plan_say(
+            &p->problems,
+            "Topic %.*s is not copied: it has no ACL, so anyone could use it here, and the source does not "
+            "tell whether it has allow.everyone.if.no.acl.found=true too. Give the topic an ACL, or give "
+            "--no-acls.",
+            TEXT(t->name));
+        return false;
+    }
     if (!owned && !t->configs) return false; /* a copy with the wrong cleanup.policy could lose records */
-    plan_settings(p, t, d, c);
+    if (!plan_settings(p, t, d, c) && !owned) return false;
     return !owned || c->configs_n || m->partitions_n > local->parts_n ||
            epochs_are_close(local, c->leader_epoch);
 }

@@ -28,6 +28,7 @@ struct plan_topic {
     const struct kp_metadata_response_topic *source;           /* NULL: the source does not list it */
     const struct kp_describe_configs_response_result *configs; /* NULL: not read in this round */
     const struct kp_describe_mirrors_response_origin *origin;  /* NULL: the source has not imported it */
+    bool exposed; /* a new copy would be open to everyone, and the source may not be */
     /* After plan_match: */
     bool follows; /* the local topic is this mirror's copy of `source` */
     bool owned;   /* it is this mirror's copy, of that topic or of an earlier one */
@@ -101,6 +102,8 @@ int64_t plan_verdict(const struct plan *p, struct strbuf *why);
  * names them. */
 void plan_acls(struct plan *p, const struct kp_describe_acls_response *source, const struct acls *local,
                struct kp_alter_mirror_request *out);
+/* Marks the source's topics to which no ACL of either side applies as exposed. */
+void plan_unlisted(struct plan *p, const struct kp_describe_acls_response *source, const struct acls *local);
 bool plan_acl_is_sound(const struct kp_alter_mirror_request_acl *e);
 /* Names the quotas that differ. */
 void plan_quotas(struct plan *p, const struct kp_describe_client_quotas_response *source);

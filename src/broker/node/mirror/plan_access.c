@@ -505,6 +505,27 @@ static void topics_classify(struct acl_diff *x)
     }
 }
 
+void plan_unlisted(struct plan *p, const struct kp_describe_acls_response *source, const struct acls *local)
+{
+    struct kp_backup_point theirs = {0};
+    struct slice *names = arena_zalloc(p->arena, (size_t)p->topics_n, sizeof *names),
+                 *end = names + p->topics_n;
+    for (int i = 0; i < p->topics_n; i++) {
+        const struct acl_ask nobody = {.operation = ACL_READ,
+                                       .resource = ACL_TOPIC,
+                                       .name = p->topics[i].name,
+                                       .principal = slice_cstr(GUARD_PRINCIPAL),
+                                       .host = slice_cstr("*")};
+        names[i] = p->topics[i].name;
+        p->topics[i].exposed = acls_decide(local, &nobody).why == ACL_BY_DEFAULT;
+    }
+    state_acls_of(source, p->arena, &theirs);
+    for (const struct kp_backup_point_acl *e = theirs.acls; e < theirs.acls + theirs.acls_n; e++)
+        for (const struct slice *t = state_acl_first_topic(e, names, p->topics_n);
+             t && t < end && state_acl_first_topic(e, t, 1); t++)
+            p->topics[t - names].exposed = false;
+}
+
 /* ---- guards ----
  * With allow.everyone.if.no.acl.found, a topic's last ACL keeps all other users out. A topic that stays gets
  * a guard in its place: a denial for a user who does not exist. The ACL may go long before the source's

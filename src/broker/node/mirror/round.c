@@ -224,6 +224,14 @@ static void select_topics(struct round *r)
     client_learn(r->link->asks, &nodes);
 }
 
+static enum state_access local_access(const struct round *r)
+{
+    const struct access *local = &r->link->b->access;
+    return !local->on                   ? STATE_ACCESS_NO_AUTHORIZER
+           : local->acls.allow_unlisted ? STATE_ACCESS_OPEN
+                                        : STATE_ACCESS_CLOSED;
+}
+
 static void begin_census(struct round *r)
 {
     static const struct kp_describe_mirrors_request origins = {.with_origins = true};
@@ -249,6 +257,9 @@ static void begin_census(struct round *r)
                                 .require_stable = p->sync,
                                 .checks_coordinators = p->sync};
     ask_new(r, -1, KP_API_DESCRIBE_MIRRORS, &origins);
+    if (!p->mirror.copy_acls || local_access(r) == STATE_ACCESS_CLOSED || !r->source->brokers_n) return;
+    int32_t node = r->source->brokers->node_id;
+    ask_new(r, node, KP_API_DESCRIBE_CONFIGS, state_access_request(node, &r->arena));
 }
 
 /* This step repeats until the census has ended. */
@@ -344,6 +355,33 @@ static void take_users(struct round *r)
     strbuf_fini(&key);
 }
 
+/* No ACL can stand for a source's default of denying, so this cluster must have it too. */
+static void take_default_access(struct round *r, const struct kp_describe_acls_response *acls)
+{
+    const enum state_access here = local_access(r);
+    const char *reason = here == STATE_ACCESS_OPEN ? "allow.everyone.if.no.acl.found=true" : "no authorizer";
+    enum state_access there = STATE_ACCESS_UNKNOWN;
+    if (here == STATE_ACCESS_CLOSED) return;
+    ASKS_FOREACH(a, r, KP_API_DESCRIBE_CONFIGS)
+    {
+        if (a->of_census) continue;
+        if (ask_succeeded(a, 0, "its brokers' settings")) there = state_access_of(a->call.resp);
+        else r->plan.acls_uncopied = true;
+    }
+
+    if (state_access_exposes(there, here, true)) {
+        r->plan.acls_uncopied = true;
+        plan_say(&r->plan.problems,
+                 "The source denies what no ACL allows, but this cluster has %s, so no new topic is "
+                 "copied. Change that, or give --no-acls.",
+                 reason);
+        return;
+    }
+    if (state_access_exposes(there, here, false)) plan_unlisted(&r->plan, acls, &r->link->b->access.acls);
+    plan_say(&r->plan.notes,
+             "Anyone may use the topics and groups without ACLs, because this cluster has %s.", reason);
+}
+
 static void take_acls(struct round *r)
 {
     const struct kp_describe_acls_response *resp = &r->census.acls;
@@ -366,10 +404,7 @@ static void take_acls(struct round *r)
         plan_say(&r->plan.problems,
                  "The source has ACLs, but this cluster has no authorizer, so no new topic is copied. Switch "
                  "authorization on here, or give --no-acls.");
-    else if (!disabled && (!local->on || local->acls.allow_unlisted))
-        plan_say(&r->plan.notes,
-                 "Anyone may use the topics and groups without ACLs, because this cluster has %s.",
-                 local->on ? "allow.everyone.if.no.acl.found=true" : "no authorizer");
+    else if (!disabled) take_default_access(r, resp);
 }
 
 static bool is_backup(const struct census_group *g)

@@ -20,6 +20,9 @@ struct told {      /* what one notifier knows of an incident */
     int64_t ms;    /* when it was last told; NEVER: it is to be told */
     int pending_n; /* messages that are neither delivered nor lost yet */
     enum { TOLD_NOTHING, TOLD_OPEN, TOLD_CLOSING } state;
+    /* The incident's, unless it is told nothing. They outlast it while its close is not delivered. */
+    char id[UUID_HEX_BYTES];
+    int64_t start_ms;
 };
 struct incident {
     int64_t start_ms; /* NEVER: there is none */
@@ -252,7 +255,7 @@ void lag_message_free(struct lag_message *m)
 }
 
 /* Returns true if a message is on its way. */
-static bool tell(struct lag_notify *n, const struct incident *x, const struct finding *f, int notifier,
+static bool tell(struct lag_notify *n, const struct told *x, const struct finding *f, int notifier,
                  bool close, int64_t now_ms, struct list *messages)
 {
     const struct lag_conf_notifier *to = &n->api->config->notifiers[notifier];
@@ -292,39 +295,47 @@ static bool tell(struct lag_notify *n, const struct incident *x, const struct fi
 static void incident_begin(struct lag_notify *n, struct incident *x, int64_t now_ms)
 {
     struct uuid u = prng_uuid(&n->prng);
-    incident_end(n, x);
     uuid_format_hex(u.b, x->id);
     x->start_ms = now_ms;
+    for (int i = 0; i < n->api->config->notifiers_n; i++) x->told[i].ms = NEVER;
 }
 
+/* For a notifier that has not heard of the last incident's end, that one goes on. */
 static void incident_report(struct lag_notify *n, struct incident *x, const struct finding *f, int notifier,
                             int64_t now_ms, struct list *messages)
 {
-    x->told[notifier].state = TOLD_OPEN;
-    x->told[notifier].pending_n += tell(n, x, f, notifier, false, now_ms, messages);
+    struct told *told = &x->told[notifier];
+    if (told->state == TOLD_NOTHING) {
+        memcpy(told->id, x->id, sizeof told->id);
+        told->start_ms = x->start_ms;
+    }
+    told->state = TOLD_OPEN;
+    told->pending_n += tell(n, told, f, notifier, false, now_ms, messages);
     n->changed = true;
 }
 
-static void incident_end_if_closed(struct lag_notify *n, struct incident *x)
+/* Returns true if it is open, or if a notifier has yet to hear of its end. */
+static bool incident_lasts(const struct lag_notify *n, const struct incident *x)
 {
     for (int i = 0; i < n->api->config->notifiers_n; i++)
-        if (x->told[i].state != TOLD_NOTHING) return;
-    incident_end(n, x);
+        if (x->told[i].state != TOLD_NOTHING) return true;
+    return x->start_ms != NEVER;
 }
 
-/* The incident ends when the last of these messages is delivered. */
+/* Ends the incident at once. Each later call repeats the messages that were lost. */
 static void incident_close(struct lag_notify *n, struct incident *x, const struct finding *f, int64_t now_ms,
                            struct list *messages)
 {
     for (int i = 0; i < n->api->config->notifiers_n; i++) {
         struct told *told = &x->told[i];
+        if (x->start_ms != NEVER) told->ms = NEVER;
         if (told->state != TOLD_OPEN) continue;
-        bool sent = n->api->config->notifiers[i].send_close && tell(n, x, f, i, true, now_ms, messages);
-        told->state = sent ? TOLD_CLOSING : TOLD_NOTHING;
-        told->ms = NEVER;
+        if (n->api->config->notifiers[i].send_close && tell(n, told, f, i, true, now_ms, messages))
+            told->state = TOLD_CLOSING;
+        else *told = (struct told){.ms = NEVER};
         n->changed = true;
     }
-    incident_end_if_closed(n, x);
+    *x = (struct incident){.start_ms = NEVER, .told = x->told};
 }
 
 static bool notifier_is_due(const struct lag_conf_notifier *to, enum judge_status status, int64_t told_ms,
@@ -347,14 +358,16 @@ static void found(struct lag_notify *n, struct watch *w, struct incident *x, con
         if (now_ms >= x->held_ms || !f->group->total_lag) incident_close(n, x, f, now_ms, messages);
         return;
     }
+    if (well) incident_close(n, x, f, now_ms, messages);
 
     /* With a threshold of 1, a healthy group is reported too, outside any incident. */
-    const struct incident none = {.start_ms = now_ms};
+    const struct told none = {.start_ms = now_ms};
     if (well && (f->status != JUDGE_OK || *f->data)) return;
     for (int i = 0; i < c->notifiers_n; i++) {
         const struct lag_conf_notifier *to = &c->notifiers[i];
         if (!notifier_is_due(to, f->status, x->told[i].ms, at_ms) || !lag_lists_want(&to->lists, f->name))
             continue;
+        if (well && x->told[i].state != TOLD_NOTHING) continue;
         x->told[i].ms = at_ms;
         if (well) tell(n, &none, f, i, false, now_ms, messages);
         else incident_report(n, x, f, i, now_ms, messages);
@@ -421,8 +434,8 @@ static void blindness_check(struct lag_notify *n, int cluster, int notifier, int
     enum lag_gap gap = lag_cluster_gap(n->api->store, cluster, lag_lists_want, &to->lists, now_ms, &group);
     if (gap == LAG_GAP_PENDING) return;
     bool blind = gap != LAG_GAP_NONE;
-    if (b->incident.start_ms == NEVER) {
-        if (!blind) return;
+    if (!blind && !incident_lasts(n, &b->incident)) return;
+    if (blind && b->incident.start_ms == NEVER) {
         incident_begin(n, &b->incident, now_ms);
         b->worse_ms = NEVER;
         b->gap = LAG_GAP_NONE;
@@ -453,25 +466,25 @@ static void blindness_check(struct lag_notify *n, int cluster, int notifier, int
     strbuf_fini(&why);
 }
 
-static struct incident *incident_of(struct lag_notify *n, const struct lag_message *m, int notifier)
+static struct told *told_of(struct lag_notify *n, const struct lag_message *m, int notifier)
 {
-    struct incident *x = &n->blindness[m->cluster * n->api->config->notifiers_n + notifier].incident;
+    struct told *x =
+        &n->blindness[m->cluster * n->api->config->notifiers_n + notifier].incident.told[notifier];
     if (!*m->id) return NULL;
     if (strcmp(x->id, m->id) == 0) return x;
 
     const char *group = m->about.s + strlen(n->api->store->clusters[m->cluster].name) + 1;
     struct watch *w = watch_find(n, m->cluster, slice_cstr(group));
     for (int i = 0; w && i < ABOUT_N; i++)
-        if (strcmp(w->incidents[i].id, m->id) == 0) return &w->incidents[i];
+        if (strcmp(w->incidents[i].told[notifier].id, m->id) == 0) return &w->incidents[i].told[notifier];
     return NULL;
 }
 
 void lag_notify_sent(struct lag_notify *n, const struct lag_message *m, enum lag_delivery delivery)
 {
     int notifier = (int)(m->to - n->api->config->notifiers);
-    struct incident *x = incident_of(n, m, notifier);
-    if (!x) return;
-    struct told *told = &x->told[notifier];
+    struct told *told = told_of(n, m, notifier);
+    if (!told) return;
     n->changed = true;
     if (!m->close) {
         told->pending_n--;
@@ -479,8 +492,8 @@ void lag_notify_sent(struct lag_notify *n, const struct lag_message *m, enum lag
     } else if (told->state == TOLD_CLOSING) {
         /* A receiver may refuse to close what it has closed by itself, and would keep the incident for ever.
          */
-        told->state = delivery == LAG_LOST ? TOLD_OPEN : TOLD_NOTHING;
-        incident_end_if_closed(n, x);
+        if (delivery == LAG_LOST) told->state = TOLD_OPEN;
+        else *told = (struct told){.ms = NEVER};
     }
 }
 
@@ -497,8 +510,8 @@ static void incident_save(const struct lag_notify *n, const struct incident *x, 
         kp_write_bytes(out, 0, group);
         kp_write_bytes(out, 0, slice_cstr(n->api->config->notifiers[i].name));
         kp_write_i8(out, (int8_t)about);
-        kp_write_bytes(out, 0, slice_cstr(x->id));
-        kp_write_i64(out, x->start_ms);
+        kp_write_bytes(out, 0, slice_cstr(x->told[i].id));
+        kp_write_i64(out, x->told[i].start_ms);
         kp_write_i64(out, x->told[i].pending_n ? NEVER : x->told[i].ms);
         kp_write_i8(out, (int8_t)detail);
     }
@@ -547,8 +560,9 @@ static void incident_restore(struct lag_notify *n, struct kp_reader *in, int64_t
     memcpy(x->id, id.p, id.n);
     x->start_ms = start_ms;
     x->held_ms = now_ms + RESTART_MS + n->api->judge.patience_ms;
-    x->told[notifier] =
-        (struct told){.ms = told_ms < 0 ? NEVER : min_i64(told_ms, now_ms), .state = TOLD_OPEN};
+    x->told[notifier] = (struct told){
+        .ms = told_ms < 0 ? NEVER : min_i64(told_ms, now_ms), .state = TOLD_OPEN, .start_ms = start_ms};
+    memcpy(x->told[notifier].id, id.p, id.n);
 }
 
 void lag_notify_restore(struct lag_notify *n, struct slice bytes, int64_t now_ms)
@@ -612,8 +626,8 @@ void lag_notify_tick(struct lag_notify *n, int64_t now_ms, struct list *messages
         const struct judge_group *g =
             watch_is_awaited(n, w, now_ms) ? NULL : lag_api_judge(n->api, w->cluster, key.group, now_ms);
         if (g) judged(n, w, g, now_ms, messages);
-        if (!g || g->status != JUDGE_NOTFOUND || w->incidents[ABOUT_LAG].start_ms != NEVER ||
-            w->incidents[ABOUT_DATA].start_ms != NEVER) {
+        if (!g || g->status != JUDGE_NOTFOUND || incident_lasts(n, &w->incidents[ABOUT_LAG]) ||
+            incident_lasts(n, &w->incidents[ABOUT_DATA])) {
             /* In step with its intervals, unless the clock or the caller has jumped. */
             int64_t next_ms = w->due.key + n->interval_ms;
             heap_set(&n->due, &w->due, next_ms > now_ms ? next_ms : now_ms + n->interval_ms);

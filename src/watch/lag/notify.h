@@ -12,6 +12,7 @@
  * an incident of the cluster.
  *
  * A message counts only once it is delivered. Otherwise it is made again when its group is next judged.
+ * That holds up no other notifier.
  *
  * A group is judged as often as the most frequent notifier's interval says, groups spread over it. */
 #ifndef MOLDAU_LAG_NOTIFY_H

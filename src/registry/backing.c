@@ -52,7 +52,6 @@ struct backing {
     int64_t epoch_start;             /* where the log ended when it became the leader */
     int32_t brokers_n, registered_n; /* the live ones, and with those that are down */
     int16_t replicas_n;              /* of the topic that is being created */
-    bool rivals_hidden;              /* since then, the login was refused a look at their group */
     bool compacted;                  /* checked since the leader was found */
 
     int64_t offset; /* of the next record */
@@ -76,7 +75,7 @@ struct backing {
 
 static void backing_fetch(struct backing *b);
 static void backing_create(struct backing *b, int32_t brokers_n);
-static void rivals_give_up(struct backing *b);
+static void rivals_fail_hidden(struct backing *b);
 
 /* ---- calls ---- */
 
@@ -125,7 +124,7 @@ static void backing_call_cb(struct client_call *call, int rc)
     if (rc == 0) b->next(b);
     else if (rc == ERR_UNSUPPORTED_VERSION && call->key == KP_API_DESCRIBE_CLUSTER)
         backing_create(b, b->brokers_n);
-    else if (rc == ERR_GROUP_AUTHORIZATION_FAILED) rivals_give_up(b);
+    else if (rc == ERR_GROUP_AUTHORIZATION_FAILED) rivals_fail_hidden(b);
     else backing_fail_reach(b, rc, strbuf_cstr(&call->why));
 }
 
@@ -293,7 +292,7 @@ static void backing_located(struct backing *b)
         b->leader = t->partitions->leader_id;
         /* Without it, a former leader would go on serving what it has as a follower. */
         b->reader.partitions->leader_epoch = t->partitions->leader_epoch;
-        b->compacted = b->rivals_hidden = false;
+        b->compacted = false;
         b->epoch_start = 0;
         if (t->partitions->leader_epoch > 0) backing_find_epoch(b, t->partitions->leader_epoch);
         else backing_fetch(b);
@@ -341,13 +340,11 @@ static void backing_produce(struct backing *b)
     producer_flush(p);
 }
 
-static void rivals_give_up(struct backing *b)
+static void rivals_fail_hidden(struct backing *b)
 {
-    logline(LOG_INFO, b->topic,
-            "may not describe group " RIVAL_GROUP
-            ", so a running registry of Confluent's would go unnoticed");
-    b->rivals_hidden = true;
-    backing_produce(b);
+    backing_fail(b, BACKING_REFUSED, "write to",
+                 "the login needs Describe on group " RIVAL_GROUP
+                 ", to see that no registry of Confluent's gives out the same IDs");
 }
 
 static int16_t rivals_code(const struct client_call *call)
@@ -361,7 +358,7 @@ static void rivals_described(struct backing *b)
     const struct kp_describe_groups_response *r = b->call.resp;
     if (!backing_expect(b, r->groups_n == 1)) return;
     int16_t code = r->groups->error_code;
-    if (code == KERR_GROUP_AUTHORIZATION_FAILED) rivals_give_up(b);
+    if (code == KERR_GROUP_AUTHORIZATION_FAILED) rivals_fail_hidden(b);
     else if (code && code != KERR_GROUP_ID_NOT_FOUND) backing_fail_code(b, "find other writers of", code);
     else if (r->groups->members_n && slice_eq_cstr(r->groups->protocol_type, "sr"))
         backing_fail(b, BACKING_REFUSED, "write to",
@@ -389,7 +386,7 @@ static void rivals_located(struct backing *b)
 /* A cluster without the groups' topic has no group, and asking for a coordinator would create it. */
 static void rivals_find(struct backing *b)
 {
-    if (b->rivals_hidden || strcmp(b->topic, RIVAL_TOPIC) != 0) backing_produce(b);
+    if (strcmp(b->topic, RIVAL_TOPIC) != 0) backing_produce(b);
     else backing_ask_topic(b, "__consumer_offsets", rivals_located);
 }
 

@@ -95,6 +95,16 @@ const char *aws_region_domain(const char *region)
     return "amazonaws.com";
 }
 
+/* Of any service but S3. The dual-stack domains of the other partitions are not known here. */
+static const char *service_domain(const struct aws_search *s, const char *region)
+{
+    const char *domain = aws_region_domain(region);
+    if (!aws_profile_wants_dual_stack(&s->files, s->profile)) return domain;
+    return strcmp(domain, "amazonaws.com") == 0      ? "api.aws"
+           : strcmp(domain, "amazonaws.com.cn") == 0 ? "api.amazonwebservices.com.cn"
+                                                     : domain;
+}
+
 int aws_service_url(const struct aws_search *s, const char *service, const char *host, const char *region,
                     struct strbuf *out)
 {
@@ -104,7 +114,7 @@ int aws_service_url(const struct aws_search *s, const char *service, const char 
     int rc = at || !region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] ? 0 : ERR_INVALID_CONFIG;
     if (at) strbuf_add(out, at, strlen(at) - (at[strlen(at) - 1] == '/'));
     else if (rc) strbuf_printf(s->why, "%.60s is not the name of a region", region);
-    else strbuf_printf(out, "https://%s.%s.%s", host, region, aws_region_domain(region));
+    else strbuf_printf(out, "https://%s.%s.%s", host, region, service_domain(s, region));
     free(at);
     return rc;
 }

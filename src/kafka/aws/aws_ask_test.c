@@ -21,6 +21,9 @@ TEST(a_service_is_at_its_configured_endpoint_or_in_the_domain_of_its_region)
     static const char *const cases[][3] = {
         {"", "cn-north-1", "https://sts.cn-north-1.amazonaws.com.cn"},
         {"", "example.org/", ""},
+        {"[default]\nuse_dualstack_endpoint = true\n", "eu-west-1", "https://sts.eu-west-1.api.aws"},
+        {"[default]\nuse_dualstack_endpoint = true\n", "cn-north-1",
+         "https://sts.cn-north-1.api.amazonwebservices.com.cn"},
         {"[default]\nuse_fips_endpoint = true\n", "us-east-1", ""},
         {"[default]\nuse_fips_endpoint = true\nendpoint_url = http://fips\n", "us-east-1", "http://fips"},
         {"[default]\ns3 =\n  endpoint_url = http://s3\n", "eu-west-1", "https://sts.eu-west-1.amazonaws.com"},
@@ -31,6 +34,7 @@ TEST(a_service_is_at_its_configured_endpoint_or_in_the_domain_of_its_region)
          "r", "http://sts"},
     };
     unsetenv("AWS_USE_FIPS_ENDPOINT");
+    unsetenv("AWS_USE_DUALSTACK_ENDPOINT");
     unsetenv("AWS_ENDPOINT_URL");
     unsetenv("AWS_ENDPOINT_URL_STS");
     for (size_t i = 0; i < NELEMS(cases); i++) {

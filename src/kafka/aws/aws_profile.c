@@ -161,16 +161,25 @@ char *aws_profile_endpoint(const struct aws_profiles *p, const char *profile, co
     free(section);
     return found ? found : profile_find(p, profile, service, "endpoint_url");
 }
+static bool switch_is_on(const struct aws_profiles *p, const char *profile, const char *variable,
+                         const char *name)
+{
+    const char *given = aws_variable(variable);
+    char *value = given ? xstrdup(given) : aws_profile_get(p, profile, name);
+    bool on = value && strcasecmp(value, "true") == 0;
+    free(value);
+    return on;
+}
+bool aws_profile_wants_dual_stack(const struct aws_profiles *p, const char *profile)
+{
+    return switch_is_on(p, profile, "AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint");
+}
 bool aws_profile_allows_default_endpoint(const struct aws_profiles *p, const char *profile,
                                          const char *service, struct strbuf *why)
 {
-    const char *given = aws_variable("AWS_USE_FIPS_ENDPOINT");
-    char *value = given ? xstrdup(given) : aws_profile_get(p, profile, "use_fips_endpoint");
-    bool fips = value && strcasecmp(value, "true") == 0;
-    free(value);
-    if (!fips) return true;
+    if (!switch_is_on(p, profile, "AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint")) return true;
     strbuf_printf(why, "%s is not supported; put the FIPS endpoint into AWS_ENDPOINT_URL_",
-                  given ? "AWS_USE_FIPS_ENDPOINT" : "use_fips_endpoint");
+                  aws_variable("AWS_USE_FIPS_ENDPOINT") ? "AWS_USE_FIPS_ENDPOINT" : "use_fips_endpoint");
     for (const char *c = service; *c; c++) strbuf_add_char(why, (char)toupper(*c));
     return false;
 }

@@ -30,6 +30,8 @@ char *aws_session_get(const struct aws_profiles *p, const char *session, const c
 char *aws_profile_endpoint(const struct aws_profiles *p, const char *profile, const char *service);
 /* The same for the path of the certificates to trust. */
 char *aws_profile_ca_bundle(const struct aws_profiles *p, const char *profile);
+/* Whether the user asks for the endpoints that also have IPv6 addresses. */
+bool aws_profile_wants_dual_stack(const struct aws_profiles *p, const char *profile);
 /* Returns false, with why, if the user asks for FIPS endpoints, whose names a service must be given. */
 bool aws_profile_allows_default_endpoint(const struct aws_profiles *p, const char *profile,
                                          const char *service, struct strbuf *why);

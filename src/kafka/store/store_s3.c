@@ -42,7 +42,7 @@ struct s3_store {
     struct aws_key key;
     struct openssl openssl;
     struct http_client *client;
-    bool key_refused, has_md5;
+    bool key_refused, has_md5, is_dual_stack;
     int64_t md5_until_ms;
     enum { CONDITIONS_UNTESTED, CONDITIONS_HONOURED, CONDITIONS_IGNORED } conditions; /* If-None-Match */
 };
@@ -165,6 +165,11 @@ static bool response_is_success(const struct http_request *q)
            (strcmp(q->method, "GET") == 0 || !strstr(strbuf_cstr(&q->response), "</Error>"));
 }
 
+static int64_t transfer_ms(size_t bytes)
+{
+    return (int64_t)(min_size(bytes, (size_t)64 << 20) / BYTES_PER_MS_MIN);
+}
+
 /* Returns an error if it has abandoned the request. */
 static int request_wait(struct s3_request *r, struct strbuf *why)
 {
@@ -176,8 +181,12 @@ static int request_wait(struct s3_request *r, struct strbuf *why)
         int rc = store_cancel_check(&s->store, why);
         if (r->http.body.p || moved != r->sent_bytes + r->http.response.n) moved_ms = os_now_mono_ms();
         moved = r->sent_bytes + r->http.response.n;
-        if (rc == 0 && os_now_mono_ms() - moved_ms > STALL_MS) {
-            strbuf_printf(why, "%s has not responded for %d s", s->host, STALL_MS / 1000);
+        /* A gateway may buffer a whole upload, and pass it on only after its last byte. */
+        int64_t stall_ms =
+            STALL_MS +
+            (r->stream && (int64_t)r->sent_bytes == r->http.upload_bytes ? transfer_ms(r->sent_bytes) : 0);
+        if (rc == 0 && os_now_mono_ms() - moved_ms > stall_ms) {
+            strbuf_printf(why, "%s has not responded for %lld s", s->host, (long long)stall_ms / 1000);
             rc = STORE_RETRY;
         }
         if (rc) {
@@ -199,7 +208,7 @@ static int request_run(struct s3_request *r, size_t bytes, struct strbuf *why)
     q->method = r->method;
     q->path_as_is = true;
     q->connect_ms = CONNECT_MS;
-    q->timeout_ms = REQUEST_MS + (int64_t)(min_size(bytes, (size_t)64 << 20) / BYTES_PER_MS_MIN);
+    q->timeout_ms = REQUEST_MS + transfer_ms(bytes);
     if (r->stream) q->timeout_ms = 0;
     if (s->store.hurry_ms) q->timeout_ms = s->store.hurry_ms;
     q->response_bytes_max = max_size(bytes, XML_BYTES_MAX);
@@ -459,6 +468,7 @@ static int settings_find(struct s3_store *s, struct strbuf *why)
     if (s->conf.addressing == STORE_BUCKET_ANYWHERE)
         s->conf.addressing = addressing_of(
             setting_take(s, NULL, aws_profile_get(&files, profile, "addressing_style")), s->conf.endpoint);
+    s->is_dual_stack = aws_profile_wants_dual_stack(&files, profile);
     bool allowed = s->conf.endpoint || aws_profile_allows_default_endpoint(&files, profile, "s3", why);
     aws_profiles_fini(&files);
     if (s->conf.key_id)
@@ -516,8 +526,8 @@ static int address_at_amazon(struct s3_store *s, const char *bucket, struct strb
     /* Amazon's certificate covers no name with more dots. */
     bool in_path = strchr(bucket, '.') || s->conf.addressing == STORE_BUCKET_IN_PATH;
     s->scheme = "https";
-    s->host = arena_printf(&s->arena, "%s%ss3.%s.%s", in_path ? "" : bucket, in_path ? "" : ".", s->region,
-                           aws_region_domain(s->region));
+    s->host = arena_printf(&s->arena, "%s%ss3.%s%s.%s", in_path ? "" : bucket, in_path ? "" : ".",
+                           s->is_dual_stack ? "dualstack." : "", s->region, aws_region_domain(s->region));
     s->base = in_path ? arena_printf(&s->arena, "/%s", bucket) : "";
     return 0;
 }

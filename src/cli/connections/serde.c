@@ -24,16 +24,28 @@ static bool names_confluent_class(const struct cli_option *options, const struct
            serde_class(properties_get(own, "value.deserializer"), "Deserializer", NULL);
 }
 
-struct remote *serde_registry(const struct cli_option *options, const struct properties *own,
-                              const struct properties *client)
+static struct remote *registry_new(const char *url, const struct properties *own,
+                                   const struct properties *client)
 {
     const struct properties *layers[] = {own, client};
-    const char *url = cli_value(options, "registry");
-    if (!url && names_confluent_class(options, own)) url = properties_get(own, "schema.registry.url");
     struct remote *registry = NULL;
     struct strbuf why = {0};
     if (url && remote_new(NULL, url, setting_cb, layers, &registry, &why)) tool_usage_error("%s", why.s);
     return registry;
+}
+
+struct remote *serde_registry(const struct cli_option *options, const struct properties *own,
+                              const struct properties *client)
+{
+    const char *url = cli_value(options, "registry");
+    if (!url && names_confluent_class(options, own)) url = properties_get(own, REMOTE_URL_SETTING);
+    return registry_new(url, own, client);
+}
+
+struct remote *serde_registry_of_client(const struct cli_option *options, const struct properties *client)
+{
+    const char *url = cli_value(options, "registry");
+    return registry_new(url ? url : properties_get(client, REMOTE_URL_SETTING), client, client);
 }
 
 bool serde_class(const char *class, const char *suffix, enum schema_type *type)

@@ -13,6 +13,8 @@
  * neither is given. Other settings come from own, or else from client. Invalid ones end the process. */
 struct remote *serde_registry(const struct cli_option *options, const struct properties *own,
                               const struct properties *client);
+/* The same for moldau's own commands, which take schema.registry.url from their client's properties. */
+struct remote *serde_registry_of_client(const struct cli_option *options, const struct properties *client);
 /* Whether this is one of Confluent's classes with that suffix, such as AvroMessageReader. */
 bool serde_class(const char *class, const char *suffix, enum schema_type *type);
 

@@ -118,9 +118,12 @@ static rd_kafka_conf_t *client_conf(const struct properties *props, bool produce
     return conf;
 }
 
-/* --bootstrap-server, else what the settings say, else the sentence that it is missing. */
+/* --bootstrap-server, else what the settings say, else Spring's default for its file, else the sentence that
+ * it is missing. */
 static void set_bootstrap(struct properties *p, const struct cli_option *o)
 {
+    if (!properties_get(p, "bootstrap.servers") && cli_given(o, "config"))
+        properties_set(p, "bootstrap.servers", "localhost:9092");
     if (cli_given(o, "bootstrap-server") || !properties_get(p, "bootstrap.servers"))
         properties_set(p, "bootstrap.servers", cli_bootstrap(o));
 }
@@ -419,7 +422,7 @@ int listen_main(int argc, char **argv)
     set_bootstrap(&given, o);
     if (cli_given(o, "from-end") && properties_get(&given, "auto.offset.reset"))
         tool_usage_error("--from-end cannot be used with auto.offset.reset; remove one of them");
-    l.decoder.registry = serde_registry(o, &(struct properties){0}, &given);
+    l.decoder.registry = serde_registry_of_client(o, &given);
     (void)cli_given(o, "decimals-as-numbers"); /* it only states the default */
     r.consumer = share ? NULL : consumer_conf(o, &given, &r, &l.skips);
     r.producer = r.listen.dead_letters ? producer_conf(o, &given, &s) : NULL;

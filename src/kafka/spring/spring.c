@@ -318,12 +318,18 @@ static bool secured_name(const char *name)
     return strncmp(name, "ssl.", 4) == 0 || strncmp(name, "sasl.", 5) == 0;
 }
 
-/* Whether anybody knows it; those of Spring's and the registries' (de)serializers mean nothing here. */
+static bool is_for_registry(const char *name)
+{
+    return strncmp(name, "schema.registry.", 16) == 0 || strncmp(name, "basic.auth.", 11) == 0 ||
+           strncmp(name, "bearer.auth.", 12) == 0;
+}
+
+/* Whether anybody knows it; those of Spring's (de)serializers mean nothing here. */
 static bool client_knows(struct reading *r, const char *name)
 {
     size_t n = 0;
-    return java_find(name) || secured_name(name) || strncmp(name, "spring.json.", 12) == 0 ||
-           strncmp(name, "spring.deserializer.", 20) == 0 ||
+    return java_find(name) || secured_name(name) || is_for_registry(name) ||
+           strncmp(name, "spring.json.", 12) == 0 || strncmp(name, "spring.deserializer.", 20) == 0 ||
            rd_kafka_conf_get(r->rk, name, NULL, &n) == RD_KAFKA_CONF_OK;
 }
 
@@ -546,6 +552,12 @@ static void put_client(const struct reading *r, struct properties *p, enum side 
     put_map(p, &r->maps[MAP_COMMON], side);
     put_slots(r, p, side);
     put_map(p, &r->maps[map], side);
+    /* Since version 3.1, Spring Boot sets the servers last, from its own settings. */
+    const enum side order[] = {BOTH, side};
+    for (size_t k = 0; k < NELEMS(order); k++)
+        for (size_t i = 0; i < NELEMS(known); i++)
+            if (known[i].java && known[i].side == order[k] && strcmp(known[i].java, "bootstrap.servers") == 0)
+                put(p, known[i].java, r->slots[i]);
 }
 
 static void put_field(struct spring_settings *s, const struct known *k, const char *value)

@@ -128,6 +128,19 @@ TEST(a_tutorials_yaml_as_it_stands)
     read_fini(&r);
 }
 
+TEST(spring_s_own_setting_for_the_servers_wins_over_the_client_s)
+{
+    struct read r;
+    read_text(&r, "application.properties",
+              "spring.kafka.bootstrap-servers=own:1\n"
+              "spring.kafka.producer.bootstrap-servers=producer:1\n"
+              "spring.kafka.properties.bootstrap.servers=common:1\n"
+              "spring.kafka.producer.properties.bootstrap.servers=other:1\n");
+    CHECK_STR(consumer(&r, "bootstrap.servers"), "own:1");
+    CHECK_STR(producer(&r, "bootstrap.servers"), "producer:1");
+    read_fini(&r);
+}
+
 TEST(the_same_by_properties_and_in_camel_case)
 {
     struct read r;

@@ -45,7 +45,6 @@ int main(int argc, char **argv)
     const char *topic;
     char why[500];
     sigset_t set;
-    int sig;
     pthread_t thread;
     usage(argc, 4, "manual BOOTSTRAP TOPIC GROUP");
     begin(&o, argv, &topic);
@@ -62,7 +61,7 @@ int main(int argc, char **argv)
         return 1;
     }
     pthread_create(&thread, NULL, work, NULL);
-    sigwait(&set, &sig);
+    bool failed = wait_for_end(c, &set);
     /* First the desk is cleared, then the container ends: acknowledgements are its. */
     pthread_mutex_lock(&desk.lock);
     desk.end = true;
@@ -73,6 +72,6 @@ int main(int argc, char **argv)
     moldau_container_join(c, -1);
     while (desk.n) moldau_ack_drop(desk.acks[--desk.n]);
     moldau_container_free(c);
-    printf("Bye\n");
-    return 0;
+    if (!failed) printf("Bye\n");
+    return failed;
 }

@@ -1,4 +1,4 @@
-/* What the examples share: a container that runs until SIGTERM or SIGINT. */
+/* What the examples share: a container that runs until SIGTERM or SIGINT, or until it fails. */
 #ifndef RUN_H
 #define RUN_H
 
@@ -8,14 +8,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
+
+/* Returns after one of these signals, or with true if the container has failed. It has then logged why. */
+static inline bool wait_for_end(struct moldau_container *c, const sigset_t *signals)
+{
+    const struct timespec pause = {.tv_nsec = 200000000};
+    while (!moldau_container_failure(c))
+        if (sigtimedwait(signals, NULL, &pause) >= 0) return false;
+    return true;
+}
 
 static inline int run(const struct moldau_container_options *o)
 {
     char why[500];
     sigset_t set;
-    int sig;
-    /* Blocked before the container's threads start, so that only sigwait sees them. */
+    /* Blocked before the container's threads start, so that only sigtimedwait sees them. */
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
@@ -25,10 +34,10 @@ static inline int run(const struct moldau_container_options *o)
         fprintf(stderr, "%s\n", why);
         return 1;
     }
-    sigwait(&set, &sig);
+    bool failed = wait_for_end(c, &set);
     moldau_container_free(c); /* what runs ends, all is committed, the group is left */
-    printf("Bye\n");
-    return 0;
+    if (!failed) printf("Bye\n");
+    return failed;
 }
 
 static inline void usage(int argc, int want, const char *text)
@@ -41,15 +50,13 @@ static inline void usage(int argc, int want, const char *text)
 /* The options that all examples begin with. */
 static inline void begin(struct moldau_container_options *o, char **argv, const char **topic)
 {
-    static const struct moldau_property properties[] = {{"auto.offset.reset", "earliest"}};
     moldau_container_options_init(o);
     *topic = argv[2];
     o->bootstrap_servers = argv[1];
     o->topics = topic;
     o->topics_n = 1;
     o->group = argv[3];
-    o->properties = properties;
-    o->properties_n = 1;
+    o->from_beginning = true;
     setvbuf(stdout, NULL, _IOLBF, 0);
 }
 

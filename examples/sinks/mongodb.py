@@ -42,6 +42,13 @@ def is_same(stored: object, sent: dict[str, object]) -> bool:
     return any(stored == bson.decode(bson.encode(form), collection.codec_options) for form in (exact(sent), sent))
 
 
+def is_taken(error: dict[str, Any], sent: dict[str, object]) -> bool:
+    """Whether the duplicate is the _id. Servers before 4.2, and some that imitate MongoDB, do not name the index."""
+    if error["code"] != DUPLICATE_KEY:
+        return False
+    return bool(error["keyPattern"] == {"_id": 1} if "keyPattern" in error else collection.find_one({"_id": sent["_id"]}, ["_id"]))
+
+
 def insert(documents: list[dict[str, object]]) -> list[int]:
     """Returns the indexes of those whose _id is taken."""
     try:
@@ -49,7 +56,7 @@ def insert(documents: list[dict[str, object]]) -> list[int]:
     except (bson.errors.InvalidDocument, OverflowError) as e:
         raise Rejected(e) from e
     except pymongo.errors.BulkWriteError as e:
-        errors = [x for x in e.details["writeErrors"] if (x["code"], x.get("keyPattern")) != (DUPLICATE_KEY, {"_id": 1})]
+        errors = [x for x in e.details["writeErrors"] if not is_taken(x, documents[x["index"]])]
         if e.details["writeConcernErrors"] or any(x["code"] not in BAD_DOCUMENT for x in errors):
             raise
         if errors:

@@ -25,9 +25,11 @@ KINDS = *ASKING, "consume", "pool", "web", "file"
 NAME = re.compile(r"\b(?:rec|bad|odd)\d+\b")  # a handler gives up on bad records, and fails once on odd ones
 UNCHECKED_BYTES = 33 << 10  # the broker checks a smaller range whenever it sends it, and refuses it if it is damaged
 WAIT = 'while [ -e "$0/stalled" ]; do sleep .05; done; '
-DOWN = 'if read -r code 2>/dev/null <"$0/down"; then echo >>"$0/refused"; %s; fi; '  # an outage of the handlers' destination
-COMMAND = WAIT + DOWN % 'exit "$code"' + 'v=$(head -c 1000); case $v$MOLDAU_ATTEMPT in bad*) exit 65;; odd*1) exit 1;; esac; echo "$v" >>"$0/out"'
-WORKER = 'while read -r v; do ' + WAIT + DOWN % '[ "$code" = 75 ] && echo wait || echo retry; continue' + """case $v in *'"bad'*) echo dead;; *'"odd'*'"attempt":1}') exit 1;;
+DOWN = 'if read -r code 2>/dev/null <"$0/down"; then echo %s >>"$0/refused"; %s; fi; '  # an outage of the handlers' destination
+COMMAND = WAIT + DOWN % ('"$MOLDAU_KEY $MOLDAU_ATTEMPT"', 'exit "$code"') + \
+    'v=$(head -c 1000); case $v$MOLDAU_ATTEMPT in bad*) exit 65;; odd*1) exit 1;; esac; echo "$v" >>"$0/out"'
+WORKER = r"""while read -r v; do k=${v#*'"key":"'} a=${v##*:}; """ + WAIT + \
+    DOWN % (r'"${k%%\"*} ${a%?}"', '[ "$code" = 75 ] && echo wait || echo retry; continue') + """case $v in *'"bad'*) echo dead;; *'"odd'*'"attempt":1}') exit 1;;
          *) v=${v#*'"value":'}; echo "${v%%,*}" >>"$0/out"; echo ok;; esac; done"""
 
 
@@ -99,7 +101,7 @@ class Endpoint(http.server.BaseHTTPRequestHandler):
         status = 400 if value[:3] == "bad" else 500 if value[:3] == "odd" and self.headers["X-Moldau-Attempt"] == "1" else 204
         with contextlib.suppress(OSError), open(folder + "/down") as f, open(folder + "/refused", "a") as refused:
             status = int(f.read())
-            print(file=refused)
+            print(value[:20], self.headers["X-Moldau-Attempt"], file=refused)
         with contextlib.suppress(OSError), open(folder + "/out", "a", buffering=1) as f:
             f.write((value + "\n") * (status == 204))
             self.send_response(status)
@@ -135,6 +137,10 @@ class Group:
             return [LIBRARY, self.b.bootstrap, self.topics, self.name, self.dir + "/out", "defaults=", *options]
         if self.kind == "post":
             return [MOLDAU, "listen", *common, "--post", "http://127.0.0.1:%d/" % self.endpoint.server_port]
+        if self.kind == "scaler":
+            return [MOLDAU, "scale", "--bootstrap-server", self.b.bootstrap, "--group", self.name, "--topic", self.topics,
+                    "--max", "1", "--polling-interval", "1", "--cooldown-period", "1", "--",
+                    MOLDAU, "listen", *common, "--from-beginning", "--", "sh", "-c", COMMAND, self.dir]
         if self.kind == "web":
             self.port = free_port()
             return [MOLDAU, "app", "consumer", *common, "--host", "127.0.0.1", "--port", str(self.port)]

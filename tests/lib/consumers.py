@@ -138,7 +138,7 @@ class Group:
         if self.kind == "post":
             return [MOLDAU, "listen", *common, "--post", "http://127.0.0.1:%d/" % self.endpoint.server_port]
         if self.kind == "scaler":
-            return [MOLDAU, "scale", "--bootstrap-server", self.b.bootstrap, "--group", self.name, "--topic", self.topics,
+            return [MOLDAU, "scale", "--bootstrap-server", self.b.bootstrap, "--group", self.name,
                     "--max", "1", "--polling-interval", "1", "--cooldown-period", "1", "--",
                     MOLDAU, "listen", *common, "--from-beginning", "--", "sh", "-c", COMMAND, self.dir]
         if self.kind == "web":

@@ -70,6 +70,7 @@ static void facts_gather(struct facts *f, struct cluster *c, const struct roster
 {
     *f = (struct facts){.roster = r, .now_ms = os_wall_ms(c->console->shard.os)};
     f->group = (struct diagnosis_group){.unknown = r->unknown,
+                                        .name = r->name,
                                         .state = r->state,
                                         .share = r->key == KP_API_SHARE_GROUP_DESCRIBE,
                                         .epoch = r->epoch,

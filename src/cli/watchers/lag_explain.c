@@ -26,7 +26,8 @@ static struct diagnosis_group facts_of(struct arena *a, const struct group_pace 
                                             .committed = x->committed,
                                             .owner = x->member ? &members[x->member - g->members] : NULL};
     }
-    return (struct diagnosis_group){.state = g->state,
+    return (struct diagnosis_group){.name = g->id,
+                                    .state = g->state,
                                     .share = p->share,
                                     .members = members,
                                     .members_n = g->members_n,

@@ -11,6 +11,7 @@
 #define HOT_FACTOR 3
 #define COMMIT_S 10 /* a lag of so many seconds' work may only be waiting for the next commit */
 #define TREND_FACTOR 1.2
+#define SEND_BACK_GROUP "moldau-send-back"
 #define HOUR_MS INT64_C(3600000)
 #define RETENTION_MS_DEFAULT (HOUR_MS * 24 * 7)
 
@@ -57,7 +58,8 @@ struct tally {
 struct census {
     struct tally unmeasured, uncommitted, unstarted, lost, at_risk, past_end, stalled, waiting, unowned;
     struct tally looping, suspect; /* with a committed offset, and without */
-    double lag, arrived, done, lost_records;
+    double lag, left, lost_records, unstarted_records;
+    int64_t commit_ms; /* the longest */
     bool stable, moving;
 };
 
@@ -104,20 +106,23 @@ static struct census census_of(const struct diagnosis_group *g)
         if (tally_if(&c.unmeasured, p, p->end < 0)) continue;
         bool waits = diagnosis_unread(p) > 0;
         tally_if(p->committed < 0 ? &c.suspect : &c.looping, p, waits && !g->share && partition_loops(g, p));
-        tally_if(&c.unstarted, p, waits && p->committed < 0);
+        if (tally_if(&c.unstarted, p, waits && p->committed < 0))
+            c.unstarted_records += (double)diagnosis_unread(p);
         if (tally_if(&c.uncommitted, p, p->committed < 0)) continue;
 
         c.lag += (double)diagnosis_unread(p);
-        c.arrived += (double)p->arrived;
-        c.done += (double)p->done;
         if (tally_if(&c.lost, p, p->start > p->committed))
             c.lost_records += (double)(p->start - p->committed);
         tally_if(&c.at_risk, p, p->at_risk);
         tally_if(&c.past_end, p, !g->share && p->committed > p->end);
         tally_if(&c.unowned, p, waits && !p->owner);
 
-        c.moving |= p->done && p->stalled_ms < g->patience_ms;
-        if (!waits || p->waited_ms < g->patience_ms) continue;
+        int64_t patience_ms = max_i64(g->patience_ms, 2 * p->commit_ms);
+        bool overdue = waits && p->waited_ms >= patience_ms;
+        c.left += (double)(overdue ? diagnosis_unread(p) : p->left);
+        c.commit_ms = max_i64(c.commit_ms, p->commit_ms);
+        c.moving |= (p->done && p->stalled_ms < patience_ms) || (waits && p->commit_ms && !overdue);
+        if (!overdue) continue;
         int64_t stalled_ms = partition_stalled_ms(p);
         if (!tally_if(&c.stalled, p,
                       p->owner && stalled_ms >= g->patience_ms &&
@@ -169,7 +174,8 @@ static void stalls_check(struct diagnosis *d, const struct diagnosis_group *g, c
             d, level, title,
             "Either one record or one poll takes longer than that, or commits are refused because the "
             "member was removed from the group (max.poll.interval.ms): fetch fewer records per poll "
-            "(max.poll.records), commit after each, or allow more time.",
+            "(max.poll.records), commit after each, or allow more time. It is harmless if the consumer "
+            "merely commits less often (auto.commit.interval.ms).",
             "%d %s lag, a member, and no commit in %s; %.*s-%d is at offset %lld with %.*s%.*s.",
             PARTITIONS_HAVE(c->stalled.n), time, NAME(p), (long long)p->committed, TEXT(p->owner->client_id),
             TEXT(p->owner->host));
@@ -356,7 +362,7 @@ static void topics_check(struct diagnosis *d, const struct diagnosis_group *g)
 static void trend_check(struct diagnosis *d, const struct diagnosis_group *g, const struct census *c)
 {
     if (c->lag <= 0) return;
-    if (!c->moving || g->seconds <= 0) {
+    if (!c->moving || g->trend.seconds <= 0) {
         if (!d->n || d->v[0].level == DIAGNOSIS_DETAIL)
             finding_add(
                 d, DIAGNOSIS_NOTE, "Awaiting a commit",
@@ -366,19 +372,34 @@ static void trend_check(struct diagnosis *d, const struct diagnosis_group *g, co
         return;
     }
 
-    double in = c->arrived / g->seconds, out = c->done / g->seconds;
-    bool backlog = c->lag > out * COMMIT_S, lasting = g->seconds * 1000 >= (double)g->patience_ms;
-    if (in > out)
+    double in = g->trend.arrived / g->trend.seconds, out = g->trend.done / g->trend.seconds;
+    bool backlog = c->left > out * COMMIT_S, lasting = g->trend.seconds * 1000 >= (double)g->patience_ms;
+    if (c->left <= 0) {
+        if (c->commit_ms > COMMIT_S * 1000)
+            finding_add(d, DIAGNOSIS_DETAIL, "Keeping up", "",
+                        "The group keeps up. Its lag only waits for a commit, which comes about every %s.",
+                        duration_text(d, (double)c->commit_ms / 1000));
+    } else if (in > out)
         finding_add(d,
                     backlog && lasting && in > out * TREND_FACTOR ? DIAGNOSIS_WARNING
                     : backlog                                     ? DIAGNOSIS_NOTE
                                                                   : DIAGNOSIS_DETAIL,
                     "Falling behind", "Run moldau advise TOPIC to estimate how many consumers you need.",
-                    "%.1f records arrive per second and %.1f are processed, so the lag grows.", in, out);
+                    "In the %s up to the last commit, %.1f records arrived per second and %.1f were "
+                    "processed, so the lag has grown.",
+                    duration_text(d, g->trend.seconds), in, out);
     else if (out > in && (g->members_n || g->standalone) && !c->stalled.n)
         finding_add(d, backlog ? DIAGNOSIS_NOTE : DIAGNOSIS_DETAIL, "Catching up", "",
-                    "The group is catching up: at this rate the lag will be gone in %s.",
-                    duration_text(d, c->lag / (out - in)));
+                    "The group is catching up: at this rate the lag will be gone in %s%s.",
+                    duration_text(d, (c->lag + c->unstarted_records) / (out - in)),
+                    c->unstarted.n ? ", if it also reads the partitions without a commit from their start"
+                                   : "");
+}
+
+bool diagnosis_is_send_back(struct slice group)
+{
+    size_t n = strlen(SEND_BACK_GROUP);
+    return group.n >= n && memcmp(group.p, SEND_BACK_GROUP, n) == 0 && (group.n == n || group.p[n] == '.');
 }
 
 void diagnosis_run(const struct diagnosis_group *g, struct arena *arena, struct diagnosis *out)
@@ -389,6 +410,14 @@ void diagnosis_run(const struct diagnosis_group *g, struct arena *arena, struct 
     if (g->unknown) {
         finding_add(out, DIAGNOSIS_WARNING, "Unknown", restore, "The group cannot be checked: %s.",
                     g->unknown);
+        return;
+    }
+
+    if (!g->members_n && diagnosis_is_send_back(g->name)) {
+        finding_add(out, DIAGNOSIS_NOTE, "Send back's place",
+                    "If its offsets expire or are deleted, the next run sends all letters again.",
+                    "This group needs no consumers: it only stores how far dead letters were sent back. Its "
+                    "lag counts the newer letters.");
         return;
     }
 

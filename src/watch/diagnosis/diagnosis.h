@@ -20,6 +20,8 @@ struct diagnosis_partition {
     int64_t stalled_ms;    /* for so long it has had its owner, unread records and the same offset */
     int64_t waited_ms;     /* the same, with any owner or none */
     int64_t age_ms;        /* the last committed record arrived at most so long ago; INT64_MAX: unknown */
+    int64_t left;          /* records that were already waiting, and that its last commit did not cover */
+    int64_t commit_ms;     /* how long records waited for that commit, if it left none; otherwise 0 */
     int32_t dropouts;      /* recent owners in a row that left the group without a commit */
     int32_t departures;    /* the same, including those that committed other partitions */
     bool passed_over;      /* the last of those committed records that arrived after the first had left */
@@ -27,7 +29,7 @@ struct diagnosis_partition {
 struct diagnosis_group {
     const char *unknown; /* why nothing can be said about the group; NULL: the facts are current */
     const char *partial; /* why some partitions could not be measured; may be NULL */
-    struct slice state;
+    struct slice name, state;
     bool share;
     int32_t epoch; /* 0 in a classic group */
     const struct diagnosis_member *members;
@@ -39,6 +41,9 @@ struct diagnosis_group {
     int64_t unused_ms;    /* the most of that time that may have passed; 0: unknown */
     /* ---- from progress_fill ---- */
     double seconds;
+    struct diagnosis_trend {
+        double seconds, arrived, done; /* from one commit to the last one; 0 seconds: unknown */
+    } trend;
     bool standalone; /* it has no members, but its offsets advance */
 };
 
@@ -48,6 +53,9 @@ static inline int64_t diagnosis_unread(const struct diagnosis_partition *p)
     int64_t from = p->committed >= 0 ? p->committed : p->start;
     return from >= 0 && p->end > from ? p->end - from : 0;
 }
+
+/* Returns true for the groups in which `moldau records --send-back` keeps its place. */
+bool diagnosis_is_send_back(struct slice group);
 
 enum diagnosis_level {
     DIAGNOSIS_DETAIL, /* also true of many healthy groups */

@@ -230,3 +230,69 @@ TEST(an_offset_outside_the_log_or_an_unknown_end_is_never_ok)
     v[2].start = v[2].end = INT64_MAX;
     CHECK_TITLE("Records lost");
 }
+
+TEST(a_lag_that_falls_after_a_burst_is_catching_up)
+{
+    for (int before = 0; before <= 5000; before += 5000) {
+        group_begin(0, before);
+        group.n = 1;
+        for (int i = 0; i < 30; i++) {
+            v[0].end += i == 10 ? 700 : i == 11 ? 300 : 0;
+            v[0].committed = min_i64(v[0].committed + 30, v[0].end);
+            const char *title = sample();
+            CHECK(i < 12 + !!before || strcmp(title, "Catching up") == 0);
+        }
+    }
+}
+
+TEST(a_group_that_keeps_up_is_ok_however_rarely_it_commits)
+{
+    for (int every = 3; every <= 12; every += 3) {
+        group_begin(0, 0);
+        for (int i = 0; i < 60; i++) {
+            for (int k = 0; k < 3; k++) {
+                if ((i + k) % every == 0) v[k].committed = v[k].end + i % 4;
+                v[k].end += 100;
+            }
+            const char *title = sample();
+            CHECK(i < 2 * every || (strcmp(title, "OK") == 0 && found("Keeping up")));
+        }
+    }
+}
+
+TEST(a_slow_group_falls_behind_however_rarely_it_commits)
+{
+    for (int every = 1; every <= 5; every += 2) {
+        group_begin(0, 0);
+        group.n = 1;
+        for (int i = 1; i < 60; i++) {
+            v[0].end += 100;
+            if (i % every == 0) v[0].committed = 50 * i;
+            const char *title = sample();
+            CHECK(i < 12 || (strcmp(title, "Falling behind") == 0 && d.v[0].level == DIAGNOSIS_WARNING));
+        }
+    }
+}
+
+TEST(the_forecast_counts_partitions_without_a_commit)
+{
+    struct arena arena = {0};
+    group_begin(-1, 300);
+    v[0].committed = 0;
+    sample();
+    v[0].committed = 100;
+    sample();
+    diagnosis_run(&group, &arena, &d);
+    CHECK(d.n == 2 && strstr(d.v[1].problem, "gone in 80 s, if it also reads"));
+    arena_fini(&arena);
+}
+
+TEST(the_place_of_send_back_needs_no_consumers)
+{
+    group_begin(0, 5);
+    owner_set(NULL);
+    group.name = slice_cstr("moldau-send-back.orders");
+    CHECK_TITLE("Send back's place");
+    group.name = slice_cstr("moldau-send-backup");
+    CHECK_TITLE("No consumers");
+}

@@ -10,6 +10,9 @@
  * A classic member rejoins under a new ID. In the newer protocols it keeps its ID, and may leave and return
  * between two samples; the group's epoch has then risen by two, although the members are the same.
  *
+ * The lag rises between two commits and falls with each, so a trend compares only samples that saw a commit.
+ * After a burst, it counts from the peak.
+ *
  * Members and partitions are remembered by a hash of their names, their key. */
 #include "diagnosis/progress.h"
 #include "base/hash.h"
@@ -21,6 +24,8 @@
 #define DROPOUT_GAPS 3             /* a loop is over when it has missed so many rounds */
 #define ADVANCES_MIN 2             /* one may be a reset, or the last commit of a member */
 #define BRIEF_MS 30000             /* a shorter observation may see only one commit */
+#define PEAK_PASSED_MS 20000       /* a lag that has fallen for so long is not just wavering */
+#define COMMIT_MS_MAX 300000       /* a longer wait was a stall, and not the group's habit */
 
 struct progress_member {
     uint64_t key;
@@ -30,7 +35,8 @@ struct progress_member {
 struct progress_partition {
     uint64_t key;
     uint64_t owner; /* while records wait, and also during a rebalance; 0: none */
-    int64_t committed;
+    int64_t committed, end;
+    int64_t left, commit_ms;
     int64_t stalled_since_ms; /* valid if there is an owner */
     int64_t waiting_since_ms; /* 0: no records wait */
     int64_t probe_end, probe_ms;
@@ -163,6 +169,20 @@ static void marks_step(struct progress_partition *p, const struct diagnosis_part
     }
 }
 
+static int64_t offset_growth(int64_t from, int64_t to)
+{
+    return from >= 0 && to > from ? to - from : 0;
+}
+
+/* A commit came at some time since the last sample, so only that sample's records were surely there. */
+static void commit_step(struct progress_partition *p, const struct diagnosis_partition *x, int64_t now_ms)
+{
+    if (p->committed == x->committed) return;
+    int64_t waited_ms = p->waiting_since_ms ? now_ms - p->waiting_since_ms : 0;
+    p->left = offset_growth(x->committed, p->end);
+    p->commit_ms = p->left || waited_ms > COMMIT_MS_MAX ? 0 : waited_ms;
+}
+
 static void partitions_step(const struct progress *old, struct progress *next,
                             const struct diagnosis_group *g, bool rejoined, int64_t now_ms)
 {
@@ -175,6 +195,11 @@ static void partitions_step(const struct progress *old, struct progress *next,
         *p = was ? *was : (struct progress_partition){.key = partition_key(x), .marks = {{-1, -1}, {-1, -1}}};
         marks_step(p, x, next->marks_ms[1] != old->marks_ms[1]);
         probe_step(p, x, now_ms);
+        if (was && was->committed >= 0) {
+            next->total.arrived += (double)offset_growth(was->end, x->end);
+            next->total.done += (double)offset_growth(was->committed, x->committed);
+            commit_step(p, x, now_ms);
+        }
 
         if (p->committed != x->committed || !diagnosis_unread(x)) {
             p->owner = 0;
@@ -189,8 +214,49 @@ static void partitions_step(const struct progress *old, struct progress *next,
         if (!p->owner) p->stalled_since_ms = now_ms;
         if (x->owner && diagnosis_unread(x)) p->owner = member_key(x->owner);
         p->committed = x->committed;
+        p->end = x->end;
     }
     qsort(next->partitions, (size_t)next->partitions_n, sizeof *next->partitions, key_cmp);
+}
+
+/* ---- the trend ---- */
+static double lag_growth(const struct progress_total *from, const struct progress_total *to)
+{
+    return (to->arrived - from->arrived) - (to->done - from->done);
+}
+
+static double group_lag(const struct diagnosis_group *g)
+{
+    double lag = 0;
+    for (int32_t i = 0; i < g->n; i++) lag += g->v[i].committed >= 0 ? (double)diagnosis_unread(&g->v[i]) : 0;
+    return lag;
+}
+
+static void trend_step(const struct progress *old, struct progress *next, const struct diagnosis_group *g,
+                       int64_t window_ms)
+{
+    bool committed = next->total.done > old->total.done;
+    if (!old->partitions || (!committed && group_lag(g) == 0)) {
+        next->commit = next->peak = next->bases[0] = next->bases[1] = next->total;
+        return;
+    }
+
+    next->commit = committed ? next->total : old->commit;
+    next->peak = lag_growth(&old->commit, &next->commit) > 0 ? next->commit : old->peak;
+    bool rotate = next->commit.ms - old->bases[1].ms >= window_ms;
+    next->bases[0] = old->bases[rotate];
+    next->bases[1] = rotate ? next->commit : old->bases[1];
+}
+
+static struct diagnosis_trend trend_of(const struct progress *p, const struct diagnosis_group *g)
+{
+    const struct progress_total *from = &p->bases[0], *to = &p->commit;
+    bool burst = 2 * lag_growth(from, to) > group_lag(g);
+    if (p->peak.ms > from->ms && lag_growth(&p->peak, to) < 0 &&
+        (burst || to->ms - p->peak.ms >= PEAK_PASSED_MS))
+        from = &p->peak;
+    return (struct diagnosis_trend){(double)(to->ms - from->ms) / 1000, to->arrived - from->arrived,
+                                    to->done - from->done};
 }
 
 void progress_step(struct progress *p, const struct diagnosis_group *g, int64_t window_ms, int64_t now_ms)
@@ -202,7 +268,8 @@ void progress_step(struct progress *p, const struct diagnosis_group *g, int64_t 
     /* Between two owners, a group that has never committed names no partitions. */
     if (!g->n) return;
 
-    struct progress next = {.epoch = g->epoch, .marks_ms = {now_ms, now_ms}};
+    struct progress next = {.epoch = g->epoch, .marks_ms = {now_ms, now_ms}, .total = p->total};
+    next.total.ms = now_ms;
     if (p->partitions && now_ms - p->marks_ms[1] >= window_ms) next.marks_ms[0] = p->marks_ms[1];
     else if (p->partitions) memcpy(next.marks_ms, p->marks_ms, sizeof next.marks_ms);
 
@@ -213,18 +280,15 @@ void progress_step(struct progress *p, const struct diagnosis_group *g, int64_t 
     if (!p->members_n && !g->members_n)
         next.advances = p->advances + (advanced && p->advances < ADVANCES_MIN);
     partitions_step(p, &next, g, rejoined, now_ms);
+    trend_step(p, &next, g, window_ms);
     progress_fini(p);
     *p = next;
-}
-
-static int64_t offset_growth(int64_t from, int64_t to)
-{
-    return from >= 0 && to > from ? to - from : 0;
 }
 
 void progress_fill(const struct progress *p, struct diagnosis_group *g, int64_t now_ms)
 {
     g->seconds = p->partitions ? (double)(now_ms - p->marks_ms[0]) / 1000 : 0;
+    g->trend = trend_of(p, g);
     g->standalone = !g->members_n && !g->share &&
                     p->advances >= (g->patience_ms < BRIEF_MS && !p->joined ? 1 : ADVANCES_MIN);
 
@@ -242,6 +306,8 @@ void progress_fill(const struct progress *p, struct diagnosis_group *g, int64_t 
         x->departures = stands && recent ? was->departures : 0;
         x->passed_over = x->departures && was->passed_over;
         x->waited_ms = stands && was->waiting_since_ms ? now_ms - was->waiting_since_ms : 0;
+        x->left = min_i64(was->left, diagnosis_unread(x));
+        x->commit_ms = was->commit_ms;
         x->age_ms = was->reached_ms ? now_ms - was->reached_ms : INT64_MAX;
         if (x->committed >= 0 && min_i64(x->waited_ms, now_ms - p->advanced_ms) >= g->patience_ms)
             g->standalone = false;

@@ -14,6 +14,12 @@ struct progress {
     int64_t advanced_ms; /* the last of them */
     bool joined;         /* a member has been seen */
     int64_t marks_ms[2]; /* rates count from the first mark, which the second will replace */
+    /* The records that have arrived and were done since the first sample: now, at the last commit, at the
+     * last commit that saw the lag rise, and at two older ones that take turns like marks_ms. */
+    struct progress_total {
+        int64_t ms;
+        double arrived, done;
+    } total, commit, peak, bases[2];
 };
 void progress_fini(struct progress *p);
 /* Takes a sample. Rates cover one to two windows. A group that is unknown starts over. */

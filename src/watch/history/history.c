@@ -43,6 +43,10 @@ static const char schema[] =
 #define DECISIONS                                                                                            \
     "SELECT time, source, subject, text, json FROM decisions WHERE time >= ?1 AND time < ?2 AND"             \
     " (?3 IS NULL OR source = ?3) AND (?4 IS NULL OR subject = ?4)"
+/* A coarser point has no lags of partitions, and keeps its highest lag in their column. */
+#define PEAK_AT(step) "CASE " step " WHEN 60 THEN lag ELSE coalesce(partitions, lag) END"
+#define PEAK_OF_SOURCE PEAK_AT("?2")
+#define PEAK_IN_SPAN PEAK_AT("?6")
 #define IN_SPAN " ON step = ?6 AND series = id AND time >= ?4 AND time < ?5"
 #define OF_SPAN                                                                                              \
     " WHERE step = ?6 AND time >= ?4 AND time < ?5 AND"                                                      \
@@ -64,7 +68,8 @@ static const char *const texts[SQL_N] = {
     [SQL_COARSER_FROM] = "SELECT max(time) FROM points WHERE step = ? AND series = ?",
     /* Step ?1 out of step ?2 for series ?3, of whole steps from ?4 up to ?5. */
     [SQL_COARSER] = "INSERT OR REPLACE INTO points SELECT ?1, ?3, time / ?1 * ?1, CAST(avg(lag) AS INTEGER),"
-                    " max(lag_max), max(behind_ms), sum(produced), sum(consumed), NULL FROM points"
+                    " max(lag_max), max(behind_ms), sum(produced), sum(consumed),"
+                    " max(" PEAK_OF_SOURCE ") FROM points"
                     " WHERE step = ?2 AND series = ?3 AND time >= ?4 AND time < ?5 GROUP BY time / ?1",
     [SQL_EXPIRE] = "DELETE FROM points WHERE step = ? AND series = ? AND time < ?",
     [SQL_EXPIRE_SERIES] =
@@ -81,7 +86,7 @@ static const char *const texts[SQL_N] = {
         " UNION SELECT id, time FROM chosen CROSS JOIN datapoints" IN_SPAN " AND n0 > 0),"
         " moments (time, lag, lag_max, behind_ms, produced, consumed, peak) AS (SELECT t.time,"
         " sum(coalesce(sum0 / n0, lag)), max(coalesce(max1, lag_max)), max(behind_ms), sum(produced),"
-        " sum(consumed), sum(coalesce(max0, lag)) FROM times t"
+        " sum(consumed), sum(coalesce(max0, " PEAK_IN_SPAN ")) FROM times t"
         " LEFT JOIN points p ON p.step = ?6 AND p.series = id AND p.time = t.time"
         " LEFT JOIN datapoints d ON d.step = ?6 AND d.series = id AND d.time = t.time GROUP BY t.time"
         " HAVING count(coalesce(sum0 / n0, lag)) = count(*))"

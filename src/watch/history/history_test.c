@@ -165,6 +165,20 @@ TEST(minutes_come_back_and_become_tens_and_hours)
     end(h);
 }
 
+TEST(a_long_span_has_the_peaks_and_the_newest_minutes)
+{
+    struct history *h = begin();
+    int64_t now = os_now_wall_ms() / 60000 * 60, from = now - 12 * 3600;
+    CHECK_INT(os_mkdir(os, dir), 0);
+    for (int64_t t = from; t <= now; t += 60) write_minute(h, t, t == now ? 649 : t == from + 3600 ? 777 : 0);
+    for (int64_t step = 600; step <= 3600; step += 3000) {
+        ask(h, "a", from, now + 1, step);
+        CHECK_INT(count("\"peak_lag\":649}"), 1);
+        CHECK_INT(count("\"peak_lag\":777}"), 1);
+    }
+    end(h);
+}
+
 TEST(the_last_hour_of_a_series_keeps_its_value_while_its_sources_expire)
 {
     static const int64_t upkeeps_s[] = {2 * 3600, 6 * 3600 + 3300, 8 * 3600, 24 * 3600 + 1800, 26 * 3600};

@@ -87,6 +87,30 @@ static int kept(struct history *h, const struct history_question *q)
     sqlite3_reset(s);
     return rc;
 }
+/* Adds the points of the span from the rows of one stored step. *n counts them. */
+static int points_add(struct history *h, const struct history_question *q, int64_t stored, int64_t step,
+                      int *n, struct strbuf *b)
+{
+    int rc;
+    sqlite3_stmt *s = sql_get(h, SQL_POINTS);
+    if (!s) return SQLITE_ERROR;
+    bind_question(s, q);
+    sqlite3_bind_int64(s, 6, stored);
+    sqlite3_bind_int64(s, 7, step);
+    for (; (rc = sqlite3_step(s)) == SQLITE_ROW; ++*n) {
+        int64_t v[7];
+        for (int i = 0; i < 7; i++) v[i] = sqlite3_column_int64(s, i);
+        double seconds = (double)max_i64(v[6], 1) * (double)stored;
+        strbuf_printf(b, "%s{\"time\":%lld,\"lag\":%lld,\"max_lag\":%lld,\"behind_seconds\":", *n ? "," : "",
+                      (long long)v[0], (long long)v[1], (long long)v[2]);
+        if (sqlite3_column_type(s, 3) == SQLITE_NULL) strbuf_add_cstr(b, "null");
+        else strbuf_printf(b, "%.3f", (double)v[3] / 1000);
+        strbuf_printf(b, ",\"produced_per_second\":%.3f,\"consumed_per_second\":%.3f,\"peak_lag\":%lld}",
+                      (double)v[4] / seconds, (double)v[5] / seconds, (long long)sqlite3_column_int64(s, 7));
+    }
+    sqlite3_reset(s);
+    return rc;
+}
 static int points_run(struct history *h, struct task *t)
 {
     struct ask *a = CONTAINER_OF(t, struct ask, task);
@@ -98,25 +122,15 @@ static int points_run(struct history *h, struct task *t)
     }
     struct strbuf *b = &a->json;
     int64_t stored, step = step_of(h, &a->q, a->now_s, &stored);
-    int rc;
-    sqlite3_stmt *s = sql_get(h, SQL_POINTS);
-    if (!s) return SQLITE_ERROR;
-    bind_question(s, &a->q);
-    sqlite3_bind_int64(s, 6, stored);
-    sqlite3_bind_int64(s, 7, step);
+    /* The minutes are read wherever they still exist: coarser rows lack the newest ones, and the peaks. */
+    struct history_question older = a->q, newer = a->q;
+    int64_t minutes_from_s = (a->now_s - h->conf.minutes_s + step - 1) / step * step;
+    older.to_s = newer.from_s = min_i64(max_i64(minutes_from_s, a->q.from_s), a->q.to_s);
+    sqlite3_stmt *s;
+    int points_n = 0;
     strbuf_printf(b, "{\"step\":%lld,\"points\":[", (long long)step);
-    for (int n = 0; (rc = sqlite3_step(s)) == SQLITE_ROW; n++) {
-        int64_t v[7];
-        for (int i = 0; i < 7; i++) v[i] = sqlite3_column_int64(s, i);
-        double seconds = (double)max_i64(v[6], 1) * (double)stored;
-        strbuf_printf(b, "%s{\"time\":%lld,\"lag\":%lld,\"max_lag\":%lld,\"behind_seconds\":", n ? "," : "",
-                      (long long)v[0], (long long)v[1], (long long)v[2]);
-        if (sqlite3_column_type(s, 3) == SQLITE_NULL) strbuf_add_cstr(b, "null");
-        else strbuf_printf(b, "%.3f", (double)v[3] / 1000);
-        strbuf_printf(b, ",\"produced_per_second\":%.3f,\"consumed_per_second\":%.3f,\"peak_lag\":%lld}",
-                      (double)v[4] / seconds, (double)v[5] / seconds, (long long)sqlite3_column_int64(s, 7));
-    }
-    sqlite3_reset(s);
+    int rc = points_add(h, &older, stored, step, &points_n, b);
+    if (rc == SQLITE_DONE) rc = points_add(h, &newer, 60, step, &points_n, b);
     strbuf_add_char(b, ']');
     if (rc != SQLITE_DONE) return rc;
     if (a->q.partitions && a->q.topic) {

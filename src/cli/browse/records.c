@@ -6,6 +6,7 @@
 #include "cli/tools.h"
 #include "connections/rk_tool.h"
 #include "connections/store_tool.h"
+#include "groups/group_state.h"
 #include "os/whole.h"
 #include "records/send_back.h"
 #include "records/sheet.h"
@@ -136,6 +137,7 @@ static int letters_send(struct tool *t, struct strbuf *why)
     for (const struct send_back_target *x = t->back.targets; x && rc == 0; x = x->next) {
         if (x->problem) printf("%lld skipped: %s\n", (long long)x->count, x->problem);
         else printf("%lld to %s\n", (long long)x->count, x->topic);
+        if (!x->problem && !t->back.execute) group_readers_print(&t->admin, x->topic);
         if (x->problem && x->first.partition >= 0)
             fprintf(stderr, "The first of those is --record %lld:%lld.\n", (long long)x->first.partition,
                     (long long)x->first.offset);

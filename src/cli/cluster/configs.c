@@ -260,6 +260,18 @@ static int16_t alter_code(const void *resp)
     return r->responses_n ? r->responses[0].error_code : 0;
 }
 
+/* A small number was probably meant as days or hours. */
+static void retention_warn(const struct change *x)
+{
+    int64_t ms;
+    if (!x->value || (strcmp(x->name, "retention.ms") != 0 && strcmp(x->name, "log.retention.ms") != 0))
+        return;
+    if (parse_i64(x->value, &ms) && ms >= 0 && ms < 1000)
+        fprintf(stderr,
+                "WARNING: %s counts milliseconds, so all records older than %lld ms will be deleted.\n",
+                x->name, (long long)ms);
+}
+
 static int alter(struct configs *c)
 {
     struct arena *a = &c->a.c.arena;
@@ -274,6 +286,7 @@ static int alter(struct configs *c)
     r.configs = arena_zalloc(a, (size_t)c->changes_n, sizeof *r.configs);
     r.configs_n = c->changes_n;
     for (int i = 0; i < c->changes_n; i++) {
+        retention_warn(&c->changes[i]);
         r.configs[i].name = slice_cstr(c->changes[i].name);
         r.configs[i].config_operation = c->changes[i].value ? OP_SET : OP_DELETE;
         r.configs[i].value = slice_cstr(c->changes[i].value ? c->changes[i].value : "");

@@ -139,6 +139,22 @@ static int check_answers(struct admin *a, const struct group_offsets *o)
     return rc;
 }
 
+/* As in Kafka, --all-topics means only the partitions with a commit. `committed` is sorted. */
+static void left_out_warn(struct admin *a, const struct group_offsets *committed)
+{
+    for (int32_t from = 0, to = 0; from < committed->n; from = to) {
+        struct slice topic = committed->v[from].tp.topic;
+        int32_t n = 0;
+        while (to < committed->n && slice_eq(committed->v[to].tp.topic, topic)) to++;
+        if (partitions_count(a, topic, &n) == 0 && n > to - from)
+            fprintf(
+                stderr,
+                "WARNING: --all-topics leaves out %d of the %d partitions of %.*s, which have no committed "
+                "offset. To reset them too, use --topic.\n",
+                n - (to - from), n, SHOWN(topic));
+    }
+}
+
 static int scope(struct admin *a, const struct cli_option *o, const struct group_offsets *committed,
                  struct group_offsets *out)
 {
@@ -146,6 +162,7 @@ static int scope(struct admin *a, const struct cli_option *o, const struct group
     int rc = 0;
     if (cli_given(o, "all-topics")) {
         for (int32_t i = 0; i < committed->n; i++) (void)group_offset_add(a, out, committed->v[i].tp);
+        left_out_warn(a, committed);
         return 0;
     }
     if (!topics->n) tool_usage_error("One of the reset scopes should be defined: --all-topics, --topic.");

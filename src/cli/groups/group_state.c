@@ -550,3 +550,26 @@ int group_list_ids(struct admin *a, struct slice **out, int *n)
     *n = count;
     return 0;
 }
+
+void group_readers_print(struct admin *a, const char *topic)
+{
+    struct strbuf names = {0};
+    struct slice *ids;
+    int n;
+    if (group_list_ids(a, &ids, &n)) return;
+
+    group_batch_begin(a, ids, n, true);
+    for (int i = 0; i < n; i++) {
+        struct group_state g;
+        struct group_offsets committed;
+        if (group_describe(a, ids[i], &g) || group_committed(a, ids[i], g.coordinator, &committed)) continue;
+        bool reads = false;
+        for (int32_t k = 0; k < committed.n; k++) reads |= slice_eq_cstr(committed.v[k].tp.topic, topic);
+        if (reads) strbuf_printf(&names, "%s%.*s", names.n ? ", " : "", SHOWN(ids[i]));
+    }
+    group_batch_end(a);
+    strbuf_reset(&a->why);
+    fflush(stdout);
+    if (names.n) fprintf(stderr, "Consumer groups that read %s: %s\n", topic, names.s);
+    strbuf_fini(&names);
+}

@@ -62,6 +62,10 @@ int group_list(struct admin *a, const struct slice *states, int32_t states_n, co
 /* Their names, sorted. */
 int group_list_ids(struct admin *a, struct slice **out, int *n) MUST_USE;
 
+/* Names on standard error the consumer groups that have offsets in the topic, as far as the login sees them.
+ */
+void group_readers_print(struct admin *a, const char *topic);
+
 /* A loop over many groups. While it lasts, group_describe and group_committed find their responses
  * prefetched, and the groups share their lookups of topics and offsets. */
 struct group_batch {

@@ -34,7 +34,8 @@ void job_init(struct job *j, struct admin *a, const char *name, const struct cli
                       .patience_ms = PATIENCE_S * 1000ll,
                       .json = report_wanted(cli_value(options, "output"), true)};
     if (j->json)
-        j->report = json_pack("{s:[], s:[], s:i, s:i}", "brokers", "moves", "bytes", 0, "elections", 0);
+        j->report = json_pack("{s:[], s:[], s:[], s:i, s:i}", "brokers", "moves", "warnings", "bytes", 0,
+                              "elections", 0);
 }
 
 int job_open(struct job *j, struct admin *a, const char *name, const struct cli_option *options)
@@ -74,12 +75,18 @@ int admin_context(struct admin *a, int rc, const char *fmt, ...)
 void job_say(const struct job *j, const char *fmt, ...)
 {
     FILE *to = j->json ? stderr : stdout;
+    static const char warning[] = "Warning: ";
+    struct strbuf line = {0};
     va_list ap;
     va_start(ap, fmt);
-    vfprintf(to, fmt, ap);
+    strbuf_vprintf(&line, fmt, ap);
     va_end(ap);
-    fputc('\n', to);
+    fprintf(to, "%s\n", strbuf_cstr(&line));
     fflush(to);
+    if (j->json && strncmp(line.s, warning, strlen(warning)) == 0)
+        json_array_append_new(json_object_get(j->report, "warnings"),
+                              report_text(slice_cstr(line.s + strlen(warning))));
+    strbuf_fini(&line);
 }
 
 static int32_t elections_count(const struct job *j)

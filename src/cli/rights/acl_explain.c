@@ -51,6 +51,65 @@ static int read_settings(struct admin *a, struct settings *out)
     return 0;
 }
 
+/* ---- after a removal ---- */
+static bool is_removed(const struct kp_delete_acls_response *removal,
+                       const struct kp_describe_acls_response_resource *r,
+                       const struct kp_describe_acls_response_acl_description *d)
+{
+    for (int32_t i = 0; i < removal->filter_results_n; i++)
+        for (int32_t k = 0; k < removal->filter_results[i].matching_acls_n; k++) {
+            const struct kp_delete_acls_response_matching_acl *e =
+                &removal->filter_results[i].matching_acls[k];
+            if (e->resource_type == r->resource_type && e->pattern_type == r->pattern_type &&
+                slice_eq(e->resource_name, r->resource_name) && slice_eq(e->principal, d->principal) &&
+                slice_eq(e->host, d->host) && e->operation == d->operation &&
+                e->permission_type == d->permission_type)
+                return true;
+        }
+    return false;
+}
+
+/* The broker may still list what was removed. A prefix is not covered by a literal ACL of the same name. */
+static bool is_covered(struct admin *a, const struct kp_delete_acls_response *removal,
+                       const struct kp_delete_acls_response_matching_acl *e)
+{
+    struct kp_describe_acls_response left;
+    const char *name = arena_strndup(&a->c.arena, e->resource_name.p, e->resource_name.n);
+    if (acls_describe(a, e->resource_type, name, ACL_MATCH, NULL, &left)) return true;
+    for (const struct kp_describe_acls_response_resource *r = left.resources;
+         r && r < left.resources + left.resources_n; r++) {
+        if (e->pattern_type == ACL_PREFIXED && r->pattern_type == ACL_LITERAL &&
+            !slice_eq_cstr(r->resource_name, "*"))
+            continue;
+        for (int32_t i = 0; i < r->acls_n; i++)
+            if (!is_removed(removal, r, &r->acls[i])) return true;
+    }
+    return false;
+}
+
+void acls_opened_warn(struct admin *a, const struct kp_delete_acls_response *removal)
+{
+    const struct kp_delete_acls_response_matching_acl *last = NULL;
+    struct settings s = {0};
+    if (read_settings(a, &s) || !java_says(s.open, "true")) return;
+    for (int32_t i = 0; i < removal->filter_results_n; i++)
+        for (int32_t k = 0; k < removal->filter_results[i].matching_acls_n; k++) {
+            const struct kp_delete_acls_response_matching_acl *e =
+                &removal->filter_results[i].matching_acls[k];
+            if (last && last->resource_type == e->resource_type && last->pattern_type == e->pattern_type &&
+                slice_eq(last->resource_name, e->resource_name))
+                continue;
+            last = e;
+            if (is_covered(a, removal, e)) continue;
+            fprintf(
+                stderr,
+                "WARNING: That was the last ACL of %s %s%.*s. Since allow.everyone.if.no.acl.found is true, "
+                "everybody may now do everything there.\n",
+                acl_resource_name(e->resource_type), e->pattern_type == ACL_PREFIXED ? "prefix " : "",
+                SHOWN(e->resource_name));
+        }
+}
+
 /* topic:orders, group:g, transactional-id:x, delegation-token:t, user-principal:User:a, cluster. */
 static void read_resource(const char *text, struct acl_ask *q)
 {

@@ -276,6 +276,18 @@ static int16_t added_code(const void *resp)
     return r->results_n > 0 ? r->results[0].error_code : 0;
 }
 
+static void flaws_warn(const struct resource *r, const struct entry *v, int n)
+{
+    const char *flaw = NULL;
+    for (int i = 0; i < n && !flaw; i++)
+        flaw = acl_flaw(&(struct acl){.resource = (int8_t)r->type,
+                                      .pattern = (int8_t)r->pattern,
+                                      .name = slice_cstr(r->name),
+                                      .principal = slice_cstr(v[i].principal),
+                                      .host = slice_cstr(v[i].host)});
+    if (flaw) fprintf(stderr, "WARNING: An ACL for %s may never apply: %s.\n", r->name, flaw);
+}
+
 static int add(struct command *c, unsigned operations)
 {
     struct kp_create_acls_request req;
@@ -287,6 +299,7 @@ static int add(struct command *c, unsigned operations)
         int n;
         struct entry *v = entries_of(c, c->resources[i].type, operations, &n);
         struct slice name = slice_cstr(c->resources[i].name);
+        flaws_warn(&c->resources[i], v, n);
         n = drop_listed(c, &c->resources[i], v, n, &rc);
         if (n) {
             printf("Adding ACLs for resource ");
@@ -441,6 +454,7 @@ static int remove_some(struct command *c, unsigned operations)
                     admin_fail_code(&c->a, r->matching_acls[k].error_code, r->matching_acls[k].error_message);
     }
     if (rc == 0) unmatched_warn(&req, &resp);
+    if (rc == 0 && req.filters_n) acls_opened_warn(&c->a, &resp);
     return rc;
 }
 

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 static const char *const resource_names[] = {
     [ACL_RESOURCE_ANY] = "ANY",
@@ -362,4 +363,31 @@ void acl_answer_say(const struct acl_answer *v, struct strbuf *out)
     strbuf_add_slice(out, e->principal);
     strbuf_add_cstr(out, " from host ");
     strbuf_add_slice(out, e->host);
+}
+
+static bool has_only(struct slice text, const char *characters)
+{
+    for (size_t i = 0; i < text.n; i++)
+        if (!strchr(characters, text.p[i])) return false;
+    return true;
+}
+
+const char *acl_flaw(const struct acl *e)
+{
+    const char *principal = (const char *)e->principal.p;
+    size_t n = e->principal.n;
+    bool is_wildcard = e->pattern == ACL_LITERAL && slice_eq_cstr(e->name, "*");
+    if (n >= 5 && strncasecmp(principal, "User:", 5) == 0) {
+        if (memcmp(principal, "User:", 5) != 0) return "a principal's type is written User, in this case";
+        if (n == 5 || principal[5] == ' ') return "a principal's name follows User: without a space";
+    }
+    if (!is_wildcard && e->name.n && e->name.p[e->name.n - 1] == '*')
+        return "* stands for all only as the whole name; for names that begin alike, use a prefix without it";
+    if (!is_wildcard && e->resource == ACL_TOPIC &&
+        !has_only(e->name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))
+        return "an ACL names one topic, and a topic's name has only letters, digits, '.', '_' and '-'";
+    if (e->host.n && !slice_eq_cstr(e->host, "*") && !memchr(e->host.p, ':', e->host.n) &&
+        !has_only(e->host, "0123456789./"))
+        return "the host is compared with the client's IP address, so a name never matches";
+    return NULL;
 }

@@ -107,6 +107,9 @@ bool acl_fits(const struct acl *filter, const struct acl *e);
 typedef bool acl_cb(void *arg, const struct acl_id *id, const struct acl *e);
 void acls_each(const struct acls *a, const struct acl *filter, acl_cb *cb, void *arg);
 
+/* Returns a sentence if the entry can never apply as it was meant, and otherwise NULL. */
+const char *acl_flaw(const struct acl *e);
+
 /* One line about an answer, for logs and people. */
 void acl_answer_say(const struct acl_answer *v, struct strbuf *out);
 

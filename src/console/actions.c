@@ -110,6 +110,13 @@ static void with_setting(struct command_line *c, const char *topic)
     with_setting_value(c, name, value);
 }
 
+/* topic: "" for all. */
+static void with_time(struct command_line *c, const char *topic)
+{
+    if (*topic) command_line_topic_pattern(c, topic);
+    command_line_number(c, "--time", -2);
+}
+
 static void with_topic_list(struct command_line *c, const char *topic)
 {
     command_line_option(c, "--topic-list", topic);
@@ -162,12 +169,14 @@ static void with_offsets(struct command_line *c, const char *group)
 
 static void with_goal(struct command_line *c, const char *group)
 {
-    const char *goal = ask_required(c->ask, "goal"), *topic = ask_text(c->ask, "topic", NULL);
+    const char *goal = ask_required(c->ask, "goal");
+    const json_t *topics = json_object_get(c->ask->body, "topics");
     bool streams = is_type(c->ask, "streams");
     with_group(c, group);
-    if (topic)
-        command_line_option(c, streams ? "--input-topic" : "--topic", ask_topic(c->ask, topic, ROLE_SEE));
-    else command_line_words(c, streams ? "--all-input-topics" : "--all-topics");
+    for (size_t i = 0; i < json_array_size(topics); i++)
+        command_line_option(c, streams ? "--input-topic" : "--topic",
+                            ask_topic(c->ask, json_string_value(json_array_get(topics, i)), ROLE_SEE));
+    if (!json_array_size(topics)) command_line_words(c, streams ? "--all-input-topics" : "--all-topics");
     if (strcmp(goal, "earliest") == 0) command_line_words(c, "--to-earliest");
     else if (strcmp(goal, "latest") == 0) command_line_words(c, "--to-latest");
     else if (strcmp(goal, "time") == 0) command_line_option(c, "--to-datetime", ask_required(c->ask, "time"));
@@ -218,6 +227,7 @@ static const struct action actions[] = {
     {"quorum", ROLE_SEE, OF_CLUSTER, "metadata-quorum", "describe --status", NULL},
     {"log-dirs", ROLE_SEE, OF_CLUSTER, "log-dirs", "--describe", NULL},
     {"broker-settings", ROLE_SEE, OF_CLUSTER, "configs", "--describe --all", with_broker},
+    {"changed-settings", ROLE_SEE, OF_CLUSTER, "configs", "--describe --entity-type brokers", NULL},
     {"moves", ROLE_SEE, OF_CLUSTER, "reassign-partitions", "--list", NULL},
     {"mirrors", ROLE_SEE, OF_CLUSTER, "mirror", "--describe", NULL},
     {"acls", ROLE_SEE, OF_CLUSTER, "acls", "--list", NULL},
@@ -231,6 +241,8 @@ static const struct action actions[] = {
     {"hanging", ROLE_SEE, OF_CLUSTER, "transactions", "find-hanging", with_broker_id},
     {"plan-balance", ROLE_SEE, OF_CLUSTER, "balance", "", NULL},
     {"plan-drain", ROLE_SEE, OF_CLUSTER, "drain", "", with_drained},
+    {"all-offsets", ROLE_SEE, OF_CLUSTER, "get-offsets", "--exclude-internal-topics", with_time},
+    {"offsets", ROLE_SEE, OF_TOPIC, "get-offsets", "", with_time},
     {"partition-sizes", ROLE_SEE, OF_TOPIC, "log-dirs", "--describe", with_topic_list},
     {"partitions", ROLE_SEE, OF_TOPIC, "topics", "--describe", command_line_topic_pattern},
     {"topic-settings", ROLE_SEE, OF_TOPIC, "configs", "--describe --all", with_topic},
@@ -251,7 +263,7 @@ static const struct action actions[] = {
      "--election-type preferred --all-topic-partitions", NULL},
     {"undo-drain", ROLE_ADMINISTER, OF_CLUSTER, "drain", "--undo", with_broker},
     {"change-broker-setting", ROLE_ADMINISTER, OF_CLUSTER, "configs", "--alter", with_broker_setting},
-    {"add-acl", ROLE_ADMINISTER, OF_CLUSTER, "acls", "--add", with_acl},
+    {"add-acl", ROLE_ADMINISTER, OF_CLUSTER, "acls", "--add", with_new_acl},
     {"remove-acl", ROLE_ADMINISTER, OF_CLUSTER, "acls", "--remove --force", with_acl},
     {"set-password", ROLE_ADMINISTER, OF_CLUSTER, "configs", "--alter", with_password},
     {"delete-user", ROLE_ADMINISTER, OF_CLUSTER, "configs", "--alter", without_password},
@@ -273,18 +285,21 @@ static bool patience_over(void *arg)
     return os_now_mono_ms() > p->until_ms || (!p->ask->changes && ask_abandoned(p->ask));
 }
 
-/* The tools word their errors as Java's do. The page shows the sentence, without class names and log
- * prefixes. */
+/* The tools word their errors as Java's do. The page shows the sentence, without class names, log
+ * prefixes, tables and hints for the command line. */
 static const char *complaint_of(struct ask *a, const struct os_child_run *r)
 {
     static const char *const preambles[] = {
         "Exception: ", "command : ", "Error: ", "moldau drain: ", "moldau balance: "};
+    static const char *const endings[] = {"\n (", "\nUse --help", "\nGROUP ", "\nTOPIC "};
     const char *text = strstr(strbuf_cstr(&r->out), "Error");
     if (!text) text = strbuf_cstr(r->err.n ? &r->err : &r->out);
     for (size_t i = 0; i < NELEMS(preambles); i++)
         for (const char *p; (p = strstr(text, preambles[i]));) text = p + strlen(preambles[i]);
-    const char *logger = strstr(text, "\n (");
-    struct slice s = java_trim(slice_of(text, logger ? (size_t)(logger - text) : strnlen(text, 2000)));
+    size_t n = strnlen(text, 2000);
+    for (size_t i = 0; i < NELEMS(endings); i++)
+        if (strstr(text, endings[i])) n = min_size(n, (size_t)(strstr(text, endings[i]) - text));
+    struct slice s = java_trim(slice_of(text, n));
     return s.n ? arena_strndup(&a->arena, s.p, s.n)
                : arena_printf(&a->arena, "the command ended with code %d", r->code);
 }

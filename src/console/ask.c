@@ -41,6 +41,13 @@ const char *ask_required(struct ask *a, const char *name)
     return text;
 }
 
+const char *ask_new_name(struct ask *a, const char *name)
+{
+    if (ask_flag(a, "new") && *name && (*name == ' ' || name[strlen(name) - 1] == ' '))
+        ask_fail(a, 400, "a name cannot begin or end with a space");
+    return name;
+}
+
 int64_t ask_number(struct ask *a, const char *name, int64_t otherwise, int64_t min, int64_t max)
 {
     const char *text = ask_text(a, name, NULL);

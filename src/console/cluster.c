@@ -3,6 +3,7 @@
 #include "console/console_int.h"
 #include "base/grow.h"
 #include "base/logline.h"
+#include "console/brokers.h"
 #include "console/status.h"
 #include "kp/list_groups.h"
 #include "registry/remote.h"
@@ -83,33 +84,13 @@ static void masks_check(const struct cluster *c)
         }
 }
 
-static void load_add(json_t *broker, int32_t id, const struct kp_metadata_response *m)
-{
-    json_int_t leaders = 0, replicas = 0;
-    for (int32_t t = 0; t < m->topics_n; t++)
-        for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
-            const struct kp_metadata_response_partition *p = &m->topics[t].partitions[i];
-            leaders += p->leader_id == id;
-            for (int32_t k = 0; k < p->replica_nodes_n; k++) replicas += p->replica_nodes[k] == id;
-        }
-    json_object_set_new(broker, "leaders", json_integer(leaders));
-    json_object_set_new(broker, "replicas", json_integer(replicas));
-}
-
 static void on_listed(void *arg, const struct kp_metadata_response *m)
 {
     struct cluster *c = arg;
     if (!c->heard_ms) masks_check(c);
     json_decref(c->id);
     c->id = json_of_text(m->cluster_id);
-    json_array_clear(c->brokers);
-    for (int32_t i = 0; i < m->brokers_n; i++) {
-        const struct kp_metadata_response_broker *b = &m->brokers[i];
-        json_array_append_new(c->brokers, json_pack("{s:i, s:o, s:i, s:o}", "id", b->node_id, "host",
-                                                    json_of_text(b->host), "port", b->port, "rack",
-                                                    json_of_text(b->rack)));
-        load_add(json_array_get(c->brokers, (size_t)i), b->node_id, m);
-    }
+    brokers_learn(c->brokers, m);
     c->heard_ms = os_wall_ms(c->console->shard.os);
     c->wanted_ms = 0;
 }
@@ -227,7 +208,8 @@ void cluster_upkeep(struct cluster *c)
 struct cluster *cluster_find(const struct console *c, const char *name)
 {
     for (size_t i = 0; i < c->clusters_n; i++)
-        if (strcasecmp(c->clusters[i].setup->name, name) == 0) return &c->clusters[i];
+        if (!c->clusters[i].is_deleted && strcasecmp(c->clusters[i].setup->name, name) == 0)
+            return &c->clusters[i];
     return NULL;
 }
 
@@ -236,7 +218,6 @@ int cluster_init(struct cluster *c, struct strbuf *why)
     const struct watch_events events = {
         .listed = on_listed, .groups_listed = on_groups_listed, .groups_looked = on_groups_looked, .arg = c};
     c->crew.free = CLUSTER_WORKERS;
-    c->brokers = json_array();
     c->traffic = traffic_new(c);
     c->sizes = sizes_new(c);
     c->moving = moving_new(c);
@@ -257,7 +238,11 @@ int cluster_init(struct cluster *c, struct strbuf *why)
                                      .timeout_ms = TIMEOUT_MS,
                                      .response_bytes_max = RESPONSE_BYTES_MAX,
                                      .security = c->security};
-    const struct watch_conf conf = {.name = c->setup->name, .client = c->client, .on_demand = true};
+    const char *name = c->setup->name; /* a deleted cluster keeps its name in the store */
+    while (lag_store_cluster(&c->console->store, slice_cstr(name)) >= 0)
+        name = arena_printf(&c->console->opened, "%s'", name);
+    const struct watch_conf conf = {.name = name, .client = c->client, .on_demand = true};
+    if (rc == 0) rc = brokers_new(c, &c->brokers, why);
     if (rc == 0) rc = group_survey_new(c, &c->survey, why, status_sample);
     if (rc == 0) rc = watch_new(&c->console->shard, &c->console->store, &conf, &events, &c->watch, why);
     if (rc == 0) cluster_changed(c);
@@ -270,13 +255,13 @@ void cluster_fini(struct cluster *c)
     links_close(c, INT64_MAX);
     if (c->watch) watch_free(c->watch);
     group_survey_free(c->survey);
+    brokers_free(c->brokers);
     traffic_free(c->traffic);
     sizes_free(c->sizes);
     moving_free(c->moving);
     groups_fini(&c->groups);
     groups_fini(&c->arriving);
     json_decref(c->id);
-    json_decref(c->brokers);
     client_security_free(c->security);
     properties_free(&c->properties);
 }

@@ -213,6 +213,8 @@ static void connector_set(struct ask *a)
     /* Another plugin would not know which of the settings are secrets. */
     if (strcmp(name, "name") == 0 || strcmp(name, "connector.class") == 0)
         ask_fail(a, 400, "the console does not change a connector's %s", name);
+    if (ask_flag(a, "new") && json_object_get(c.config, name))
+        ask_fail(a, 409, "the connector has this setting already; change it in the list");
     if (audit_change(a, setting_command(&c, name, value))) {
         json_t *changed = json_copy(c.config);
         if (value) json_object_set_new(changed, name, json_string(value));

@@ -50,6 +50,8 @@ struct group_list {
 struct cluster {
     struct console *console;
     const struct setup_cluster *setup;
+    const char *msk_name; /* NULL unless it was opened from the Clusters page */
+    bool is_deleted;      /* it was, and no longer exists */
     struct properties properties;
     const char *registry; /* its URL, from the setup or the properties; may be NULL */
     struct client_security *security;
@@ -61,7 +63,8 @@ struct cluster {
     struct sizes *sizes;
     struct group_survey *survey;
     struct moving *moving;
-    json_t *id, *brokers;
+    struct brokers *brokers;
+    json_t *id;
     struct group_list groups, arriving;
     int64_t heard_ms;     /* wall clock; 0: never */
     int64_t wanted_ms;    /* since when metadata has been awaited; 0: it is not */
@@ -121,6 +124,7 @@ struct ask {
     struct staged_file *staged;
     struct arena arena;
     bool changes;   /* the cluster may have been changed */
+    bool is_locked_out; /* the sign-in is refused, which a worker has to audit */
     int moving_pid; /* of the command that was moving replicas when the ask arrived; 0: none */
     /* ---- the response ---- */
     json_t *result;
@@ -137,6 +141,9 @@ bool ask_ok(struct ask *a, int rc);
 const char *ask_text(struct ask *a, const char *name, const char *otherwise);
 /* Fails the ask, and returns "", if it is missing or empty. */
 const char *ask_required(struct ask *a, const char *name);
+/* Returns the name. If the request is flagged "new", fails it for a name that a list would not show as it is.
+ */
+const char *ask_new_name(struct ask *a, const char *name);
 int64_t ask_number(struct ask *a, const char *name, int64_t otherwise, int64_t min, int64_t max);
 bool ask_flag(const struct ask *a, const char *name);
 /* Fails the ask unless the name is a valid topic's for which the person has the role. */
@@ -259,7 +266,8 @@ void moving_start(struct ask *a);
 void scaling_run(struct ask *a);
 void msk_clusters_run(struct ask *a);
 void msk_login_read(struct ask *a);
-void msk_open(struct ask *a); /* on the loop */
+void msk_open(struct ask *a);            /* on the loop */
+void msk_clusters_forget(struct ask *a); /* likewise */
 void members_count(struct ask *a);
 void connectors_run(struct ask *a);
 void subjects_change(struct ask *a);

@@ -1,6 +1,7 @@
 /* The arguments of the commands that change ACLs, SCRAM users, quotas and settings. A secret goes to a
  * command's standard input, never into its arguments. */
 #include "console/editing.h"
+#include "auth/acl.h"
 #include "conf/conf.h"
 #include "schema/decimal.h"
 
@@ -46,6 +47,8 @@ const char *setting_value(struct ask *a, const char *name, const char *value)
 
 void with_setting_value(struct command_line *c, const char *name, const char *value)
 {
+    if (value)
+        ask_put(c->ask, "{s:o}", "value", json_of_text(slice_cstr(setting_value(c->ask, name, value))));
     if (!value) command_line_option(c, "--delete-config", name);
     else
         command_line_option(c, "--add-config",
@@ -130,9 +133,33 @@ void with_acl(struct command_line *c, const char *unused)
         command_line_option(c, "--resource-pattern-type", choice(a, "pattern", " literal prefixed "));
 }
 
+/* Only a new ACL is checked: one that is stored must stay removable. */
+void with_new_acl(struct command_line *c, const char *unused)
+{
+    struct ask *a = c->ask;
+    const char *type = ask_text(a, "type", "");
+    bool is_prefix = strcmp(ask_text(a, "pattern", ""), "prefixed") == 0;
+    const struct acl e = {.resource = strcmp(type, "topic") == 0 ? ACL_TOPIC : ACL_RESOURCE_ANY,
+                          .pattern = is_prefix ? ACL_PREFIXED : ACL_LITERAL,
+                          .name = slice_cstr(strcmp(type, "cluster") == 0 ? "" : ask_text(a, "resource", "")),
+                          .principal = slice_cstr(ask_text(a, "principal", "")),
+                          .host = slice_cstr(ask_text(a, "host", "*"))};
+    with_acl(c, unused);
+    if (!strchr(ask_text(a, "principal", ""), ':'))
+        ask_fail(a, 400, "a principal has a type, as in User:alice");
+    if (acl_flaw(&e)) ask_fail(a, 400, "this ACL would never apply: %s", acl_flaw(&e));
+}
+
+static const char *user_name(struct ask *a, const char *name)
+{
+    if (ask_flag(a, "new") && strncasecmp(name, "User:", 5) == 0)
+        ask_fail(a, 400, "write the user's name without \"User:\", which belongs only in ACLs");
+    return ask_new_name(a, name);
+}
+
 static const char *user_add(struct command_line *c)
 {
-    command_line_option(c, "--user", ask_required(c->ask, "user"));
+    command_line_option(c, "--user", user_name(c->ask, ask_required(c->ask, "user")));
     return choice(c->ask, "mechanism", " SCRAM-SHA-256 SCRAM-SHA-512 ");
 }
 
@@ -163,6 +190,14 @@ static void limit_check(struct ask *a, const char *name, const char *value)
                          : "12.5");
 }
 
+void with_throttle(struct command_line *c)
+{
+    const char *throttle = ask_text(c->ask, "throttle", NULL);
+    if (!throttle) return;
+    limit_check(c->ask, "throttle_byte_rate", throttle);
+    command_line_option(c, "--throttle", setting_value(c->ask, "throttle_byte_rate", throttle));
+}
+
 /* "entity" maps the kinds to names, with null for the default, as moldau configs describes a quota. */
 void with_quota(struct command_line *c, const char *unused)
 {
@@ -174,7 +209,8 @@ void with_quota(struct command_line *c, const char *unused)
     for (size_t i = 0; i < NELEMS(kinds); i++) {
         const json_t *name = json_object_get(entity, kinds[i][0]);
         if (json_is_null(name)) command_line_words(c, arena_printf(&a->arena, "%s-defaults", kinds[i][1]));
-        else if (json_string_length(name)) command_line_option(c, kinds[i][1], json_string_value(name));
+        else if (json_string_length(name))
+            command_line_option(c, kinds[i][1], (i ? ask_new_name : user_name)(a, json_string_value(name)));
         else continue;
         found++;
     }

@@ -8,9 +8,12 @@
 const char *setting_value(struct ask *a, const char *name, const char *value);
 /* A NULL value restores the default. */
 void with_setting_value(struct command_line *c, const char *name, const char *value);
+/* The request's "throttle", if it has one, in the units of a quota. */
+void with_throttle(struct command_line *c);
 
 void with_broker_setting(struct command_line *c, const char *unused);
 void with_acl(struct command_line *c, const char *unused);
+void with_new_acl(struct command_line *c, const char *unused);
 void with_password(struct command_line *c, const char *unused);
 void without_password(struct command_line *c, const char *unused);
 void with_quota(struct command_line *c, const char *unused);

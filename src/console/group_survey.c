@@ -4,6 +4,7 @@
  *
  * A round builds a new list of rosters, which takes over the progress of the previous list. */
 #include "console/group_survey.h"
+#include "console/brokers.h"
 #include "base/grow.h"
 #include "base/text.h"
 #include "client/streams_inputs.h"
@@ -414,9 +415,8 @@ void group_survey_start(struct group_survey *s)
 {
     if (group_survey_busy(s)) return;
     s->incomplete = false;
-    for (size_t i = 0; i < json_array_size(s->cluster->brokers); i++) {
-        const json_t *id = json_object_get(json_array_get(s->cluster->brokers, i), "id");
-        struct request *q = request_new(s, (int32_t)json_integer_value(id), KP_API_LIST_GROUPS);
+    for (int32_t id = -1; (id = brokers_next_listed(s->cluster->brokers, id)) >= 0;) {
+        struct request *q = request_new(s, id, KP_API_LIST_GROUPS);
         kp_list_groups_request_init(&q->req.list);
         client_send(s->client, &q->call);
     }

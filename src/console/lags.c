@@ -116,7 +116,8 @@ void lags_history(struct ask *a)
 {
     int64_t now_s = os_wall_ms(a->console->shard.os) / 1000,
             span_s = ask_number(a, "seconds", 3600, 60, YEAR_S);
-    const struct history_question q = {.cluster = a->cluster->setup->name,
+    const struct history_question q = {.cluster =
+                                           a->console->store.clusters[watch_cluster(a->cluster->watch)].name,
                                        .group = ask_text(a, "group", ""),
                                        .topic = ask_text(a, "topic", NULL),
                                        .partitions = true,
@@ -136,6 +137,6 @@ void lags_record(struct console *c)
     struct history_batch *b = history_batch_new(now_ms);
     outlook_minute(&c->store, now_ms);
     for (struct cluster *x = c->clusters; x < c->clusters + c->clusters_n; x++)
-        record_points(b, &c->store, watch_cluster(x->watch));
+        if (!x->is_deleted) record_points(b, &c->store, watch_cluster(x->watch));
     history_write(c->history, b);
 }

@@ -1,5 +1,6 @@
 /* The lists of topics and groups: searched, sorted and cut to the rows that the page shows. */
 #include "console/console_int.h"
+#include "console/brokers.h"
 #include "console/status.h"
 
 #include <stdlib.h>
@@ -163,6 +164,7 @@ static json_t *group_row(struct ask *a, const void *item)
         json_pack("{s:o, s:o, s:o, s:i, s:o}", "name", json_of_text(slice_cstr(g->name)), "type",
                   json_of_text(slice_cstr(g->type)), "state", json_of_text(slice_cstr(g->state)), "topics",
                   lag.group ? lag.group->topics_n : 0, "findings", status_findings(a->cluster, g));
+    json_object_set_new(row, "send_back", json_boolean(diagnosis_is_send_back(slice_cstr(g->name))));
     lags_describe(&lag, row);
     return row;
 }
@@ -206,8 +208,8 @@ void lists_summary(struct ask *a)
         rate += topic_facts(c, t).rate;
     }
     for (size_t i = 0; i < c->groups.n; i++) groups += ask_role(a, c->groups.v[i].name) != ROLE_NONE;
-    if (ask_role(a, "")) ask_put(a, "{s:O?, s:O}", "id", c->id, "brokers", c->brokers);
-    ask_put(a, "{s:I, s:I, s:I, s:I, s:f}", "broker_count", (json_int_t)json_array_size(c->brokers), "topics",
-            topics, "partitions", partitions, "groups", groups, "rate", rate);
+    brokers_put(a);
+    ask_put(a, "{s:I, s:I, s:I, s:f}", "topics", topics, "partitions", partitions, "groups", groups, "rate",
+            rate);
     lists_freshness(a);
 }

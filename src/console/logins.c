@@ -122,7 +122,8 @@ void session_describe(struct ask *a)
     bool known = session_find(a), passwords = false;
     for (size_t i = 0; i < s->users_n; i++) passwords |= s->users[i].password != NULL;
     for (size_t i = 0; i < a->console->clusters_n; i++)
-        if (person_role(&a->person, s, a->console->clusters[i].setup, NULL))
+        if (!a->console->clusters[i].is_deleted &&
+            person_role(&a->person, s, a->console->clusters[i].setup, NULL))
             json_array_append_new(clusters, cluster_describe(&a->person, s, &a->console->clusters[i]));
     ask_put(a, "{s:b, s:o, s:b, s:b, s:b, s:o, s:s?}", "admitted", known, "user",
             json_of_text(slice_cstr(a->person.name)), "passwords", passwords, "oidc", s->oidc.issuer != NULL,
@@ -148,8 +149,7 @@ void signin_admit(struct ask *a)
     struct throttle *t = throttle_of(a);
     if (now_ms >= t->until_ms) t->failures = 0;
     if (!a->console->setup->users_n) ask_fail(a, 404, "this console has no users with passwords");
-    else if (t->failures >= FAILURES_MAX)
-        ask_fail(a, 429, "too many attempts have failed; try again in 30 seconds");
+    else if (t->failures >= FAILURES_MAX) a->is_locked_out = true;
     else *t = (struct throttle){t->failures + 1, now_ms + THROTTLE_MS};
 }
 
@@ -157,7 +157,8 @@ void signin_check(struct ask *a)
 {
     const struct setup *s = a->console->setup;
     const struct setup_account *user = setup_account(s->users, s->users_n, a->person.name);
-    if (password_matches(user ? user->password : NULL, ask_text(a, "password", "")))
+    if (a->is_locked_out) ask_fail(a, 429, "too many attempts have failed; try again in 30 seconds");
+    else if (password_matches(user ? user->password : NULL, ask_text(a, "password", "")))
         a->person.accounts[a->person.accounts_n++] = user;
     else ask_fail(a, 401, "the name or the password is wrong");
     if (!user) a->person.name[0] = 0; /* it may be a password that was typed into the wrong field */

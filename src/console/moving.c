@@ -5,7 +5,7 @@
  *   RUNNING --it exits: moving_upkeep--> its outcome is audited on the pool
  *
  * When the console stops, the command is interrupted, and cancels its unfinished moves. */
-#include "console/command_line.h"
+#include "console/editing.h"
 #include "base/text.h"
 #include "os/child.h"
 
@@ -41,7 +41,7 @@ static void command_build(struct command_line *c, struct ask *a)
     } else if (drain) command_line_drained(c);
     else if (!is_action(a, "balance")) ask_fail(a, 400, "there is no such action");
     if (!replicas) command_line_words(c, "--execute");
-    command_line_option(c, "--throttle", ask_text(a, "throttle", NULL));
+    with_throttle(c);
 }
 
 /* ---- the running command ---- */

@@ -122,13 +122,41 @@ void msk_login_read(struct ask *a)
     properties_free(&p);
 }
 
-/* A cluster that was deleted and created again has another address, and gets a name of its own. */
+static bool is_opened(const struct console *c, const struct cluster *x)
+{
+    return x >= c->clusters + c->setup->clusters_n;
+}
+
+/* After a deletion or a listing, hides the opened clusters that are gone. Requests may still use them. */
+void msk_clusters_forget(struct ask *a)
+{
+    struct console *c = a->console;
+    const json_t *listed = json_object_get(a->result, "clusters");
+    for (struct cluster *x = c->clusters; x < c->clusters + c->clusters_n; x++) {
+        if (!is_opened(c, x) || strcmp(x->setup->msk, a->cluster->setup->msk) != 0) continue;
+        bool exists = !listed;
+        for (size_t i = 0; i < json_array_size(listed); i++) {
+            const char *name, *state;
+            exists |= json_unpack(json_array_get(listed, i), "{s:s, s:s}", "clusterName", &name, "state",
+                                  &state) == 0 &&
+                      strcmp(name, x->msk_name) == 0 && strcmp(state, "DELETING") != 0;
+        }
+        if (strcmp(ask_text(a, "action", ""), "delete-cluster") == 0 && !ask_flag(a, "preview"))
+            exists = !strstr(ask_text(a, "arn", ""), arena_printf(&a->arena, ":cluster/%s/", x->msk_name));
+        x->is_deleted |= !exists;
+    }
+}
+
+/* A cluster that was deleted and created again replaces its predecessor, but not a cluster of the setup. */
 void msk_open(struct ask *a)
 {
     struct console *c = a->console;
     const char *servers = json_string_value(json_object_get(a->result, "servers")),
                *name = ask_required(a, "name");
     const struct cluster *known;
+    for (struct cluster *x = c->clusters; x < c->clusters + c->clusters_n; x++)
+        x->is_deleted |=
+            is_opened(c, x) && strcmp(x->msk_name, name) == 0 && strcmp(x->setup->bootstrap, servers) != 0;
     for (int n = 2; (known = cluster_find(c, name)) && strcmp(known->setup->bootstrap, servers) != 0; n++)
         name = arena_printf(&a->arena, "%s.%d", ask_required(a, "name"), n);
     ask_put(a, "{s:s}", "name", known ? known->setup->name : name);
@@ -144,7 +172,8 @@ void msk_open(struct ask *a)
     setup->bootstrap = arena_printf(&c->opened, "%s", servers);
     setup->command_config = login_path(a, &c->opened);
     setup->registry = setup->connect = setup->services = NULL;
-    *opened = (struct cluster){.console = c, .setup = setup};
+    *opened = (struct cluster){
+        .console = c, .setup = setup, .msk_name = arena_printf(&c->opened, "%s", ask_required(a, "name"))};
     if (ask_ok(a, cluster_init(opened, &a->why))) c->clusters_n++;
     else cluster_fini(opened);
 }

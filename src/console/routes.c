@@ -1,6 +1,7 @@
 /* The pages and calls, and how a call reaches the loop and a worker. Calls are POSTs, which web.c refuses if
  * another site's page sends them. */
 #include "console/console_int.h"
+#include "console/brokers.h"
 #include "console/staging.h"
 #include "console/status.h"
 
@@ -30,6 +31,7 @@
     SCRIPT(X, format) \
     SCRIPT(X, groups) \
     SCRIPT(X, health) \
+    SCRIPT(X, losses) \
     SCRIPT(X, main) \
     SCRIPT(X, monitor) \
     SCRIPT(X, moving) \
@@ -63,6 +65,7 @@ static const struct call calls[] = {
     {"/oidc/callback", CALL_PUBLIC | CALL_GET, NULL, oidc_finish, session_begin},
     {"/api/audit", 0, NULL, audit_read, NULL},
     {"/api/summary", CALL_CLUSTER | CALL_LISTS, lists_summary, NULL, NULL},
+    {"/api/brokers", CALL_CLUSTER, brokers_read, NULL, NULL},
     {"/api/topics", CALL_CLUSTER | CALL_LISTS, lists_topics, NULL, NULL},
     {"/api/groups", CALL_CLUSTER | CALL_LISTS, lists_groups, NULL, NULL},
     {"/api/group", CALL_CLUSTER | CALL_LISTS, status_group, NULL, NULL},
@@ -79,7 +82,7 @@ static const struct call calls[] = {
     {"/api/moving", CALL_CLUSTER, moving_read, NULL, NULL},
     {"/api/move", CALL_CLUSTER, moving_admit, moving_audit, moving_start},
     {"/api/scaling", CALL_CLUSTER, NULL, scaling_run, NULL},
-    {"/api/msk", CALL_CLUSTER, NULL, msk_clusters_run, NULL},
+    {"/api/msk", CALL_CLUSTER, NULL, msk_clusters_run, msk_clusters_forget},
     {"/api/msk-open", CALL_CLUSTER, NULL, msk_login_read, msk_open},
     {"/api/member-counts", CALL_CLUSTER | CALL_LINK, NULL, members_count, NULL},
     {"/api/connect", CALL_CLUSTER, NULL, connectors_run, NULL},

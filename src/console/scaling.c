@@ -3,6 +3,7 @@
 #include "console/amazon.h"
 #include "base/percent.h"
 #include "os/blocking.h"
+#include "services/services.h"
 
 #define WHO "the lag monitor"
 #define PAGES_MAX 20
@@ -175,6 +176,11 @@ static void services_put(struct ask *a)
         autoscaling_put(a, "schedules", "ScheduledActions");
         if (well && a->status && strstr(strbuf_cstr(&a->why), "not supported"))
             a->status = 0; /* an older monitor */
+        const json_t *schedules = json_object_get(a->result, "schedules");
+        for (size_t i = 0; i < json_array_size(schedules); i++)
+            json_object_set_new(
+                json_array_get(schedules, i), "over",
+                json_boolean(scheduled_is_over(json_array_get(schedules, i), os_now_wall_ms() / 1000)));
     }
     json_decref(names);
 }
@@ -345,7 +351,12 @@ static void alarm_put(struct ask *a)
         "AlarmName",          "AlarmDescription", "MetricName", "Dimensions",        "Statistic",
         "ComparisonOperator", "Threshold",        "Period",     "EvaluationPeriods", "TreatMissingData",
         "DatapointsToAlarm",  "ActionsEnabled",   "Unit"};
-    const char *name = ask_required(a, "AlarmName");
+    const char *name = ask_new_name(a, ask_required(a, "AlarmName"));
+    const json_t *dimensions = json_object_get(a->body, "Dimensions");
+    for (size_t i = 0; i < json_array_size(dimensions); i++) { /* its chart has them in a path */
+        const char *value = json_string_value(json_object_get(json_array_get(dimensions, i), "Value"));
+        if (value) upstream_segment(a, value);
+    }
     json_t *alarm = json_pack("{s:s}", "Namespace", "AWS/Kafka"), *old = alarm_to_change(a, name, a->body);
     struct strbuf command = {0};
     if (old && ask_flag(a, "new")) ask_fail(a, 409, "an alarm with this name exists");
@@ -434,6 +445,8 @@ static void schedule_put(struct ask *a)
 {
     static const char *const members[] = {
         "ScheduledActionName", "Schedule", "Timezone", "StartTime", "EndTime", "ScalableTargetAction", NULL};
+    if (scheduled_is_over(a->body, os_now_wall_ms() / 1000))
+        ask_fail(a, 400, "this schedule would never run: it has no time in the future");
     target_change(a, "PutScheduledAction", "put-scheduled-action", members);
 }
 

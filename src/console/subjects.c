@@ -87,6 +87,21 @@ static void registry_change(struct ask *a, const char *method, const char *path,
     strbuf_fini(&body);
 }
 
+/* Adds the version that the registry names, if it knows one. request may be NULL. */
+static void version_put(struct ask *a, const char *name, const char *after, const json_t *request)
+{
+    struct strbuf body = {0}, why = {0};
+    if (!a->status &&
+        remote_send(link_registry(a), request ? "POST" : "GET", subject_path(a, "/subjects/", after),
+                    request ? upstream_json(a, request) : NULL, &body, &why) == 0) {
+        json_t *found = json_loadb(strbuf_cstr(&body), body.n, JSON_ALLOW_NUL, NULL);
+        ask_put(a, "{s:O?}", name, json_object_get(found, "version"));
+        json_decref(found);
+    }
+    strbuf_fini(&body);
+    strbuf_fini(&why);
+}
+
 /* A preview asks the registry whether the schema fits the subject's other versions. */
 static void schema_check(struct ask *a, const json_t *request)
 {
@@ -97,6 +112,8 @@ static void schema_check(struct ask *a, const json_t *request)
     if (rc != ERR_NOENT && ask_ok(a, rc))
         ask_put(a, "{s:o?}", "check", json_loadb(strbuf_cstr(&body), body.n, JSON_ALLOW_NUL, NULL));
     strbuf_fini(&body);
+    version_put(a, "latest", "/versions/latest", NULL);
+    version_put(a, "same", "", request);
 }
 
 static void schema_register(struct ask *a)
@@ -108,6 +125,7 @@ static void schema_register(struct ask *a)
         const char *subject = json_string_value(json_object_get(json_array_get(references, i), "subject"));
         ask_needs(a, ROLE_SEE, subject ? subject : "");
     }
+    ask_new_name(a, ask_required(a, "subject"));
     if (!a->status && ask_flag(a, "preview")) schema_check(a, request);
     registry_change(a, "POST", subject_path(a, "/subjects/", "/versions"), request);
 }

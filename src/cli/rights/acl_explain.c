@@ -101,12 +101,12 @@ void acls_opened_warn(struct admin *a, const struct kp_delete_acls_response *rem
                 continue;
             last = e;
             if (is_covered(a, removal, e)) continue;
-            fprintf(
-                stderr,
-                "WARNING: That was the last ACL of %s %s%.*s. Since allow.everyone.if.no.acl.found is true, "
-                "everybody may now do everything there.\n",
-                acl_resource_name(e->resource_type), e->pattern_type == ACL_PREFIXED ? "prefix " : "",
-                SHOWN(e->resource_name));
+            fprintf(stderr,
+                    "WARNING: That was the last ACL of %s %s\"%.*s\". Since allow.everyone.if.no.acl.found "
+                    "is true, "
+                    "everybody may now do everything there.\n",
+                    acl_resource_name(e->resource_type), e->pattern_type == ACL_PREFIXED ? "prefix " : "",
+                    SHOWN(e->resource_name));
         }
 }
 

@@ -1,10 +1,12 @@
 // Who may do what: ACLs, SCRAM users and quotas.
 import { commandDialog } from "./dialog.js";
 import { badge, button, card, field, h, heading, input, notice, quiet, select, when } from "./dom.js";
-import { bytes, count } from "./format.js";
+import { bytes, count, visible } from "./format.js";
 import { localTable } from "./table.js";
 
 const words = (text) => text.toLowerCase().replaceAll("_", " ");
+const resourceText = (a) => `${words(a.resource_type)}${a.pattern_type === "PREFIXED" ? " prefix" : ""} "${a.resource_name}"`;
+const OPEN_SETTING = "allow.everyone.if.no.acl.found";
 const OPERATIONS = [
   "Read",
   "Write",
@@ -27,6 +29,42 @@ const LIMITS = {
   connection_creation_rate: "Connections a second (IP only)",
 };
 
+/** Resolves to the ACLs, and to whether a resource without any is open to all: true, false, or null if that is unknown. */
+async function accessOf(page) {
+  const broker = (await page.call("summary")).brokers.find((b) => b.up)?.id;
+  const [{ acls }, described] = await Promise.all([page.describe("acls"), page.describe("broker-settings", { broker }).catch(() => null)]);
+  const setting = described?.entities[0]?.configs.find((s) => s.name === OPEN_SETTING);
+  return { acls, open: !described || setting?.value === null ? null : setting?.value.trim().toLowerCase() === "true" };
+}
+
+/** Whether the ACL `a` applies to every name that `b` applies to. */
+function covers(a, b) {
+  const isPrefix = (acl) => acl.pattern_type === "PREFIXED",
+    isAll = (acl) => !isPrefix(acl) && acl.resource_name === "*";
+  if (a.resource_type !== b.resource_type || isAll(a)) return a.resource_type === b.resource_type;
+  return isPrefix(a) ? b.resource_name.startsWith(a.resource_name) : !isPrefix(b) && a.resource_name === b.resource_name;
+}
+
+/** Who gains and who loses access if this ACL is added or removed. */
+async function aclPlan(page, acl, adds) {
+  const { acls, open } = await accessOf(page);
+  const others = acls.filter((a) => covers(a, acl) && (adds || Object.keys(a).some((key) => a[key] !== acl[key])));
+  const allows = acl.permission === "ALLOW",
+    right = `${words(acl.operation)} on ${resourceText(acl)}`;
+  const own = adds
+    ? `${acl.principal} ${allows ? `gains ${right}, unless an ACL denies it` : `loses ${right}, whatever other ACLs allow`}.`
+    : `${acl.principal} ${allows ? `loses ${right}, unless another ACL allows it` : `gains ${right}, if an ACL allows it`}.`;
+  const basis = JSON.stringify([others.length > 0, open]);
+  if (others.length || open === false) return { content: notice(own), basis };
+
+  const condition = `${open ? "Because" : "If"} ${OPEN_SETTING} is true,`,
+    where = acl.pattern_type === "PREFIXED" || acl.resource_name === "*" ? ", wherever a name has no other ACL" : "";
+  const text = adds
+    ? `${own} This is the first ACL there. ${condition} everybody else loses all access${where}. That includes the console's own login, unless it is a super user.`
+    : `This is the last ACL of ${resourceText(acl)}. ${condition} everybody may then do everything there${where}. That includes ${acl.principal}. To keep it closed, first add an ACL for somebody else.`;
+  return { content: notice(text, adds ? "warn" : "bad"), basis };
+}
+
 function aclsCard(page, administers) {
   const add = () =>
     commandDialog(page, "add-acl", {
@@ -43,12 +81,24 @@ function aclsCard(page, administers) {
         h(
           ".row.fields",
           field("Resource", select("type", TYPES)),
-          when("type!=cluster", field("Name, or * for all", input("resource"), "grow")),
+          when("type!=cluster", field("Name, or * for all", input("resource", { required: true }), "grow")),
           when("type!=cluster", field("Match", select("pattern", { literal: "The whole name", prefixed: "As a prefix" }))),
           field("Host", input("host", { placeholder: "any" })),
         ),
-        notice("Once a resource has an ACL, only those whom ACLs allow may use it. This includes the console's own login."),
       ],
+      plan: (v) =>
+        aclPlan(
+          page,
+          {
+            principal: v.principal,
+            permission: v.permission.toUpperCase(),
+            operation: v.operation.replace(/\B[A-Z]/g, "_$&"),
+            resource_type: v.type.replace("-", "_").toUpperCase(),
+            resource_name: v.type === "cluster" ? "kafka-cluster" : v.resource.trim(),
+            pattern_type: v.type === "cluster" ? "LITERAL" : v.pattern.toUpperCase(),
+          },
+          true,
+        ),
     });
   const remove = (a) =>
     commandDialog(page, "remove-acl", {
@@ -56,6 +106,7 @@ function aclsCard(page, administers) {
       verb: "Remove",
       danger: true,
       done: () => "Removed the ACL.",
+      plan: () => aclPlan(page, a, false),
       body: () => ({
         principal: a.principal,
         host: a.host,
@@ -71,9 +122,13 @@ function aclsCard(page, administers) {
   const show = localTable(
     "ACLs",
     [
-      ["Principal", (a) => a.principal, "name"],
+      ["Principal", (a) => visible(a.principal), "name"],
       ["Permission", (a) => [badge(words(a.permission), /deny/i.test(a.permission) ? "bad" : "good"), " ", words(a.operation)], "words"],
-      ["Resource", (a) => [quiet(words(a.resource_type) + (/prefixed/i.test(a.pattern_type) ? " prefix " : " ")), a.resource_name], "name"],
+      [
+        "Resource",
+        (a) => [quiet(words(a.resource_type) + (/prefixed/i.test(a.pattern_type) ? " prefix " : " ")), visible(a.resource_name)],
+        "name",
+      ],
       ["Host", (a) => a.host, "minor"],
       administers && [
         "_Actions",
@@ -83,7 +138,7 @@ function aclsCard(page, administers) {
     ],
     "There are no ACLs.",
   );
-  const load = () => page.describe("acls").catch((error) => (/no authorizer/i.test(error.message) ? null : Promise.reject(error))),
+  const load = () => accessOf(page).catch((error) => (/no authorizer/i.test(error.message) ? null : Promise.reject(error))),
     adder = button("Add ACL", add);
   return card(
     ["ACLs", administers && adder],
@@ -91,7 +146,8 @@ function aclsCard(page, administers) {
       load,
       (r) => {
         adder.hidden = !r;
-        return r ? show(r.acls) : h("p.empty", "The cluster has no authorizer, so every client may do everything.");
+        if (!r) return h("p.empty", "The cluster has no authorizer, so every client may do everything.");
+        return [r.open && notice(`Everybody may use a resource that has no ACL, because ${OPEN_SETTING} is true.`, "warn"), show(r.acls)];
       },
       30,
     ),
@@ -113,7 +169,7 @@ function usersCard(page, administers) {
         field("Password", input("password", { type: "password", required: true, autocomplete: "new-password" })),
         !u && h("p.quiet", "If the user exists, this replaces the password."),
       ],
-      body: (values) => ({ ...u, ...values }),
+      body: (values) => ({ ...u, ...values, new: !u }),
       done: (values) => `Saved ${u?.user ?? values.user}.`,
     });
   const remove = (u) =>
@@ -128,7 +184,7 @@ function usersCard(page, administers) {
   const show = localTable(
     "users",
     [
-      ["User", (u) => u.user, "name"],
+      ["User", (u) => visible(u.user), "name"],
       ["Mechanism", (u) => u.mechanism],
       ["Iterations", (u) => count(u.iterations), "number.minor"],
       administers && [
@@ -179,13 +235,18 @@ function quotasCard(page, administers) {
               field("Limit", input("value", { required: true, placeholder: "10MB" }), "grow"),
             ),
           ],
-      body: (values) => ({ entity: q?.entity ?? entityOf(values), name: q?.name ?? values.name, value: values.value.trim() }),
-      done: () => "Saved the quota.",
+      body: (values) => ({ new: !q, entity: q?.entity ?? entityOf(values), name: q?.name ?? values.name, value: values.value.trim() }),
+      done: (values) => `${values.value.trim() ? "Saved" : "Removed"} the quota.`,
     });
   const show = localTable(
     "quotas",
     [
-      ["Applies to", (q) => Object.entries(q.entity).map(([kind, name]) => h("div", quiet(`${kind} `), name ?? badge("default"))), "name"],
+      [
+        "Applies to",
+        (q) =>
+          Object.entries(q.entity).map(([kind, name]) => h("div", quiet(`${kind} `), name === null ? badge("default") : visible(name))),
+        "name",
+      ],
       ["Limit", (q) => [quiet(`${words(q.name)} `), /byte/.test(q.name) ? `${bytes(q.value)}/s` : q.value], "words"],
       administers && [
         "_Actions",

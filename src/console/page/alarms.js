@@ -1,7 +1,7 @@
 // Lag alarms, as CloudWatch's API describes them: their list and their dialogs.
 import { commandDialog } from "./dialog.js";
 import { badge, button, checkbox, field, fill, h, input, notice, quiet, select } from "./dom.js";
-import { count, duration, plural } from "./format.js";
+import { count, duration, plural, visible } from "./format.js";
 import { localTable } from "./table.js";
 
 export const METRICS = {
@@ -11,6 +11,7 @@ export const METRICS = {
   RollingEstimatedTimeLagMax: "Seconds behind, rolling",
 };
 export const STATISTICS = ["Maximum", "Average", "Minimum", "Sum", "SampleCount"];
+const MEASURES = { Average: "average ", Minimum: "lowest ", Sum: "sum of the samples of the ", SampleCount: "number of samples of the " };
 const SIGNS = { GreaterThanThreshold: ">", GreaterThanOrEqualToThreshold: "≥", LessThanThreshold: "<", LessThanOrEqualToThreshold: "≤" };
 const STATES = { ALARM: ["In alarm", "bad"], OK: ["OK", "good"], INSUFFICIENT_DATA: ["No data", ""] };
 const MISSING = { missing: "Is unknown", ignore: "Keeps the state", breaching: "Breaches", notBreaching: "Does not breach" };
@@ -37,12 +38,24 @@ export const limitOf = (a) => ({
   tone: stateOf(a)[1],
   label: `${shortNames(a.AlarmName)} ${SIGNS[a.ComparisonOperator]} ${count(a.Threshold)}: ${stateOf(a)[0]}`,
 });
+/** Whether the threshold is a level of the lag, and not a sum or a count of its samples. */
+export const isLevel = (a) => !["Sum", "SampleCount"].includes(a.Statistic);
+/** @type {(alarm: Record<string, any>) => string} */
+const measureOf = (a) => (MEASURES[a.Statistic] ?? "") + (METRICS[a.MetricName] ?? a.MetricName).toLowerCase();
+
+/** The steps of a policy that can apply while the alarm fires. Their bounds count from its threshold. */
+export const stepsFor = (policy, { ComparisonOperator: comparison }) =>
+  policy.StepScalingPolicyConfiguration.StepAdjustments.filter(({ MetricIntervalLowerBound: from, MetricIntervalUpperBound: to }) => {
+    const reach = comparison.startsWith("Greater") ? (to ?? Infinity) : -(from ?? -Infinity);
+    return reach > 0 || (reach === 0 && comparison.includes("OrEqual"));
+  });
+
 export function conditionOf(a) {
   const span =
     a.DatapointsToAlarm < a.EvaluationPeriods
       ? `in ${a.DatapointsToAlarm} of ${a.EvaluationPeriods} periods of ${duration(a.Period * 1000)}`
       : `for ${duration(a.EvaluationPeriods * a.Period * 1000)}`;
-  return `If the ${(METRICS[a.MetricName] ?? a.MetricName).toLowerCase()} in ${subjectOf(a).topic} is ${SIGNS[a.ComparisonOperator]} ${count(a.Threshold)} ${span}`;
+  return `If the ${measureOf(a)} in ${subjectOf(a).topic} is ${SIGNS[a.ComparisonOperator]} ${count(a.Threshold)} ${span}`;
 }
 /** @type {(page: import("./api.js").Page, alarms: Record<string, any>[]) => import("./status.js").Finding[]} */
 export const alarmFindings = (page, alarms) =>
@@ -114,7 +127,13 @@ export function alarmDialog(page, { policies, clusters }, old, proposed = {}, de
     title: old ? `Change ${old.AlarmName}` : "Create an alarm",
     verb: old ? "Save" : "Create",
     body,
-    check: (v) => Promise.all(["group", "topic"].map((kind) => unknownName(page, kind, v[kind]))),
+    check: (v) => {
+      const idle = policies.find((p, i) => v[`policy-${i}`] && p.PolicyType === "StepScaling" && !stepsFor(p, v).length);
+      const side = v.ComparisonOperator.startsWith("Greater") ? ["above", "From 0"] : ["below", "Up to 0"];
+      if (idle)
+        throw new Error(`The policy ${idle.PolicyName} would never act: it has no step ${side[0]} the threshold, such as "${side[1]}".`);
+      return Promise.all(["group", "topic"].map((kind) => unknownName(page, kind, v[kind])));
+    },
     fields: [
       h(
         ".row.fields",
@@ -173,7 +192,7 @@ export function alarmTable(page) {
   const condition = (a) => [
     h(
       "div",
-      `${METRICS[a.MetricName] ?? a.MetricName} ${SIGNS[a.ComparisonOperator]} ${count(a.Threshold)}`,
+      `${measureOf(a).replace(/^./, (letter) => letter.toUpperCase())} ${SIGNS[a.ComparisonOperator]} ${count(a.Threshold)}`,
       quiet(
         ` for ${a.DatapointsToAlarm < a.EvaluationPeriods ? `${a.DatapointsToAlarm} of ` : ""}${plural(a.EvaluationPeriods, "period")} of ${duration(a.Period * 1000)}`,
       ),
@@ -191,7 +210,7 @@ export function alarmTable(page) {
       [
         "Alarm",
         (a) => [
-          h("div", { title: a.AlarmName }, shortNames(a.AlarmName)),
+          h("div", { title: a.AlarmName }, visible(shortNames(a.AlarmName))),
           h("span", { title: a.StateReason }, badge(stateOf(a)[0], stateOf(a)[1])),
         ],
         "name",

@@ -1,6 +1,6 @@
 // Calls to the console, and parts of a page that keep themselves up to date.
 import { fill, h, notice } from "./dom.js";
-import { duration, sentence, withoutOptions } from "./format.js";
+import { duration, sentence, visible, withoutOptions } from "./format.js";
 
 const ROLES = ["none", "see", "work", "administer"];
 
@@ -23,7 +23,9 @@ export async function post(name, body = {}, signal = null) {
   const message =
     result?.error ??
     (response.status === 413 ? "the console accepts up to 4 MB at once" : `the console responded with status ${response.status}`);
-  throw Object.assign(new Error(sentence(withoutOptions(message))), result, { status: response.status });
+  throw Object.assign(new Error(sentence(withoutOptions(message.replace(/^.*? returned status 4(00|09|22)(, \w+)?: /, "")))), result, {
+    status: response.status,
+  });
 }
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -32,6 +34,7 @@ export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 export class Page {
   #left = new AbortController();
   #parts = [];
+  #openedAt = performance.now();
   banner = h(".stack", { role: "alert" });
 
   constructor(cluster, query) {
@@ -49,7 +52,7 @@ export class Page {
   }
 
   link(section, name) {
-    return h("a", { href: this.href(section, name) }, String(name) || '""');
+    return h("a", { href: this.href(section, name) }, visible(String(name)) || '""');
   }
 
   /** Keeps choices in the address, so that it can be shared and reloaded. */
@@ -72,6 +75,11 @@ export class Page {
       fill(this.banner, result.trouble && notice(`The cluster is not responding fully: ${result.trouble}. ${age}`, "warn"));
     }
     return result;
+  }
+
+  /** Whether a list was made during this visit. An older one may lack what has just been created. */
+  isCurrent({ age_ms: age }) {
+    return age !== null && age < performance.now() - this.#openedAt;
   }
 
   async describe(action, body) {

@@ -26,6 +26,16 @@ function runs(points, gap) {
   return all;
 }
 
+/**
+ * Stored values as steps, since each holds for a whole period, followed by the recent samples.
+ * @type {(stored: any[][], period: number, recent: any[][]) => any[][]}
+ */
+export function stepsThen(stored, period, recent) {
+  const end = recent[0]?.[0] ?? Date.now();
+  const step = ([at, ...values]) => [at, Math.min(at + period, end)].map((moment) => [moment, ...values]);
+  return [...stored.filter(([at]) => at < end).flatMap(step), ...recent];
+}
+
 /** @type {(points: [number, number | null][], gap: number, x: (at: number) => number, y: (value: number) => number) => SVGElement[][]} */
 const curves = (points, gap, x, y) =>
   runs(points, gap).map((run) => {

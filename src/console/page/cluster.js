@@ -4,7 +4,7 @@ import { attentionCard } from "./attention.js";
 import { closeButton, commandDialog, openDialog } from "./dialog.js";
 import { badge, button, card, facts, fill, h, heading, notice, quiet, tiles, toast } from "./dom.js";
 import { bytes, count, duration, rate, sum, time } from "./format.js";
-import { healthCard } from "./health.js";
+import { downNotice, healthCard, watchBrokers } from "./health.js";
 import { balanceDialog, cordonState, drainDialog, electDialog, progressCard } from "./moving.js";
 import { brokerSettings } from "./settings.js";
 import { behindOf, lagOf, statusBadge } from "./status.js";
@@ -24,20 +24,32 @@ export function overviewPage(page) {
       ),
     );
   };
+  const brokers = h("span"),
+    health = page.may("see") && healthCard(page);
+  const outage = watchBrokers(page, (r) => {
+    fill(brokers, r.brokers_up < r.broker_count && `${r.brokers_up} of `, count(r.broker_count));
+    if (health) health.outage(r.brokers_up < r.broker_count);
+    return downNotice(page, r);
+  });
+  const figures = h(".stack");
   const summary = (s) =>
     s.age_ms !== null &&
-    tiles({
-      Brokers: count(s.broker_count),
-      Topics: count(s.topics),
-      Partitions: count(s.partitions),
-      Groups: count(s.groups),
-      "Records/s": rate(s.rate),
-    });
+    fill(
+      figures,
+      tiles({
+        Brokers: brokers,
+        Topics: count(s.topics),
+        Partitions: count(s.partitions),
+        Groups: count(s.groups),
+        "Records/s": rate(s.rate),
+      }),
+    );
   return [
     heading("Overview", badge(page.cluster.name)),
+    h(".optional", outage),
     page.live(() => page.call("summary"), summary),
     attentionCard(page),
-    page.may("see") && healthCard(page),
+    health,
     h(
       ".pair",
       top(
@@ -106,15 +118,36 @@ export function brokersPage(page, broker) {
   const brokers = localTable(
     "brokers",
     [
-      ["Broker", (b) => page.link("brokers", b.id)],
-      ["Address", (b) => `${b.host}:${b.port}`, "name"],
+      [
+        "Broker",
+        (b) => [page.link("brokers", b.id), " ", !b.up && badge("Down", "bad"), " ", b.cordoned && badge("Cordoned", "warn")],
+        "words",
+      ],
+      ["Address", (b) => (b.host ? [b.host, h("span.whole", `:${b.port}`)] : quiet("unknown")), "name"],
       ["Rack", (b) => b.rack ?? quiet("none"), "minor"],
       ["Leaders", (b) => [count(b.leaders), " ", skew(b.leaders, b.mean.leaders)], "number"],
       ["Replicas", (b) => [count(b.replicas), " ", skew(b.replicas, b.mean.replicas)], "number.minor"],
-      ["_Settings", (b) => h("a", { href: page.href("brokers", b.id), "aria-label": `Settings of broker ${b.id}` }, "Settings"), "number"],
+      [
+        "_Settings",
+        (b) => h("a", { href: page.href("brokers", b.id), "aria-label": `Settings of broker ${b.id}` }, "Settings"),
+        "number.minor",
+      ],
     ],
     "No broker is known.",
   );
+  let cordoned = [];
+  const cordons = page.live(
+    () => page.describe("changed-settings").catch(() => null),
+    (r) => {
+      if (r) cordoned = r.entities.filter((e) => e.configs.some((s) => s.name === "cordoned.log.dirs" && s.value)).map((e) => e.name);
+    },
+    30,
+  );
+  const identity = page.live(
+    () => page.call("summary"),
+    (s) => facts({ "Cluster ID": s.id ?? "unknown" }),
+  );
+  const rows = (r) => withMeans(r.brokers ?? []).map((b) => ({ ...b, cordoned: cordoned.includes(String(b.id)) }));
   return [
     heading(
       "Brokers",
@@ -123,11 +156,10 @@ export function brokersPage(page, broker) {
     progressCard(page),
     card(
       null,
-      page.live(
-        () => page.call("summary"),
-        (s) => [facts({ "Cluster ID": s.id ?? "unknown" }), brokers(withMeans(s.brokers ?? []))],
-      ),
+      identity,
+      watchBrokers(page, (r) => [downNotice(page, r), brokers(rows(r))]),
     ),
+    h(".optional", cordons),
     listCard(
       page,
       "Controller quorum",
@@ -237,7 +269,9 @@ function hangingCard(page) {
   async function find() {
     fill(result, quiet("Looking…"));
     try {
-      const found = await Promise.all((await page.call("summary")).brokers.map((b) => page.describe("hanging", { "broker-id": b.id })));
+      const found = await Promise.all(
+        (await page.call("summary")).brokers.filter((b) => b.up).map((b) => page.describe("hanging", { "broker-id": b.id })),
+      );
       fill(
         result,
         show([...new Map(found.flatMap((r) => r.producers).map((p) => [`${p.topic} ${p.partition} ${p.producer_id}`, p])).values()]),
@@ -313,10 +347,10 @@ export function auditPage(page) {
   const show = localTable(
     "the audit log",
     [
-      ["Time", (e) => time(e.time_ms)],
-      ["User", (e) => e.user],
+      ["Time", (e) => time(e.time_ms), "stamp"],
+      ["User", (e) => e.user, "name"],
       ["Cluster", (e) => e.cluster, "minor"],
-      ["Action", (e) => e.action],
+      ["Action", (e) => e.action, "words"],
       ["Outcome", (e) => badge(e.outcome, { done: "good", refused: "warn", failed: "bad" }[e.outcome])],
       ["Detail", (e) => h("code", e.detail.replace(/ --bootstrap-server \S+/, "")), "name.minor"],
     ],

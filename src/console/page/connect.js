@@ -53,7 +53,7 @@ function connectorPage(page, connector) {
         s?.hidden && notice("The present value is hidden. Saving without a new one removes the setting.", "warn"),
         h("p", "Saving restarts the connector and its tasks."),
       ],
-      body: (values) => ({ connector, name: s?.name ?? values.name.trim(), value: values.value }),
+      body: (values) => ({ connector, new: !s, name: s?.name ?? values.name.trim(), value: values.value }),
       done: (values) => `Changed ${s?.name ?? values.name}.`,
     });
   const works = page.may("work"),

@@ -25,6 +25,7 @@ const commandBox = (text) =>
 /**
  * preview(values, task) resolves to {command, content, blocked, ...}, and act(values, task, thatResult) to a message.
  * A task has a signal, and say(text) for progress. Cancelling lets the current request of an act finish.
+ * A preview's basis stands for the state that it relies on. It is previewed again before the act, which needs the same basis.
  * quick: the form says it all, so it may be submitted before the preview has arrived.
  */
 export function actionDialog(page, { title, fields = null, verb, danger = false, quick = false, preview, act }) {
@@ -54,6 +55,29 @@ export function actionDialog(page, { title, fields = null, verb, danger = false,
     }
   }
 
+  const show = (result) => fill(outlook, result?.content, result?.command && commandBox(result.command));
+
+  async function actIfUnchanged(task, result) {
+    if (result.basis !== undefined) {
+      const now = await preview(valuesOf(form), { ...task, signal: page.signal });
+      if (task.signal.aborted) return null;
+      if (now.basis !== result.basis) {
+        show((previewed = now));
+        throw new Error("Nothing was done, because the state has changed since the preview. This is the new preview.");
+      }
+    }
+    try {
+      return await act(valuesOf(form), task, result);
+    } catch (error) {
+      // Something may have been done or have changed, so the preview no longer holds.
+      if (!quick || !error.status || error.status === 409) {
+        show((previewed = null));
+        fill(submit, "Preview again");
+      }
+      throw error;
+    }
+  }
+
   function look(pause) {
     reveal(form);
     fill(submit, verb).disabled = !quick;
@@ -64,7 +88,7 @@ export function actionDialog(page, { title, fields = null, verb, danger = false,
         if (!task.signal.aborted && !form.querySelector(":invalid:not([name=confirm])")) result = await preview(valuesOf(form), task);
       } finally {
         if (!task.signal.aborted) {
-          fill(outlook, result?.content, result?.command && commandBox(result.command));
+          show(result);
           submit.disabled = Boolean(result?.blocked);
         }
       }
@@ -78,18 +102,9 @@ export function actionDialog(page, { title, fields = null, verb, danger = false,
     const result = await previewed;
     if (controls.inert) return;
     if (!result || result.blocked) return look(0);
+    if (!form.reportValidity()) return; // The preview may have added a field.
     submit.disabled = controls.inert = true;
-    const message = await attempt((task) =>
-      Promise.resolve(act(valuesOf(form), task, result)).catch((error) => {
-        // Something may have been done or have changed, so the preview no longer holds.
-        if (!quick || !error.status || error.status === 409) {
-          previewed = null;
-          fill(outlook);
-          fill(submit, "Preview again");
-        }
-        throw error;
-      }),
-    );
+    const message = await attempt((task) => actIfUnchanged(task, result));
     submit.disabled = controls.inert = false;
     if (!message) return submit.focus();
     dialog.close();
@@ -100,21 +115,25 @@ export function actionDialog(page, { title, fields = null, verb, danger = false,
   look(0);
 }
 
-/** For an action that is one command. body(values) gives its arguments, and done(values, output) a message. check(values) may throw an objection, or return remarks. */
+/**
+ * For an action that is one command. body(values) gives its arguments, and done(values, output) a message.
+ * check(values) may throw an objection, or return remarks. plan(values, theCommandsPreview) resolves to {content, basis}.
+ */
 export function commandDialog(
   page,
   action,
-  { title, verb, fields = null, danger = false, call = "run", body = (values) => values, check = null, done },
+  { title, verb, fields = null, danger = false, call = "run", body = (values) => values, check = null, plan = null, quick = !plan, done },
 ) {
   actionDialog(page, {
     title,
     verb,
     fields,
     danger,
-    quick: true,
+    quick,
     preview: async (values, task) => {
       const content = await check?.(values);
-      return { ...(await page.call(call, { action, ...body(values), preview: true }, task.signal)), content };
+      const shown = await page.call(call, { action, ...body(values), preview: true }, task.signal);
+      return { ...shown, content, ...(await plan?.(values, shown)) };
     },
     act: async (values) => done(values, (await page.call(call, { action, ...body(values) }, null)).output?.trim()),
   });

@@ -39,6 +39,11 @@ export const duration = scaled([
   [864e5, " d"],
 ]);
 
+/** For a setting, in which a few milliseconds are a likely mistake. */
+export const exactDuration = (ms) => (ms < 1000 ? `${ms} ms` : duration(ms));
+/** Quotes a name whose ends would not show. */
+export const visible = (name) => (name === name.trim() ? name : JSON.stringify(name));
+
 /** In the browser's time zone. */
 export const time = known((ms) => {
   const d = new Date(ms);

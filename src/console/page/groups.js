@@ -1,9 +1,9 @@
 // The list of groups, and one group: its lag, members and offsets.
 import { firingAlarms } from "./attention.js";
-import { chart } from "./chart.js";
+import { chart, stepsThen } from "./chart.js";
 import { actionDialog, commandDialog } from "./dialog.js";
 import { badge, button, card, field, fill, h, heading, input, notice, quiet, select, tiles, when } from "./dom.js";
-import { compact, count, duration, isoTime, plural, sum, time } from "./format.js";
+import { compact, count, duration, isoTime, plural, sum, time, zoneName } from "./format.js";
 import { ask } from "./monitor.js";
 import { partitionTable } from "./partitions.js";
 import { tagOf } from "./policies.js";
@@ -53,28 +53,67 @@ function planOf({ output }) {
   return rows.sort((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition);
 }
 
+/** @type {(plan: {output: string}) => Map<string, number>} */
+const offsetsOf = (plan) => new Map(planOf(plan).map((p) => [keyOf(p), p.offset]));
+
+/** Shows what each new offset does, and returns the sentences for all of them. */
+function effectsOf(rows, offsets) {
+  for (const p of rows) {
+    const offset = offsets.get(keyOf(p)),
+      from = Math.max(p.now ?? 0, p.start);
+    p.by = offset === undefined ? 0 : offset - from;
+    p.waiting = offset === undefined ? 0 : Math.max(p.end - offset, 0);
+    const same = offset === undefined ? "not set" : p.now === null ? "new" : "unchanged";
+    fill(
+      p.effect,
+      p.by < 0 ? `${count(-p.by)} again` : p.by ? badge(`${count(p.by)} skipped`, "warn") : quiet(same),
+      offset !== undefined && offset !== Number(p.box.value) && quiet(` (limited to ${count(offset)})`),
+    );
+  }
+  const total = (sign) => sum(rows, (p) => Math.max(sign * p.by, 0)),
+    waiting = sum(rows, (p) => p.waiting),
+    unset = rows.filter((p) => !offsets.has(keyOf(p)));
+  const left = sum(unset, (p) => p.end - p.start);
+  return [
+    notice(`The group will read ${plural(total(-1), "record")} again and skip ${count(total(1))}. That leaves ${count(waiting)} to read.`),
+    unset.length > 0 &&
+      notice(
+        `No offset is set in ${plural(unset.length, "partition")} with ${plural(left, "record")}. There, auto.offset.reset decides where reading starts.`,
+        "warn",
+      ),
+  ];
+}
+
 function offsetsDialog(page, group, type, topics) {
   const editor = h(".stack");
-  let goal,
+  const run = (action, body, signal) => page.call("run", { action, group, type, ...body }, signal);
+  let planned = {},
     rows = [];
 
-  async function plan(wanted, signal) {
-    goal = null;
+  /** The tool's own "all topics" has only the partitions with a commit. Only those can be shifted. */
+  async function plan(wanted, commits, signal) {
+    const goal = JSON.stringify(wanted),
+      named = wanted.topic ? [wanted.topic] : type === "streams" ? [] : [...new Set(commits.map((p) => p.topic))];
+    const edited = new Map(
+      goal === planned.goal ? rows.filter((p) => p.box.value !== p.box.defaultValue).map((p) => [keyOf(p), p.box.value]) : [],
+    );
+    planned = {};
     fill(editor);
-    const [planned, oldest, described] = await Promise.all([
-      page.call("run", { action: "plan-offsets", group, type, ...wanted }, signal),
-      page.call("run", { action: "plan-offsets", group, type, ...wanted, goal: "earliest" }, signal),
-      page.describe("members", { group, type }),
-    ]);
+    const [target, oldest, newest] = await Promise.all(
+      [wanted.goal, "earliest", "latest"].map((to) =>
+        run("plan-offsets", { ...wanted, goal: to, topics: to === "shift" && !wanted.topic ? [] : named }, signal),
+      ),
+    );
     signal.throwIfAborted();
-    const now = new Map(described.groups[0]?.offsets.map((p) => [keyOf(p), p.current_offset ?? p.start_offset]));
-    const starts = new Map(planOf(oldest).map((p) => [keyOf(p), p.offset]));
-    rows = planOf(planned).map((p) => {
+    const now = new Map(commits.map((p) => [keyOf(p), p.offset])),
+      [targets, ends] = [target, newest].map(offsetsOf);
+    rows = planOf(oldest).map((p) => {
       const committed = now.get(keyOf(p)) ?? null;
       // A partition without a commit stays so while its box is empty.
-      const value = committed === null && wanted.goal === "current" ? "" : p.offset;
+      const value = committed === null && wanted.goal === "current" ? "" : targets.get(keyOf(p));
       const box = h("input", { type: "number", min: 0, required: committed !== null, value, "aria-label": `New offset of ${keyOf(p)}` });
-      return { ...p, now: committed, start: starts.get(keyOf(p)) ?? 0, effect: h("span"), box };
+      box.value = edited.get(keyOf(p)) ?? box.value;
+      return { ...p, now: committed, start: p.offset, end: ends.get(keyOf(p)), effect: h("span"), box };
     });
     fill(
       editor,
@@ -84,38 +123,27 @@ function offsetsDialog(page, group, type, topics) {
           ["Partition", keyOf, "name"],
           ["Now", (p) => count(p.now), "number"],
           ["New", (p) => p.box, "number"],
-          ["Result", (p) => p.effect],
+          ["Result", (p) => p.effect, "words"],
         ],
         rows,
       ),
     );
-    goal = JSON.stringify(wanted);
+    planned = { goal, commits: JSON.stringify(commits) };
   }
 
   async function preview(values, { signal }) {
     const wanted = { ...values, time: isoTime(values.time) };
-    if (goal !== JSON.stringify(wanted)) await plan(wanted, signal);
+    const described = (await page.describe("members", { group, type })).groups[0]?.offsets ?? [];
+    const commits = described.map((p) => ({ topic: p.topic, partition: p.partition, offset: p.current_offset ?? p.start_offset }));
+    signal.throwIfAborted();
+    if (planned.goal !== JSON.stringify(wanted) || planned.commits !== JSON.stringify(commits)) await plan(wanted, commits, signal);
+
     const typed = rows.filter((p) => p.box.value).map(({ topic, partition, box }) => ({ topic, partition, offset: Number(box.value) }));
     if (rows.length && !typed.length) return { blocked: true, content: notice("Enter an offset for at least one partition.") };
-    const offsets = planOf(await page.call("run", { action: "check-offsets", group, type, offsets: typed }, signal));
-    const bounded = new Map(offsets.map((p) => [keyOf(p), p.offset]));
-    for (const p of rows) {
-      const offset = bounded.get(keyOf(p));
-      if (offset === undefined) {
-        p.by = 0;
-        fill(p.effect, quiet("not set"));
-        continue;
-      }
-      p.by = offset - (p.now ?? p.start);
-      fill(
-        p.effect,
-        p.by < 0 ? `${count(-p.by)} again` : p.by ? badge(`${count(p.by)} skipped`, "warn") : quiet(p.now === null ? "new" : "unchanged"),
-        offset !== Number(p.box.value) && quiet(` (limited to ${count(offset)})`),
-      );
-    }
-    const total = (sign) => sum(rows, (p) => Math.max(sign * p.by, 0));
-    const { command } = await page.call("run", { action: "set-offsets", group, type, offsets, preview: true }, signal);
-    return { command, offsets, content: notice(`The group will read ${plural(total(-1), "record")} again and skip ${count(total(1))}.`) };
+    const checked = await run("check-offsets", { offsets: typed }, signal),
+      offsets = planOf(checked);
+    const { command } = await run("set-offsets", { offsets, preview: true }, signal);
+    return { command, offsets, content: effectsOf(rows, offsetsOf(checked)), basis: JSON.stringify([commits, offsets]) };
   }
 
   actionDialog(page, {
@@ -134,15 +162,14 @@ function offsetsDialog(page, group, type, topics) {
             shift: "A distance",
           }),
         ),
-        when("goal=time", field("Time", input("time", { type: "datetime-local", step: 1 }))),
-        when("goal=shift", field("Records", input("shift-by", { type: "number", value: -1 }))),
+        when("goal=time", field(`Time (${zoneName()})`, input("time", { type: "datetime-local", step: 1, required: true }))),
+        when("goal=shift", field("Records", input("shift-by", { type: "number", value: -1, required: true }))),
       ),
       editor,
     ],
     verb: "Set offsets",
     preview,
-    act: (values, task, { offsets }) =>
-      page.call("run", { action: "set-offsets", group, type, offsets }, null).then(() => `Set the offsets of ${group}.`),
+    act: (values, task, { offsets }) => run("set-offsets", { offsets }, null).then(() => `Set the offsets of ${group}.`),
   });
 }
 
@@ -173,7 +200,7 @@ function lagCard(page, group) {
     recent = [];
   const draw = () => {
     const before = past.points.map((p) => [p.time * 1000, p.peak_lag ?? p.lag, p.behind_seconds && p.behind_seconds * 1000]);
-    const points = [...before.filter(([at]) => !(at >= recent[0]?.[0])), ...recent];
+    const points = stepsThen(before, past.step * 1000, recent);
     records.show(points, past.step * 2500);
     age.show(
       points.map(([at, , behind]) => [at, behind]),
@@ -220,7 +247,7 @@ function membersCard(page, group, type) {
     [
       ["Client", (m) => m.client_id, "name"],
       ["Host", (m) => m.host?.replace(/^\//, "")],
-      ["Member", (m) => m.instance_id || m.member_id, "name.minor"],
+      ["Member", (m) => [m.member_id, m.instance_id && h("div", quiet(`Static, as ${m.instance_id}`))], "name.minor"],
       [type === "streams" ? "Tasks" : "Partitions", workOf, "name"],
     ],
     "The group has no members.",
@@ -254,12 +281,13 @@ function groupPage(page, group) {
     details = h(".stack");
   const offsets = partitionTable(page, group),
     measured = h("span.quiet");
-  let type, topics;
+  let type, topics, gone;
   const summary = page.live(
     () => page.call("group", { group }),
     (g) => {
       fill(measured, g.measured_ms && `${g.lag_state === "unknown" ? "Last response" : "Measured"} at ${time(g.measured_ms).slice(11)}`);
-      if (!g.type) return g.age_ms !== null && !g.refreshing && notice("This group does not exist. It may have been deleted.", "bad");
+      actions.hidden = details.hidden = gone = !g.type && (gone || (page.isCurrent(g) && !g.refreshing));
+      if (!g.type) return gone && notice("This group does not exist. It may have been deleted.", "bad");
       const list = offsets(g);
       topics = [...new Set(g.partitions.map((p) => p.topic))];
       if (!g.refreshing || g.trouble) lag.add(g);

@@ -1,11 +1,13 @@
 // The findings of moldau doctor. Each is a sentence of the form "what is wrong: what to do".
 import { backupList } from "./backups.js";
 import { commandDialog } from "./dialog.js";
-import { badge, button, card, h, notice, quiet } from "./dom.js";
-import { sentence } from "./format.js";
+import { badge, button, card, fill, h, notice, quiet } from "./dom.js";
+import { plural, sentence, time } from "./format.js";
+import { settingPlan } from "./losses.js";
 import { balanceDialog, drainDialog, electDialog, replicasDialog } from "./moving.js";
 
 const SHOWN_MAX = 20;
+const SETTLING_MS = [0, 12000]; // The cluster takes a session's length to notice.
 const PARTITIONS = /\(((?:[\w.-]+-\d+(?:, )?)+)( and \d+ more)?\)/;
 const NAMED = /\b([Bb]roker) (\d+)|\b(topic) (?!can)([\w.-]*\w)|^((?:Share|Streams) group) (\S+)/g;
 
@@ -33,6 +35,7 @@ const settingDialog = (page, topic, name, value) =>
     title: `Change ${name} of ${topic}`,
     verb: "Save",
     body: () => ({ topic, name, value }),
+    plan: (_, shown) => settingPlan(page, { topic }, name, shown.value),
     done: () => `Changed ${name}.`,
   });
 
@@ -86,27 +89,55 @@ function finding(page, text, isNote) {
   );
 }
 
+/** A part that shows render(brokers) every second. When one goes or returns, the rest of the page follows. */
+export function watchBrokers(page, render) {
+  let down;
+  const show = (r) => {
+    const before = down;
+    down = r.broker_count - r.brokers_up;
+    if (before !== undefined && before !== down) for (const ms of SETTLING_MS) setTimeout(() => page.signal.aborted || page.refresh(), ms);
+    return render(r);
+  };
+  return page.live(() => page.call("brokers"), show, 1);
+}
+
+export function downNotice(page, { brokers, broker_count: all, brokers_up: up }) {
+  const lines = (brokers ?? [])
+    .filter((b) => !b.up)
+    .map((b) => [
+      "\nBroker ",
+      page.link("brokers", b.id),
+      b.silent_since_ms
+        ? ` has not responded since ${time(b.silent_since_ms).slice(11)}.`
+        : " has left the cluster, but still has replicas.",
+    ]);
+  return up < all && notice([`${all - up} of ${plural(all, "broker")} ${all - up === 1 ? "is" : "are"} down.`, lines], "bad");
+}
+
+/** element.outage(true) hides the good news of an earlier check. */
 export function healthCard(page) {
-  const list = h("ul.stack.tight");
+  const list = h("ul.stack.tight"),
+    well = notice("", "good"),
+    checked = h("span.quiet");
   let shown;
-  return card(
-    "Health of the cluster",
-    page.live(
-      () => page.describe("doctor"),
-      ({ problems, notes, backups }) => {
-        const all = [...problems, ...notes];
-        if (shown !== all.join())
-          list.replaceChildren(...all.slice(0, SHOWN_MAX).map((text, i) => finding(page, text, i >= problems.length)));
-        shown = all.join();
-        const more = all.length > SHOWN_MAX && quiet(`moldau doctor lists ${all.length - SHOWN_MAX} more.`);
-        return [
-          !problems.length && notice(notes.length ? "No problem was found." : "All is well.", "good"),
-          all.length > 0 && list,
-          more,
-          backupList(backups),
-        ];
-      },
-      30,
-    ),
-  );
+  async function load() {
+    const began = Date.now();
+    return { ...(await page.describe("doctor")), began };
+  }
+  const render = ({ problems, notes, backups, began }) => {
+    const all = [...problems, ...notes];
+    if (shown !== all.join()) list.replaceChildren(...all.slice(0, SHOWN_MAX).map((text, i) => finding(page, text, i >= problems.length)));
+    shown = all.join();
+    fill(checked, `Checked at ${time(began).slice(11)}`);
+    const more = all.length > SHOWN_MAX && quiet(`moldau doctor lists ${all.length - SHOWN_MAX} more.`);
+    return [
+      !problems.length && fill(well, notes.length ? "No problem was found." : "All is well."),
+      all.length > 0 && list,
+      more,
+      backupList(backups),
+    ];
+  };
+  const element = card(["Health of the cluster", checked], page.live(load, render, 30));
+  element.outage = (lasts) => (well.hidden = lasts);
+  return element;
 }

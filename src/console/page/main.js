@@ -196,7 +196,9 @@ function route() {
   if (!session.clusters.length) return show(heading("No clusters"), notice("You have no role in any cluster."));
   const [path, query] = location.hash.split("?"),
     [name, section = "overview", ...rest] = pathOf(path.replace(/\/$/, ""));
-  const cluster = name ? session.clusters.find((c) => c.name === name) : (page?.cluster ?? session.clusters[0]);
+  const cluster = name
+    ? session.clusters.find((c) => c.name === name)
+    : (session.clusters.find((c) => c.name === page?.cluster.name) ?? session.clusters[0]);
   const render = cluster && SECTIONS.find((s) => s.name === section)?.render;
   page?.leave();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();

@@ -1,6 +1,6 @@
 // What the pages about scaling read from the lag monitor: lag over time, and events.
-import { limitOf, METRICS, shortNames, subjectOf } from "./alarms.js";
-import { chart } from "./chart.js";
+import { isLevel, limitOf, METRICS, shortNames, subjectOf } from "./alarms.js";
+import { chart, stepsThen } from "./chart.js";
 import { fill, h, quiet, select } from "./dom.js";
 import { compact, count, sum, time, zoneName } from "./format.js";
 import { isUnmeasured } from "./status.js";
@@ -33,6 +33,7 @@ export async function waitingFor(page, state, group, topics) {
     unmeasured,
     now_ms: g.now_ms,
     findings: g.findings,
+    has_offsets: all.some((p) => p.offset !== null) || Boolean(g.trouble) || g.type === undefined,
     absent: g.type === null && g.age_ms !== null && !g.trouble,
     lag_state: ifKnown(partial ? "partial" : "measured") ?? "unknown",
     lag_reason: g.lag_reason ?? g.trouble ?? "the group has no offset in these topics",
@@ -57,10 +58,14 @@ export function lagSeries(page, { monitored, group }, topics, metric) {
     const stored = new Map();
     for (const p of pasts.flatMap((past) => past?.points ?? []))
       if (p[key] !== null) stored.set(p.time * 1000, (stored.get(p.time * 1000) ?? 0) + ((key === "lag" && p.peak_lag) || p[key]));
-    const before = [...stored].filter(([at]) => !(at >= recent[0]?.[0])).sort(([a], [b]) => a - b);
+    const period = Math.max(60, ...pasts.map((past) => past?.step ?? 0)) * 1000;
     return {
-      points: [...before, ...recent],
-      gap: Math.max(60, ...pasts.map((past) => past?.step ?? 0)) * 2500,
+      points: stepsThen(
+        [...stored].sort(([a], [b]) => a - b),
+        period,
+        recent,
+      ),
+      gap: period * 2.5,
       incomplete: now.lag_state !== "measured" && `The lag is ${now.lag === null ? "unknown" : "incomplete"}: ${now.lag_reason}.`,
     };
   };
@@ -83,8 +88,8 @@ export function lagCharts(page) {
       });
     }
     const { element, warning, series } = charts.get(keyOf(first)),
-      { points, gap, incomplete } = await series(state);
-    element.show(points, gap, alarms.map(limitOf));
+      { points, gap, incomplete } = await series(state).catch((error) => ({ points: [], gap: 0, incomplete: error.message }));
+    element.show(points, gap, alarms.filter(isLevel).map(limitOf));
     fill(warning, incomplete).hidden = !incomplete;
     return element;
   }

@@ -1,18 +1,18 @@
 // Balancing, draining and changing the number of replicas: the plan first, then the progress.
 import { actionDialog, commandDialog } from "./dialog.js";
 import { badge, button, card, checkbox, field, h, input, notice, quiet } from "./dom.js";
-import { bytes, count, plural } from "./format.js";
+import { bytes, count, plural, sentence } from "./format.js";
 import { table } from "./table.js";
 
 const MOVES_SHOWN = 100;
-const throttleField = () => field("Throttle, a second", input("throttle", { placeholder: "none, or 50MB", pattern: "\\d+[A-Za-z]*" }));
+const throttleField = () => field("Throttle, a second", input("throttle", { placeholder: "none, or 50MB" }));
 
 function started(page) {
   location.hash = page.href("brokers");
   return "The moves have started.";
 }
 
-function planOf({ brokers, moves, bytes: total, elections }) {
+function planOf({ brokers, moves, bytes: total, elections, warnings }) {
   const change = (what, format) => (b) =>
     b.before[what] === b.after[what] ? quiet(format(b.after[what])) : `${format(b.before[what])} → ${format(b.after[what])}`;
   const summary =
@@ -21,6 +21,7 @@ function planOf({ brokers, moves, bytes: total, elections }) {
       : "Nothing needs to move.";
   return [
     notice(summary),
+    warnings.map((text) => notice(sentence(text), "warn")),
     table(
       "brokers before and after",
       [
@@ -54,7 +55,9 @@ function plannedDialog(page, action, body, more) {
     ...more,
     preview: async (values, { signal }) => {
       const { command } = await page.call("move", { action, ...body, ...values, preview: true }, signal);
-      return { command, content: planOf((await page.call("run", { action: `plan-${action}`, ...body, ...values }, signal)).data) };
+      const { data } = await page.call("run", { action: `plan-${action}`, ...body, ...values }, signal);
+      // Sizes keep changing, and single moves with them.
+      return { command, content: planOf(data), basis: JSON.stringify([data.warnings, data.brokers.map((b) => [b.id, b.state])]) };
     },
     act: (values) => page.call("move", { action, ...body, ...values }, null).then(() => started(page)),
   });
@@ -147,12 +150,16 @@ export function progressCard(page) {
       fields: h("p", "Unfinished moves are cancelled, and the throttle is removed. Finished moves stay."),
       done: () => "The moves are being cancelled.",
     });
+  let wasRunning;
+  const load = async () => ({ ...(await page.call("moving")), ...(await page.call("brokers")) });
   return page.live(
-    () => page.call("moving"),
-    ({ command, running, code, output }) => {
+    load,
+    ({ command, running, code, output, broker_count: brokers, brokers_up: up }) => {
+      if (wasRunning && !running) setTimeout(() => page.refresh());
+      wasRunning = running;
       const [, done, all] = [...output.matchAll(/(\d+) of (\d+) partitions done/g)].at(-1) ?? [];
       const state = running
-        ? badge("Running", "warn")
+        ? badge(up < brokers ? "A broker is down" : "Running", "warn")
         : code === 0
           ? badge("Finished", "good")
           : badge(code >= 130 ? "Stopped" : "Failed", "bad");
@@ -161,6 +168,7 @@ export function progressCard(page) {
         card(
           ["Moving replicas", state, running && page.may("administer") && button("Stop", stop, "danger")].filter(Boolean),
           running && h("progress", { "aria-label": "Partitions moved", value: done, max: all }),
+          running && up < brokers && notice("Moves to a broker that is down wait until it returns, so the estimate may not hold.", "warn"),
           h("p", output.trim().split("\n").at(-1).replaceAll("`", "")),
           h("pre.output", { tabindex: 0 }, `$ ${command}\n${output.replace(/ *\t$/gm, "").replaceAll("\t", "  ")}`.trim()),
         )

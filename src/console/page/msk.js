@@ -76,7 +76,8 @@ const deleteDialog = (page, { clusterName: name, clusterArn: arn }) =>
     ],
     body: () => ({ arn }),
     done: () => {
-      location.hash = page.href("clusters");
+      history.pushState(null, "", page.cluster.name === name ? "#/" : page.href("clusters"));
+      dispatchEvent(new Event("clusters-changed"));
       return `Deleting ${name}.`;
     },
   });

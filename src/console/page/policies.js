@@ -1,5 +1,5 @@
 // A service's limits, policies and schedules in words.
-import { conditionOf, METRICS, subjectOf } from "./alarms.js";
+import { conditionOf, METRICS, stepsFor, subjectOf } from "./alarms.js";
 import { count, duration, plural } from "./format.js";
 
 export const COOLDOWN_S = 300;
@@ -39,19 +39,22 @@ function stepText(type, by) {
   return `${by > 0 ? "add" : "remove"} ${type === "PercentChangeInCapacity" ? `${Math.abs(by)}% of the consumers` : plural(Math.abs(by), "consumer")}`;
 }
 
-function stepsText({ AdjustmentType, StepAdjustments }, alarm) {
-  const bound = (word, by) => (by === undefined || by === null || by === 0 ? "" : ` ${word} ${count(alarm.Threshold + by)}`);
-  return StepAdjustments.map(
+/** The bound that only repeats the alarm's condition is left out. */
+function stepsText(policy, alarm) {
+  const [side, repeated] = alarm.ComparisonOperator.startsWith("Greater") ? ["above", "from"] : ["below", "up to"];
+  const bound = (word, by) => (by || (by === 0 && word !== repeated) ? ` ${word} ${count(alarm.Threshold + by)}` : "");
+  const texts = stepsFor(policy, alarm).map(
     (s) =>
-      stepText(AdjustmentType, s.ScalingAdjustment) +
+      stepText(policy.StepScalingPolicyConfiguration.AdjustmentType, s.ScalingAdjustment) +
       bound("from", s.MetricIntervalLowerBound) +
       bound("up to", s.MetricIntervalUpperBound),
-  ).join(", or ");
+  );
+  return texts.join(", or ") || `nothing happens, because ${policy.PolicyName} has no step ${side} the threshold`;
 }
 
 /** What an alarm makes its policy do. */
 function effectOf(policy, alarm) {
-  if (policy.PolicyType === "StepScaling") return stepsText(policy.StepScalingPolicyConfiguration, alarm);
+  if (policy.PolicyType === "StepScaling") return stepsText(policy, alarm);
   return alarm.ComparisonOperator.startsWith("Greater") ? "add consumers" : "remove consumers";
 }
 
@@ -68,7 +71,7 @@ function policyText(policy, alarms) {
     : "No alarm runs this policy.";
 }
 
-function scheduleText({ Schedule, Timezone, ScalableTargetAction: { MinCapacity: min, MaxCapacity: max } }) {
+function scheduleText({ Schedule, Timezone, over, ScalableTargetAction: { MinCapacity: min, MaxCapacity: max } }) {
   const [, kind, text] = Schedule.match(/^(\w+)\((.*)\)$/);
   const [, minute, hour] = text.match(/^(\d+) (\d+) [*?] \* [*?] \*$/) ?? [];
   const daily = hour && `Every day at ${hour}:${minute.padStart(2, "0")}`;
@@ -76,7 +79,7 @@ function scheduleText({ Schedule, Timezone, ScalableTargetAction: { MinCapacity:
     kind === "rate"
       ? `Every ${text}`
       : `${kind === "at" ? `At ${text.replace("T", " ")}` : daily || `At ${Schedule}`} ${Timezone ?? "UTC"}`;
-  return `${when}: run ${[min >= 0 && `at least ${min}`, max >= 0 && `at most ${max}`].filter(Boolean).join(" and ")}.`;
+  return `${when}: run ${[min >= 0 && `at least ${min}`, max >= 0 && `at most ${max}`].filter(Boolean).join(" and ")}.${over ? " It has no time in the future, so it will not run." : ""}`;
 }
 
 /** Returns [name, sentences, the policy or schedule] for each rule. */
@@ -92,11 +95,11 @@ export function rulesOf(s) {
 function movesOf(policy, alarm, wanted) {
   const steps = policy.StepScalingPolicyConfiguration;
   if (!steps) return [alarm.ComparisonOperator.startsWith("Greater") ? 1 : -1];
-  return steps.StepAdjustments.map((x) => Math.sign(x.ScalingAdjustment - (steps.AdjustmentType === "ExactCapacity" ? wanted : 0)));
+  return stepsFor(policy, alarm).map((x) => Math.sign(x.ScalingAdjustment - (steps.AdjustmentType === "ExactCapacity" ? wanted : 0)));
 }
 
 /** Returns a sentence for each thing that can change the count next. */
-export function outlookOf(s, { desiredCount: wanted, runningCount: running }) {
+export function outlookOf(s, { desiredCount: wanted, runningCount: running }, hasOffsets) {
   const { DynamicScalingOutSuspended: noOut, DynamicScalingInSuspended: noIn, ScheduledScalingSuspended: noSchedule } = s.suspended;
   const allowed = (move) => (move > 0 && wanted < s.max && !noOut) || (move < 0 && wanted > s.min && !noIn);
   const triggers = s.policies.flatMap((p) =>
@@ -110,11 +113,17 @@ export function outlookOf(s, { desiredCount: wanted, runningCount: running }) {
         return `${conditionOf(a)}: ${effectOf(p, a)}.${state}`;
       }),
   );
-  const changes = [s.fromFile && FILE_POLICIES[s.fromFile], ...triggers, ...(noSchedule ? [] : s.schedules.map(scheduleText))].filter(
-    Boolean,
-  );
+  const changes = [
+    s.fromFile && FILE_POLICIES[s.fromFile],
+    ...triggers,
+    ...(noSchedule ? [] : s.schedules.filter((x) => !x.over).map(scheduleText)),
+  ].filter(Boolean);
   return [
     running < wanted && `Waiting for ${plural(wanted - running, "consumer")} to start.`,
+    !wanted &&
+      !hasOffsets &&
+      triggers.length > 0 &&
+      "The group has no offsets, so it has no lag, and no alarm on the lag can start a consumer. Set the count to 1 until it has committed.",
     ...(changes.length ? changes : ["No policy can change the count from here."]),
     noOut && "Scaling out is suspended.",
     noIn && "Scaling in is suspended.",

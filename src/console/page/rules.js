@@ -99,7 +99,7 @@ function ruleDialog(page, { service, scaling }, { kind, name, taken, fields, bod
       } catch (error) {
         if (error.status !== 422) throw error;
         if (result && !registered) await page.call("scaling", { action: "delete-limits", service: service.serviceName }, null);
-        throw new Error(`The ${kind} was not saved. ${error.message.replace(/^.*? returned status \d+: /, "")}`, { cause: error });
+        throw new Error(`The ${kind} was not saved. ${error.message}`, { cause: error });
       }
       await saved?.(v, result.data);
       return `Saved ${name ?? v.name}.`;

@@ -50,7 +50,7 @@ function reasonsOf(messages) {
 }
 
 export function registerDialog(page, subject, latest) {
-  const body = (values) => ({ action: "register-schema", subject, references: latest?.references, ...values });
+  const body = (values) => ({ action: "register-schema", subject, new: !latest, references: latest?.references, ...values });
   actionDialog(page, {
     title: latest ? `New version of ${subject}` : "Register a schema",
     verb: "Register",
@@ -63,14 +63,24 @@ export function registerDialog(page, subject, latest) {
       field("Schema", textarea("schema", latest && laidOut(latest).textContent, { rows: 12, required: true })),
     ],
     preview: async (values, task) => {
-      const { command, check } = await page.call("registry", { ...body(values), preview: true }, task.signal),
-        blocked = check?.is_compatible === false;
+      const { command, check, same, latest: newest } = await page.call("registry", { ...body(values), preview: true }, task.signal),
+        blocked = check?.is_compatible === false,
+        basis = String([same, newest]);
+      if (same) {
+        const stays =
+          same === newest ? "" : ` Version ${newest} stays the latest, and encodes new records. To go back, delete the later versions.`;
+        return { blocked: true, basis, content: notice(`This is version ${same}, so nothing would be registered.${stays}`, "warn") };
+      }
       return {
+        basis,
         command,
         blocked,
         content: blocked
           ? notice(
-              ["This does not fit the subject's earlier versions.", ...reasonsOf(check.messages ?? []).slice(0, 5)]
+              [
+                newest ? "This does not fit the subject's earlier versions." : "This schema is not valid.",
+                ...reasonsOf(check.messages ?? []).slice(0, 5),
+              ]
                 .join("\n")
                 .slice(0, 1500),
               "bad",

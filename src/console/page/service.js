@@ -1,5 +1,5 @@
 // One service: what is wrong, what is waiting, how many consumers run and why, its tasks, its policies, and its output.
-import { alarmDialog, alarmFindings, alarmTable, limitOf, shortNames, subjectOf } from "./alarms.js";
+import { alarmDialog, alarmFindings, alarmTable, isLevel, limitOf, shortNames, subjectOf } from "./alarms.js";
 import { causeOf } from "./causes.js";
 import { chart } from "./chart.js";
 import { commandDialog } from "./dialog.js";
@@ -139,7 +139,7 @@ function summary(page, { state, service, scaling, waiting, changes, alarms, erro
         h(
           ".stack.tight",
           h("h2", "What happens next"),
-          outlookOf(scaling, service).map((text) => h("p", text)),
+          outlookOf(scaling, service, waiting.has_offsets).map((text) => h("p", text)),
         ),
       ),
     ),
@@ -157,7 +157,7 @@ export function servicePage(page, name) {
   const top = h(".stack"),
     rules = h(".stack"),
     alarmBox = h(".stack"),
-    eventBox = h(".stack.bounded"),
+    eventBox = h(".stack.bounded.tall"),
     graphs = h(".pair");
   const parts = h(
     ".stack",
@@ -187,7 +187,7 @@ export function servicePage(page, name) {
     );
     // A threshold belongs on the chart only if its alarm watches the same sum.
     const drawn = alarms.filter(
-      (a) => a.MetricName === "SumOffsetLag" && subjectOf(a).group === subject.group && String(topics) === subjectOf(a).topic,
+      (a) => a.MetricName === "SumOffsetLag" && isLevel(a) && subjectOf(a).group === subject.group && String(topics) === subjectOf(a).topic,
     );
     series ??= lagSeries(page, subject, topics, "SumOffsetLag");
     const [{ tasks }, error, curve, waiting, charts] = await Promise.all([

@@ -2,6 +2,7 @@
 import { commandDialog } from "./dialog.js";
 import { badge, button, card, checkbox, field, h, input, quiet } from "./dom.js";
 import { bytes, duration } from "./format.js";
+import { settingPlan } from "./losses.js";
 import { localTable } from "./table.js";
 
 const SOURCES = {
@@ -79,6 +80,8 @@ function changeDialog(page, action, body, s, more) {
     ],
     verb: "Save",
     body: (values) => ({ ...body, ...values, name: s.name, value: values.value.trim() }),
+    plan: (_, { value }) => settingPlan(page, body, s.name, value),
+    quick: true,
     done: () => `Changed ${s.name}.`,
   });
 }

@@ -10,7 +10,7 @@ import { localTable } from "./table.js";
 /** @typedef {{serviceName: string, runningCount: number, desiredCount: number, events: {createdAt: number, message: string}[]}} Service */
 /** @typedef {Record<string, any>} Task as DescribeTasks returns it */
 
-export const TROUBLE = / exited | floods | cannot | dropped| failed: /;
+export const TROUBLE = / exited | floods | cannot | dropped| failed: | will never run/;
 const EXIT = /task (\S+) exited with code (-?\d+)/;
 const ERROR = /error|exception|fatal|panic|fail|denied|refused|cannot|not found|in use|caused by/i;
 const LEVEL = /\b(TRACE|DEBUG|INFO|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL)\b/;

@@ -2,8 +2,9 @@
 import { sleep } from "./api.js";
 import { actionDialog, commandDialog } from "./dialog.js";
 import { badge, button, card, checkbox, facts, field, fill, h, heading, input, notice, select, textarea, when } from "./dom.js";
-import { bytes, count, duration, plural, rate } from "./format.js";
+import { bytes, count, exactDuration, plural, rate } from "./format.js";
 import { groupList } from "./groups.js";
+import { confirmation, deletionPlan, logsOf, recordsIn } from "./losses.js";
 import { replicasDialog } from "./moving.js";
 import { recordBrowser } from "./records.js";
 import { topicSchemas } from "./schemas.js";
@@ -19,9 +20,6 @@ function health(t) {
   return t.under_replicated ? badge(`${count(t.under_replicated)} out of sync`, "warn") : badge("Healthy", "good");
 }
 
-const confirmation = (topic) =>
-  field("Type the topic's name to confirm", input("confirm", { required: true, pattern: topic.replaceAll(".", "\\.") }));
-
 function createDialog(page) {
   const number = (name) => input(name, { type: "number", min: 1, placeholder: "default" });
   commandDialog(page, "create-topic", {
@@ -32,10 +30,18 @@ function createDialog(page) {
         field("Name", input("topic", { required: true }), "grow"),
         field("Partitions", number("partitions")),
         field("Replicas", number("replication-factor")),
+        field("Retention", input("retention", { placeholder: "default, or 7d", size: 12 })),
       ),
       field("Settings, one per line", textarea("settings", "", { placeholder: "cleanup.policy=compact" })),
     ],
     verb: "Create",
+    check: ({ retention, settings }) => {
+      if (!/^([\d.]+ *(ms|s|min|h|d)|-1|)$/i.test(retention.trim()))
+        throw new Error("Write the retention with a unit, as in 30min, 12h or 7d, or -1 for no limit.");
+      if (retention.trim() && /^\s*retention\.ms\b/m.test(settings))
+        throw new Error("The settings also have a retention.ms. Keep one of the two.");
+    },
+    body: ({ retention, ...v }) => ({ ...v, settings: v.settings + (retention.trim() && `\nretention.ms=${retention.trim()}`) }),
     done: async ({ topic }) => {
       // The brokers learn of it a moment after the controller.
       const readable = () =>
@@ -57,9 +63,34 @@ function deleteDialog(page, topic) {
     verb: "Delete topic",
     danger: true,
     body: () => ({ topic }),
+    plan: () => deletionPlan(page, topic),
     done: () => {
       location.hash = page.href("topics");
       return `Deleted ${topic}.`;
+    },
+  });
+}
+
+/** It deletes only the records that it has counted. */
+function emptyDialog(page, topic) {
+  actionDialog(page, {
+    title: `Delete all records of ${topic}`,
+    fields: [notice("The topic and its settings stay. This cannot be undone.", "bad"), confirmation(topic)],
+    verb: "Delete records",
+    danger: true,
+    preview: async (_, { signal }) => {
+      const [described, plan] = await Promise.all([page.describe("topic-settings", { topic }), deletionPlan(page, topic)]);
+      const policy = described.entities[0]?.configs.find((s) => s.name === "cleanup.policy")?.value;
+      if (policy && !policy.includes("delete"))
+        throw new Error(`The topic has cleanup.policy=${policy}. Add "delete" to that setting first.`);
+      if (!plan.logs) throw new Error("The records cannot be counted. Check that every partition has a leader.");
+      const request = { action: "delete-records", topic, partitions: plan.logs.map(({ partition, end }) => ({ partition, offset: end })) };
+      return { ...plan, request, command: (await page.call("run", { ...request, preview: true }, signal)).command };
+    },
+    act: async (values, task, { request }) => {
+      await page.call("run", request, null);
+      const newer = await logsOf(page, topic).then(recordsIn, () => 0);
+      return `Deleted the records of ${topic}${newer ? `, except for ${count(newer)} that arrived after the preview` : ""}.`;
     },
   });
 }
@@ -76,9 +107,16 @@ function deleteSeveralDialog(page, topics, deleted) {
       notice(`These topics and all their records are deleted: ${topics.join(", ")}. This cannot be undone.`, "bad"),
       field(`Type "${words}" to confirm`, input("confirm", { required: true, pattern: words })),
     ],
-    preview: async (_, { signal }) => ({
-      command: (await Promise.all(left.map((topic) => run(topic, true, signal)))).map((r) => r.command).join("\n"),
-    }),
+    preview: async (_, { signal }) => {
+      const plans = await Promise.all(
+        left.map(async (topic) => ({ ...(await run(topic, true, signal)), ...(await deletionPlan(page, topic)) })),
+      );
+      return {
+        command: plans.map((p) => p.command).join("\n"),
+        content: plans.map((p) => p.content),
+        basis: String(plans.map((p) => p.basis)),
+      };
+    },
     act: async (_, { signal, say }) => {
       while (left.length && !signal.aborted) {
         say(`Deleting ${left[0]}…`);
@@ -125,7 +163,7 @@ function retentionFacts(described) {
     policy = value("cleanup.policy");
   if (policy === undefined) return {};
   const limit = (name, format) => value(name) >= 0 && value(name) < 2 ** 62 && format(Number(value(name)));
-  const limits = [limit("retention.ms", duration), limit("retention.bytes", (n) => `${bytes(n)} per partition`)].filter(Boolean);
+  const limits = [limit("retention.ms", exactDuration), limit("retention.bytes", (n) => `${bytes(n)} per partition`)].filter(Boolean);
   return { Cleanup: policy || "none", Retention: (policy.includes("delete") && limits.join(" or ")) || "no limit" };
 }
 
@@ -141,22 +179,6 @@ function partitionDialogs(page, topic) {
         verb: "Add",
         body: (values) => ({ topic, ...values }),
         done: (values) => `${topic} now has ${values.partitions} partitions.`,
-      }),
-    empty: (now) =>
-      commandDialog(page, "delete-records", {
-        title: `Delete all records of ${topic}`,
-        check: async () => {
-          const policy = (await page.describe("topic-settings", { topic })).entities[0]?.configs.find(
-            (s) => s.name === "cleanup.policy",
-          )?.value;
-          if (policy && !policy.includes("delete"))
-            throw new Error(`The topic has cleanup.policy=${policy}. Add "delete" to that setting first.`);
-        },
-        fields: [notice("The topic and its settings stay. This cannot be undone.", "bad"), confirmation(topic)],
-        verb: "Delete records",
-        danger: true,
-        body: () => ({ topic, partitions: now.map(({ partition }) => ({ partition, offset: -1 })) }),
-        done: () => `Deleted the records of ${topic}.`,
       }),
     elect: ({ partition }) =>
       commandDialog(page, "elect", {
@@ -232,7 +254,7 @@ function partitionsTab(page, topic) {
       administers && [
         !isBarred(topic) && button("Add partitions", () => open.add(now)),
         page.may("administer") && button("Change replicas", () => replicasDialog(page, topic, now[0]?.replicas.length)),
-        !isBarred(topic) && button("Delete all records", () => open.empty(now), "danger"),
+        !isBarred(topic) && button("Delete all records", () => emptyDialog(page, topic), "danger"),
       ],
     );
   const load = async () => {
@@ -280,8 +302,23 @@ function topicPage(page, topic, tab) {
     );
   page.onRefresh(describe);
   describe();
-  const summary = ({ topic: t, age_ms, refreshing }) =>
-    t
+  const actions = h(
+    ".row",
+    mayWrite(page, topic) && [
+      button("Produce", () => produceDialog(page, topic), "primary"),
+      button("Upload", () => uploadDialog(page, topic)),
+    ],
+    page.may("administer", topic) && !isBarred(topic) && button("Delete", () => deleteDialog(page, topic), "danger"),
+  );
+  const content = h(".stack", current[2](page, topic));
+  async function load() {
+    const list = await page.call("topics", { topic, sizes: true });
+    return { ...list, measuring: list.measuring || (!list.topic && !page.isCurrent(list)), gone: !list.topic && page.isCurrent(list) };
+  }
+  const summary = ({ topic: t, gone }) => {
+    actions.hidden = retention.hidden = gone;
+    content.hidden = gone && current[0] !== "records"; // Those that were read may be the last copies.
+    return t
       ? h(
           ".row.fields",
           health(t),
@@ -293,23 +330,13 @@ function topicPage(page, topic, tab) {
             Replicas: t.replicas,
           }),
         )
-      : age_ms !== null && !refreshing && notice("This topic does not exist. It may have been deleted.", "bad");
+      : gone && notice("This topic does not exist. It may have been deleted.", "bad");
+  };
   return [
     h(
       ".stack.tight",
-      heading(
-        topic,
-        mayWrite(page, topic) && [
-          button("Produce", () => produceDialog(page, topic), "primary"),
-          button("Upload", () => uploadDialog(page, topic)),
-        ],
-        page.may("administer", topic) && !isBarred(topic) && button("Delete", () => deleteDialog(page, topic), "danger"),
-      ),
-      h(
-        ".row.spaced",
-        page.live(() => page.call("topics", { topic, sizes: true }), summary),
-        retention,
-      ),
+      heading(topic, actions),
+      h(".row.spaced", page.live(load, summary), retention),
       h(
         "nav.tabs",
         { "aria-label": "Topic" },
@@ -318,7 +345,7 @@ function topicPage(page, topic, tab) {
         ),
       ),
     ),
-    current[2](page, topic),
+    content,
   ];
 }
 

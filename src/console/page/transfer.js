@@ -2,6 +2,7 @@
 import { actionDialog } from "./dialog.js";
 import { badge, checkbox, field, fill, h, input, notice, quiet, select, textarea } from "./dom.js";
 import { bytes, count, plural, sum, withoutOptions } from "./format.js";
+import { readersOf } from "./losses.js";
 import { table } from "./table.js";
 
 const PIECE_BYTES = 2 ** 21,
@@ -382,7 +383,13 @@ export function sendBackDialog(page, query, selected) {
     ];
     const earlier = first.progress || "Some may have been sent back before, and this run is not remembered.";
     const summary = notice(`${plural(total, "record")} will be sent back. ${earlier}`);
-    const content = [rows.length > 0 && table("destinations", columns, rows), summary, unsure > 0 && notice(leftOut(unsure), "warn")];
+    const readers = await Promise.all(rows.filter((t) => !t.problem).map(async (t) => notice((await readersOf(page, t.topic)).text)));
+    const content = [
+      rows.length > 0 && table("destinations", columns, rows),
+      summary,
+      readers,
+      unsure > 0 && notice(leftOut(unsure), "warn"),
+    ];
     return { command: first.command, content, blocked: !total, plan: first.plan, total };
   }
   actionDialog(page, {

@@ -61,6 +61,18 @@ static bool entry_schedule(const json_t *entry, struct schedule *s, struct strbu
         strbuf_add_cstr(why, "EndTime must not be before StartTime.");
     return !why->n;
 }
+bool scheduled_is_over(json_t *action, int64_t now_s)
+{
+    struct schedule s;
+    struct strbuf zone_file = {0}, why = {0};
+    json_t *entry = json_pack("{s:O, s:I}", "action", action, "putS", (json_int_t)now_s);
+    bool over =
+        entry_schedule(entry, &s, &zone_file, &why) && schedule_next_s(&s, now_s - 1) == SCHEDULE_NEVER;
+    json_decref(entry);
+    strbuf_fini(&zone_file);
+    strbuf_fini(&why);
+    return over;
+}
 static bool limits_check(const struct service *v, const json_t *limits, struct strbuf *why)
 {
     const struct scaler_conf *c = &v->conf->scaler;

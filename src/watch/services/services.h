@@ -8,6 +8,8 @@
 #include "cloudwatch/cloudwatch.h"
 #include "scale/scale_conf.h"
 
+#include <jansson.h>
+
 /* The environment variable with the brokers' addresses for consumers. ${BOOTSTRAP_SERVERS} in a command is
  * replaced with its value. */
 #define SERVICES_BOOTSTRAP "BOOTSTRAP_SERVERS"
@@ -40,5 +42,9 @@ void services_minute(struct services *s);
 bool services_stop(struct services *s);
 /* No consumer may be running, and no request under way. Accepts NULL. */
 void services_free(struct services *s);
+
+/* Returns true if a scheduled action, as PutScheduledAction takes it, is valid but has no time in the future.
+ * It reads the zone's file, and may be called on any thread. */
+bool scheduled_is_over(json_t *action, int64_t now_s);
 
 #endif

@@ -85,7 +85,7 @@ function listCard(page, title, action, list, columns, empty, seconds = 15) {
     title,
     page.live(
       () => page.describe(action),
-      (r) => show(r[list]),
+      (r) => show(r[list], Date.now()),
       seconds,
     ),
   );
@@ -135,7 +135,8 @@ export function brokersPage(page, broker) {
     ],
     "No broker is known.",
   );
-  let cordoned = [];
+  let cordoned = [],
+    down = [];
   const cordons = page.live(
     () => page.describe("changed-settings").catch(() => null),
     (r) => {
@@ -147,18 +148,18 @@ export function brokersPage(page, broker) {
     () => page.call("summary"),
     (s) => facts({ "Cluster ID": s.id ?? "unknown" }),
   );
-  const rows = (r) => withMeans(r.brokers ?? []).map((b) => ({ ...b, cordoned: cordoned.includes(String(b.id)) }));
+  const render = (r) => {
+    const rows = withMeans(r.brokers ?? []).map((b) => ({ ...b, cordoned: cordoned.includes(String(b.id)) }));
+    down = rows.filter((b) => !b.up).map((b) => b.id);
+    return [downNotice(page, r), brokers(rows)];
+  };
   return [
     heading(
       "Brokers",
       page.may("administer") && [button("Balance", () => balanceDialog(page)), button("Elect preferred leaders", () => electDialog(page))],
     ),
     progressCard(page),
-    card(
-      null,
-      identity,
-      watchBrokers(page, (r) => [downNotice(page, r), brokers(rows(r))]),
-    ),
+    card(null, identity, watchBrokers(page, render)),
     h(".optional", cordons),
     listCard(
       page,
@@ -167,7 +168,7 @@ export function brokersPage(page, broker) {
       "nodes",
       [
         ["Node", (n) => n.id],
-        ["Role", (n) => badge(n.status, /leader/i.test(n.status) ? "good" : "")],
+        ["Role", (n) => (down.includes(n.id) ? badge("Down", "bad") : badge(n.status, /leader/i.test(n.status) ? "good" : ""))],
         ["Log end", (n) => count(n.log_end_offset), "number"],
         ["Lag", (n) => count(n.lag), "number"],
         ["Last caught up", (n) => time(n.last_caught_up_time_ms), "number.minor"],
@@ -348,9 +349,9 @@ export function auditPage(page) {
     "the audit log",
     [
       ["Time", (e) => time(e.time_ms), "stamp"],
-      ["User", (e) => e.user, "name"],
       ["Cluster", (e) => e.cluster, "minor"],
-      ["Action", (e) => e.action, "words"],
+      ["Action", (e) => [e.action, h(".narrow.quiet", e.user)], "name"],
+      ["User", (e) => e.user, "name.minor"],
       ["Outcome", (e) => badge(e.outcome, { done: "good", refused: "warn", failed: "bad" }[e.outcome])],
       ["Detail", (e) => h("code", e.detail.replace(/ --bootstrap-server \S+/, "")), "name.minor"],
     ],

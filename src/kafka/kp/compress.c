@@ -41,7 +41,7 @@ static int clamp(int32_t level, int low, int high)
 static int gzip_pack(int32_t level, struct slice in, struct kp_writer *out)
 {
     z_stream z = {0};
-    level = level == KP_LEVEL_DEFAULT ? Z_DEFAULT_COMPRESSION : clamp(level, 1, 9);
+    level = level < 0 ? Z_DEFAULT_COMPRESSION : clamp(level, 1, 9);
     if (deflateInit2(&z, (int)level, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY) != Z_OK) return ERR_NOMEM;
     ASSERT(in.n <= UINT_MAX);
     size_t room = deflateBound(&z, in.n);

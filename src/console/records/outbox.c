@@ -48,15 +48,25 @@ void outbox_close(struct outbox *o)
     producer_fini(&o->producer);
 }
 
+static void failure_describe(const struct outbox *o, struct strbuf *why)
+{
+    const struct producer *p = &o->producer;
+    bool refused = !p->doubtful_partitions || p->doubtful_first != p->failed_partition;
+    if (refused) strbuf_printf(why, "writing to %s-%d failed: %s", o->topic, p->failed_partition, p->why);
+    if (!p->doubtful_partitions) return;
+
+    strbuf_printf(why, "%s%lld records for %s-%d", refused ? "; " : "", (long long)p->doubtful_records,
+                  o->topic, p->doubtful_first);
+    if (p->doubtful_partitions > 1) strbuf_printf(why, " and %d more partitions", p->doubtful_partitions - 1);
+    strbuf_add_cstr(why, " may or may not have been written");
+    if (!refused) strbuf_printf(why, ": %s", p->error ? kafka_error_text(p->error) : p->why);
+}
+
 int outbox_flush(struct outbox *o, struct strbuf *why)
 {
     struct producer *p = &o->producer;
     int rc = producer_flush_wait(p);
-    if (rc && (!p->error || rc == ERR_REQUEST_TIMED_OUT || rc == ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND ||
-               rc == ERR_NOT_LEADER_OR_FOLLOWER))
-        strbuf_printf(why, "%d records for %s-%d may or may not have been written: %s", p->failed_count,
-                      o->topic, p->failed_partition, p->error ? kafka_error_text(p->error) : p->why);
-    else if (rc) strbuf_printf(why, "writing to %s-%d failed: %s", o->topic, p->failed_partition, p->why);
+    if (rc) failure_describe(o, why);
     producer_discard(p);
     arena_fini(&o->arena);
     arena_init(&o->arena);

@@ -60,6 +60,8 @@ struct client_call {
     /* The error code in the answer that decides whether the call is made again (KERR_NOT_COORDINATOR looks
      * for the coordinator first, and so on). NULL: every answer is the caller's to look at. */
     int16_t (*code)(const struct client_call *c);
+    /* Optional: completes req just before it is written, when its node is known and connected. */
+    void (*complete)(struct client_call *c);
     /* rc: 0, or ERR_* with a sentence in why. May send the same call again, and end any call; not the client.
      */
     void (*done)(struct client_call *c, int rc);

@@ -121,6 +121,7 @@ static void write_call(struct client_peer *p, struct client_call *call, const st
     h.correlation_id = c->correlation;
     h.client_id = slice_cstr(c->conf.client_id);
     kp_request_header_put(&p->out, &h);
+    if (call->complete) call->complete(call);
     api->request->write(&p->out, version, call->req);
     ASSERT(!p->out.exts_n);
     kp_writer_patch_i32(&p->out, at, (int32_t)(p->out.n - at - 4));

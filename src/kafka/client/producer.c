@@ -76,9 +76,13 @@ static const struct kp_produce_response_partition_produce *result_of(const struc
 }
 
 /* Returns true if the batch leaves the request, because it was written or must be split or compressed. */
-static bool batch_settle(struct producer *p, int32_t partition)
+static bool batch_settle(struct producer *p, int32_t partition, int32_t place)
 {
-    const struct kp_produce_response_partition_produce *x = result_of(p, partition);
+    const struct kp_produce_response_topic_produce *t = p->response.responses;
+    bool in_order = p->response.responses_n > 0 && place < t->partition_responses_n &&
+                    t->partition_responses[place].index == partition;
+    const struct kp_produce_response_partition_produce *x =
+        in_order ? &t->partition_responses[place] : result_of(p, partition);
     struct producer_queue *q = &p->queues[partition];
     if (!x) return false;
     if (!x->error_code || x->error_code == KERR_DUPLICATE_SEQUENCE_NUMBER) {
@@ -102,12 +106,19 @@ static int16_t request_settle(const struct client_call *call)
     struct kp_produce_request_partition_produce_data *sent = p->sent.partition_data;
     int32_t left = 0;
     for (int32_t i = 0; i < p->sent.partition_data_n; i++)
-        if (!batch_settle(p, sent[i].index)) sent[left++] = sent[i];
+        if (!batch_settle(p, sent[i].index, i)) sent[left++] = sent[i];
     p->sent.partition_data_n = left;
     if (!left) return 0;
     p->call.partition = sent->index;
     const struct kp_produce_response_partition_produce *x = result_of(p, sent->index);
     return x && call->to == CLIENT_LEADER && !call->once ? x->error_code : 0;
+}
+
+/* A leader can give the other errors after it has appended the batch. */
+static bool is_refused(const struct kp_produce_response_partition_produce *x)
+{
+    return x && x->error_code != KERR_REQUEST_TIMED_OUT && x->error_code != KERR_NOT_LEADER_OR_FOLLOWER &&
+           x->error_code != KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
 }
 
 static void flush_end(struct producer *p, int rc, int16_t error, struct slice why)
@@ -116,7 +127,14 @@ static void flush_end(struct producer *p, int rc, int16_t error, struct slice wh
     p->error = error;
     p->why = why.n ? arena_strndup(&p->call.arena, why.p, why.n) : kafka_error_text(error);
     p->failed_partition = p->call.partition;
-    p->failed_count = p->queues[p->call.partition].count;
+    p->doubtful_partitions = 0;
+    p->doubtful_records = 0;
+    for (int32_t i = 0; p->rc && i < p->sent.partition_data_n; i++) {
+        int32_t partition = p->sent.partition_data[i].index;
+        if (!rc && is_refused(result_of(p, partition))) continue;
+        if (!p->doubtful_partitions++) p->doubtful_first = partition;
+        p->doubtful_records += p->queues[partition].count;
+    }
     if (!p->rc) arena_reset(&p->arena);
     if (p->conf.done) p->conf.done(p);
 }
@@ -154,14 +172,21 @@ static void request_fill(struct producer *p)
         p->sent.partition_data[p->sent.partition_data_n++] =
             (struct kp_produce_request_partition_produce_data){i, {.s = kp_writer_slice(&q->batch)}};
         bytes += q->batch.n;
-        if (p->conf.delivery == PRODUCER_AT_MOST_ONCE) break;
     }
+}
+
+/* A batch that may not be repeated must not go to the wrong broker, so the choice waits for the leaders. */
+static void request_complete(struct client_call *call)
+{
+    request_fill(call->arg);
 }
 
 static void request_send(struct producer *p)
 {
     struct client_call *call = &p->call;
-    request_fill(p);
+    p->sent.partition_data_n = 0;
+    if (call->once) call->complete = request_complete;
+    else request_fill(p);
     p->request = (struct kp_produce_request){.acks = p->conf.acks,
                                              .timeout_ms = p->conf.broker_timeout_ms,
                                              .topic_data = &p->sent,
@@ -198,6 +223,7 @@ static void id_request_done(struct client_call *call, int rc)
 
 static void id_request_send(struct producer *p)
 {
+    p->sent.partition_data_n = 0;
     p->id_request = (struct kp_init_producer_id_request){.producer_id = -1, .producer_epoch = -1};
     p->call.to = CLIENT_ANY;
     p->call.key = KP_API_INIT_PRODUCER_ID;
@@ -219,6 +245,7 @@ bool producer_flush(struct producer *p)
     p->call.timeout_ms = p->conf.timeout_ms;
     p->call.once = p->conf.delivery == PRODUCER_AT_MOST_ONCE;
     p->call.silent = p->conf.acks == 0;
+    p->call.complete = NULL;
     if (p->conf.delivery == PRODUCER_IDEMPOTENT && p->id < 0) id_request_send(p);
     else request_send(p);
     return true;

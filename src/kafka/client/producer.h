@@ -18,7 +18,7 @@
 
 enum producer_delivery {
     PRODUCER_AT_LEAST_ONCE, /* retries, so a lost response can duplicate a batch */
-    PRODUCER_AT_MOST_ONCE,  /* sends one batch in each request, and never repeats one that may have arrived */
+    PRODUCER_AT_MOST_ONCE,  /* never repeats a batch that may have arrived */
     PRODUCER_IDEMPOTENT,    /* retries with sequence numbers, so the broker drops duplicates; needs acks -1 */
 };
 
@@ -58,11 +58,14 @@ struct producer_record {
 struct producer {
     struct producer_conf conf;
     uint64_t sticky; /* records without a key go to this partition, modulo partitions_n; the caller sets it */
-    /* ---- the result of the last flush; all but rc describe the batch that failed ---- */
+    /* ---- the result of the last flush; all but rc describe the first batch that failed ---- */
     int rc;          /* 0 or an ERR_* */
     int16_t error;   /* Kafka's code, or 0 if no response said what happened to the batch */
     const char *why; /* the broker's or the client's explanation, valid until the next flush */
-    int32_t failed_partition, failed_count;
+    int32_t failed_partition;
+    /* ---- the batches of the last request that may or may not have been written ---- */
+    int32_t doubtful_partitions, doubtful_first;
+    int64_t doubtful_records;
     /* ---- private ---- */
     struct producer_queue *queues; /* by partition */
     struct arena arena;            /* holds the queues' entries */

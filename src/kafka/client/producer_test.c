@@ -187,7 +187,7 @@ TEST(a_lost_response_duplicates_fails_or_does_no_harm_as_the_delivery_says)
         cluster.responses_to_lose = 1;
         CHECK_INT(letters_write(1, "ab"), d == PRODUCER_AT_MOST_ONCE ? ERR_EOF : 0);
         if (d == PRODUCER_AT_MOST_ONCE) {
-            CHECK(!producer.error && producer.failed_partition == 1 && producer.failed_count == 2);
+            CHECK(!producer.error && producer.failed_partition == 1 && producer.doubtful_records == 2);
             CHECK(strstr(producer.why, "did not answer Produce"));
             producer_discard(&producer);
         }
@@ -248,9 +248,29 @@ TEST(a_change_of_leader_ends_the_flush_at_most_once_or_with_a_fixed_broker)
         letters_add(1, "x");
         CHECK_INT(letters_write(0, "a"), ERR_NOT_LEADER_OR_FOLLOWER);
         CHECK(cluster.requests_n == 1 && producer.failed_partition == 0);
-        CHECK_STR(cluster.logs[1].letters, fixed ? "x" : "");
+        CHECK_STR(cluster.logs[1].letters, "x");
+        CHECK(producer.doubtful_partitions == 1 && producer.doubtful_records == 1);
         teardown();
     }
+}
+
+TEST(at_most_once_a_request_has_the_batches_of_its_leader_and_no_others)
+{
+    setup(PRODUCER_AT_MOST_ONCE, false);
+    cluster.leaders[1] = cluster.named_leaders[1] = 1;
+    letters_add(1, "x");
+    letters_add(2, "yz");
+    CHECK_INT(letters_write(0, "a"), 0);
+    CHECK_STR(strbuf_cstr(&acknowledged), "0:0+1 2:0+2 1:0+1 ");
+    CHECK_INT(cluster.requests_n, 2);
+
+    cluster.responses_to_lose = 1;
+    letters_add(1, "x");
+    letters_add(2, "yz");
+    CHECK_INT(letters_write(0, "b"), ERR_EOF);
+    CHECK(producer.doubtful_partitions == 2 && producer.doubtful_records == 3);
+    CHECK_STR(cluster.logs[1].letters, "x");
+    teardown();
 }
 
 TEST(a_refusal_is_reported_in_the_words_of_the_broker)

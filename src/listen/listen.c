@@ -110,9 +110,15 @@ static void record_free(struct listen *l, struct listen_record *r)
     free(r);
 }
 
+static bool is_draining(const struct listen_partition *p)
+{
+    return p->revoked && !p->paused;
+}
+
 static void partition_free(struct listen *l, struct listen_partition *p)
 {
     map_del(&l->partitions, hash_u64((uint64_t)p->id), &p->id, eq_partition);
+    l->draining_n -= is_draining(p);
     i64s_fini(&p->done);
     map_fini(&p->last);
     free(p);
@@ -346,10 +352,12 @@ static void hold_back(struct listen *l, struct listen_partition *p)
 
 static void tell_drained(struct listen *l, struct listen_effects *e)
 {
+    if (!l->draining_n) return;
     MAP_FOREACH(it, struct listen_partition, p, &l->partitions)
     {
-        if (!p->revoked || p->running || p->paused) continue;
+        if (!is_draining(p) || p->running) continue;
         p->paused = true; /* told once */
+        l->draining_n--;
         effect(e, LISTEN_DRAINED)->partition = p->id;
     }
 }
@@ -358,6 +366,7 @@ static void on_revoked(struct listen *l, const struct listen_event *ev)
 {
     struct listen_partition *p = find(l, ev->partition);
     if (!p) return;
+    l->draining_n += !is_draining(p);
     p->revoked = true;
     p->paused = false;
     hold_back(l, p);
@@ -503,7 +512,7 @@ int listen_busy(const struct listen *l)
 
 void listen_check(const struct listen *l)
 {
-    int running = 0;
+    int running = 0, draining_n = 0;
     heap_check(&l->backoffs);
     MAP_FOREACH(it, struct listen_partition, p, &l->partitions)
     {
@@ -524,7 +533,8 @@ void listen_check(const struct listen *l)
         }
         ASSERT(held == p->held && busy == p->running);
         running += busy;
+        draining_n += is_draining(p);
     }
-    ASSERT(running <= l->running);
+    ASSERT(running <= l->running && draining_n == l->draining_n);
     ASSERT(list_empty(&l->ready) || l->running >= l->config.workers_max || l->config.records_max);
 }

@@ -100,6 +100,7 @@ struct listen {
     struct list ready;     /* records whose turn it is */
     struct heap backoffs;
     int running;
+    int draining_n;  /* revoked partitions that have yet to be reported as drained */
     int64_t begun_n; /* records that were tried at least once */
     bool stopping;
     uint64_t seed;

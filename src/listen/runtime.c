@@ -51,10 +51,26 @@ static void fatal(struct runtime *r, const char *why)
 }
 
 /* ---- partitions by number ---- */
+struct place_key {
+    const struct place *places;
+    const char *topic;
+    int32_t partition;
+};
+
+static bool place_has_key(const void *number, const void *arg)
+{
+    const struct place_key *key = arg;
+    const struct place *p = &key->places[(uintptr_t)number - 1];
+    return p->partition == key->partition && strcmp(p->topic, key->topic) == 0;
+}
+
 int32_t runtime_place_of(struct runtime *r, const char *topic, int32_t partition)
 {
-    for (int i = 0; i < r->places_n; i++)
-        if (r->places[i].partition == partition && strcmp(r->places[i].topic, topic) == 0) return i;
+    uint64_t hash = hash_bytes((uint64_t)partition, topic, strlen(topic));
+    void *number =
+        map_get(&r->numbers, hash, &(struct place_key){r->places, topic, partition}, place_has_key);
+    if (number) return (int32_t)((uintptr_t)number - 1);
+    map_put(&r->numbers, hash, (void *)((uintptr_t)r->places_n + 1));
     r->places = grown(r->places, r->places_n, &r->places_cap, sizeof *r->places);
     r->places[r->places_n] = (struct place){.topic = xstrdup(topic), .partition = partition};
     return r->places_n++;
@@ -729,6 +745,7 @@ void runtime_free(struct runtime *r)
     if (r->compressor_conf) rd_kafka_conf_destroy(r->compressor_conf);
     for (int i = 0; i < r->places_n; i++) free(r->places[i].topic);
     free(r->places);
+    map_fini(&r->numbers);
     if (r->event >= 0) os_event_free(r->event);
     free(r->fatal);
     free(r->due);

@@ -31,6 +31,7 @@ struct runtime {
     struct outages outages, failures; /* of the cluster, and of handlers */
     struct place *places;             /* by the core's number of a partition */
     int places_n, places_cap;
+    struct map numbers; /* of the places, plus 1, by topic and partition */
     int full_n;    /* places that are full and not stuck: nothing is polled meanwhile */
     int leaving_n; /* partitions that leave and have something running */
     int seeking_n;

@@ -36,10 +36,6 @@ void strbuf_add(struct strbuf *b, const void *p, size_t n)
     b->s[b->n] = 0;
 }
 
-void strbuf_add_cstr(struct strbuf *b, const char *s)
-{
-    strbuf_add(b, s, strlen(s));
-}
 void strbuf_add_char(struct strbuf *b, char c)
 {
     strbuf_add(b, &c, 1);
@@ -47,11 +43,16 @@ void strbuf_add_char(struct strbuf *b, char c)
 
 void strbuf_vprintf(struct strbuf *b, const char *fmt, va_list ap)
 {
+    char small[256];
     va_list ap2;
     va_copy(ap2, ap);
-    int n = vsnprintf(NULL, 0, fmt, ap2);
+    int n = vsnprintf(small, sizeof small, fmt, ap2);
     va_end(ap2);
     ASSERT(n >= 0);
+    if ((size_t)n < sizeof small) {
+        strbuf_add(b, small, (size_t)n);
+        return;
+    }
     reserve(b, (size_t)n);
     vsnprintf(b->s + b->n, (size_t)n + 1, fmt, ap);
     b->n += (size_t)n;
@@ -65,26 +66,50 @@ void strbuf_printf(struct strbuf *b, const char *fmt, ...)
     va_end(ap);
 }
 
+void strbuf_add_i64(struct strbuf *b, int64_t value)
+{
+    char digits[20], *end = digits + sizeof digits, *p = end;
+    uint64_t rest = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
+    do *--p = (char)('0' + rest % 10);
+    while (rest /= 10);
+    if (value < 0) *--p = '-';
+    strbuf_add(b, p, (size_t)(end - p));
+}
+
+/* Writes the character at s.p[*at], which is no plain ASCII, and passes it. Returns the end of the output. */
+static char *json_special_put(char *out, struct slice s, size_t *at)
+{
+    static const char letters[0x20] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r'};
+    uint8_t c = s.p[(*at)++];
+    if (c < 0x20 && !letters[c]) return out + snprintf(out, 7, "\\u%04X", c);
+    if (c < 0x20) return mempcpy(out, (char[]){'\\', letters[c]}, 2);
+    size_t n = utf8_len(s.p + *at - 1, s.n - *at + 1);
+    if (!n) return mempcpy(out, "\\ufffd", 6);
+    *at += n - 1;
+    return mempcpy(out, s.p + *at - n, n);
+}
+
+#define JSON_PIECE_BYTES 512
 void strbuf_add_json(struct strbuf *b, struct slice s)
 {
-    strbuf_add_char(b, '"');
-    for (size_t i = 0; i < s.n;) {
-        uint8_t c = s.p[i];
-        size_t len = utf8_len(s.p + i, s.n - i);
-        if (c == '"' || c == '\\') {
-            strbuf_add_char(b, '\\');
-            strbuf_add_char(b, (char)c);
-        } else if (c == '\n') strbuf_add_cstr(b, "\\n");
-        else if (c == '\t') strbuf_add_cstr(b, "\\t");
-        else if (c == '\r') strbuf_add_cstr(b, "\\r");
-        else if (c == '\b') strbuf_add_cstr(b, "\\b");
-        else if (c == '\f') strbuf_add_cstr(b, "\\f");
-        else if (c < 0x20) strbuf_printf(b, "\\u%04X", c);
-        else if (len == 0) strbuf_add_cstr(b, "\\ufffd");
-        else strbuf_add(b, s.p + i, len);
-        i += len ? len : 1;
+    char piece[JSON_PIECE_BYTES * 6 + 8], *out = piece;
+    *out++ = '"';
+    for (size_t at = 0;; out = piece) {
+        for (size_t end = min_size(s.n, at + JSON_PIECE_BYTES); at < end;) {
+            uint8_t c = s.p[at];
+            if (c < 0x20 || c >= 0x80) {
+                out = json_special_put(out, s, &at);
+                continue;
+            }
+            *out = '\\'; /* without a branch, since quotes are frequent in a value that is JSON itself */
+            out += c == '"' || c == '\\';
+            *out++ = (char)c;
+            at++;
+        }
+        if (at == s.n) *out++ = '"';
+        strbuf_add(b, piece, (size_t)(out - piece));
+        if (at == s.n) return;
     }
-    strbuf_add_char(b, '"');
 }
 
 void strbuf_add_html(struct strbuf *b, struct slice s)
@@ -108,6 +133,7 @@ void strbuf_add_base64(struct strbuf *b, struct slice s)
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     strbuf_add_char(b, '"');
+    reserve(b, (s.n + 2) / 3 * 4);
     for (size_t i = 0; i < s.n; i += 3) {
         size_t n = min_size(3, s.n - i);
         uint32_t v = (uint32_t)s.p[i] << 16;
@@ -115,7 +141,8 @@ void strbuf_add_base64(struct strbuf *b, struct slice s)
         if (n > 2) v |= s.p[i + 2];
         char out[4] = {digits[v >> 18], digits[v >> 12 & 63], n > 1 ? digits[v >> 6 & 63] : '=',
                        n > 2 ? digits[v & 63] : '='};
-        strbuf_add(b, out, 4);
+        memcpy(b->s + b->n, out, 4);
+        b->n += 4;
     }
     strbuf_add_char(b, '"');
 }

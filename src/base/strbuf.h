@@ -15,12 +15,16 @@ struct strbuf {
 void strbuf_init(struct strbuf *b);
 void strbuf_fini(struct strbuf *b);
 void strbuf_add(struct strbuf *b, const void *p, size_t n);
-void strbuf_add_cstr(struct strbuf *b, const char *s);
+static inline void strbuf_add_cstr(struct strbuf *b, const char *s)
+{
+    strbuf_add(b, s, strlen(s));
+}
 void strbuf_add_char(struct strbuf *b, char c);
 static inline void strbuf_add_slice(struct strbuf *b, struct slice s)
 {
     if (s.n) strbuf_add(b, s.p, s.n);
 }
+void strbuf_add_i64(struct strbuf *b, int64_t value);
 void strbuf_printf(struct strbuf *b, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void strbuf_vprintf(struct strbuf *b, const char *fmt, va_list ap) PRINTF_LIKE(2, 0);
 /* Standard base64 with padding, in quotes, for bytes that JSON has no text for. */

@@ -148,8 +148,8 @@ void writing_upload(struct ask *a)
     if (!caller || (!preview && !audit_begin(a, "produce", command))) return;
 
     struct slice file = a->staged && a->staged->bytes.n ? strbuf_slice(&a->staged->bytes) : slice_cstr(lines);
-    if (ask_ok(a, outbox_open(&to, caller, topic, &a->why)) &&
-        ask_ok(a, upload_check(&u, file, &to, &a->why))) {
+    if (ask_ok(a, outbox_open(&to, caller, topic, &a->why)) && ask_ok(a, upload_decode(&u, file, &a->why)) &&
+        ask_ok(a, upload_check(&u, &to, &a->why))) {
         if (planned && strcmp(planned, plan_of(a, &u)) != 0)
             ask_fail(a, 409, "the topic's schema has changed since the preview");
         else if (!preview) ask_ok(a, upload_write(&u, &to, &a->why));

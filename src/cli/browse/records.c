@@ -111,8 +111,9 @@ static int upload(struct tool *t, const char *path, struct strbuf *why)
                       rc == ERR_FORMAT ? "it is larger than 1 GB; split it" : os_why());
     if (rc == 0) rc = outbox_open(&to, &t->admin.c, cli_value(t->o, "topic"), why);
     rk_defer_signals();
-    if (rc == 0) rc = upload_check(u, slice_of(strbuf_cstr(&file), file.n), &to, why);
+    if (rc == 0) rc = upload_decode(u, strbuf_slice(&file), why);
     strbuf_fini(&file);
+    if (rc == 0) rc = upload_check(u, &to, why);
     if (rc == 0) rc = upload_write(u, &to, why);
     fprintf(stderr, "%s%s", strbuf_cstr(&u->notes), strbuf_cstr(&u->warnings));
     printf("Records written: %lld\n", (long long)to.written);
@@ -163,9 +164,7 @@ static bool wants_records(const struct tool *t)
 
 static void match_print(struct tool *t)
 {
-    strbuf_reset(&t->line);
-    record_view_print(&t->view, SIZE_MAX, &t->line);
-    strbuf_add_slice(&t->out, strbuf_slice(&t->line));
+    record_view_print(&t->view, SIZE_MAX, &t->out);
     strbuf_add_char(&t->out, '\n');
     if (t->to_terminal || t->out.n >= OUT_BYTES) output_write(t);
 }

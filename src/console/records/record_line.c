@@ -6,8 +6,6 @@
 #include "registry/remote.h"
 #include "schema/octets.h"
 
-#include <stdio.h>
-
 #define HEADERS_MAX 10000
 
 struct reader {
@@ -39,11 +37,68 @@ static struct slice content_of(struct reader *x, struct slice json)
     return slice_of(arena_strndup(x->arena, json.p, json.n), json.n);
 }
 
-static struct slice field_of(struct reader *x, struct slice object, const char *part, const char *ending)
+/* ---- the members of a record or a header ---- */
+/* Each is JSON, or null if it is missing. */
+struct part_members {
+    struct slice text, base64, subject, schema_id, format, message;
+};
+struct members {
+    struct part_members key, value;
+    struct slice name, headers, partition, timestamp;
+    struct slice unknown, incomplete; /* the first name that a record cannot have; a mark of a cut record */
+    struct slice ambiguous;           /* a name with two different values */
+};
+
+static bool prefix_take(struct slice *s, const char *prefix)
 {
-    char name[32];
-    snprintf(name, sizeof name, "%s%s", part, ending);
-    return content_of(x, json_text_member(object, name));
+    size_t n = strlen(prefix);
+    if (s->n < n || memcmp(s->p, prefix, n) != 0) return false;
+    *s = slice_of(s->p + n, s->n - n);
+    return true;
+}
+
+/* Returns where a member belongs, or NULL if it only describes the record. name has no quotes. */
+static struct slice *member_place(struct members *m, struct slice name, bool *known)
+{
+    struct part_members *part = prefix_take(&name, "key")     ? &m->key
+                                : prefix_take(&name, "value") ? &m->value
+                                                              : NULL;
+    *known = true;
+    if (part) {
+        if (!name.n) return &part->text;
+        if (slice_eq_cstr(name, "_format")) return &part->format;
+        if (slice_eq_cstr(name, "_base64")) return &part->base64;
+        if (slice_eq_cstr(name, "_subject")) return &part->subject;
+        if (slice_eq_cstr(name, "_schema_id")) return &part->schema_id;
+        if (slice_eq_cstr(name, "_message")) return &part->message;
+        *known = slice_eq_cstr(name, "_size") || slice_eq_cstr(name, "_problem");
+        return NULL;
+    }
+    if (slice_eq_cstr(name, "headers")) return &m->headers;
+    if (slice_eq_cstr(name, "partition")) return &m->partition;
+    if (slice_eq_cstr(name, "timestamp")) return &m->timestamp;
+    *known = slice_eq_cstr(name, "topic") || slice_eq_cstr(name, "offset");
+    return slice_eq_cstr(name, "name") ? &m->name : NULL;
+}
+
+static void members_read(struct slice object, struct members *m)
+{
+    struct slice name, value;
+    *m = (struct members){0};
+    while (json_text_next(&object, &name, &value) && name.n >= 2) {
+        bool known;
+        struct slice *place = member_place(m, slice_of(name.p + 1, name.n - 2), &known);
+        if (place && place->p && !slice_eq(*place, value)) m->ambiguous = name;
+        if (place) *place = value;
+        if (known) continue;
+        if (slice_eq_cstr(name, "\"masked\"") || slice_eq_cstr(name, "\"truncated\"")) m->incomplete = name;
+        else if (!m->unknown.p) m->unknown = name;
+    }
+}
+
+static void name_refuse(struct reader *x, struct slice name, const char *problem)
+{
+    if (name.p) reader_fail(x, arena_strndup(x->arena, name.p, min_size(name.n, 60)), problem);
 }
 
 /* -1 if it is missing. */
@@ -73,12 +128,35 @@ bool record_line_has_schema(const struct record_line_rules *rules, struct record
     return s->rc == 0;
 }
 
+/* Returns false if no result is kept for this call of json_encode. */
+static bool encoding_replay(struct record_line_kept *k, struct strbuf *out, int *rc)
+{
+    int64_t result; /* a length, or an error */
+    if (!k->replaying || k->at == k->results.n) return false;
+    memcpy(&result, k->results.s + k->at, sizeof result);
+    size_t n = (size_t)max_i64(result, 0);
+    strbuf_add(out, k->results.s + k->at + sizeof result, n);
+    k->at += sizeof result + n;
+    *rc = (int)min_i64(result, 0);
+    return true;
+}
+
 static int json_encode(struct reader *x, const char *subject, int32_t id, struct slice json,
                        struct strbuf *why)
 {
     enum schema_input input = x->rules->cells ? SCHEMA_INPUT_CELLS : SCHEMA_INPUT_TYPED;
+    struct record_line_kept *k = &x->rules->kept;
+    int rc;
     x->framed = true;
-    return remote_encode(x->rules->registry, subject, id, x->message, input, json, &x->scratch, why);
+    strbuf_reset(&x->scratch);
+    if (encoding_replay(k, &x->scratch, &rc)) return rc;
+
+    rc = remote_encode(x->rules->registry, subject, id, x->message, input, json, &x->scratch, why);
+    if (k->replaying || k->results.n >= k->bytes_max) return rc;
+    int64_t result = rc ? rc : (int64_t)x->scratch.n;
+    strbuf_add(&k->results, &result, sizeof result);
+    if (rc == 0) strbuf_add_slice(&k->results, strbuf_slice(&x->scratch));
+    return rc;
 }
 
 /* The schema may want a string, or the JSON in it. The likelier reading is tried first, and gives the reason.
@@ -143,23 +221,22 @@ static struct slice text_encode(struct reader *x, struct record_line_schema *s, 
 }
 
 /* A download names the format of each text, and so keeps its bytes. s is NULL for a header. */
-static struct slice part_read(struct reader *x, struct slice object, const char *part,
-                              struct record_line_schema *s)
+static struct slice part_read(struct reader *x, const struct part_members *m, struct record_line_schema *s)
 {
-    struct slice text = field_of(x, object, part, ""), base64 = field_of(x, object, part, "_base64");
-    const char *subject = (const char *)field_of(x, object, part, "_subject").p;
-    int64_t id = number_of(x, field_of(x, object, part, "_schema_id"), "a schema id", INT32_MAX);
-    const char *format_name = (const char *)field_of(x, object, part, "_format").p;
+    const char *part = s == &x->rules->key ? "key" : "value";
+    struct slice text = content_of(x, m->text), base64 = content_of(x, m->base64);
+    const char *subject = (const char *)content_of(x, m->subject).p;
+    int64_t id = number_of(x, content_of(x, m->schema_id), "a schema id", INT32_MAX);
+    const char *format_name = (const char *)content_of(x, m->format).p;
     enum record_view_format format;
     if (!format_name || !record_view_format_parse(format_name, &format)) format = VIEW_TEXT;
-    x->message = (const char *)field_of(x, object, part, "_message").p;
+    x->message = (const char *)content_of(x, m->message).p;
     x->framed = false;
     strbuf_reset(&x->scratch);
     if (base64.p) {
         if (base64.n && !base64_read(base64, &x->scratch)) reader_fail(x, part, "is not valid base64");
     } else if (!text.p || (!subject && id < 0))
-        return s && !format_name ? text_encode(x, s, text, json_text_member(object, part))
-                                 : text_keep(x, part, text, format);
+        return s && !format_name ? text_encode(x, s, text, m->text) : text_keep(x, part, text, format);
     else if (!x->rules->registry)
         reader_fail(x, part, "names a schema, but no schema registry is configured");
     else if (x->rules->may_use && !x->rules->may_use(x->rules->arg, subject, (int32_t)id))
@@ -188,15 +265,14 @@ static bool part_reads_as(struct reader *x, struct record_view *v, enum record_v
 }
 
 /* Nothing tells which of the two was edited, so they must agree. r has the headers that may name a schema. */
-static void copies_compare(struct reader *x, struct slice object, enum record_view_which which,
+static void copies_compare(struct reader *x, const struct part_members *m, enum record_view_which which,
                            struct slice bytes, const struct producer_record *r)
 {
     const char *part = which == VIEW_KEY ? "key" : "value";
-    if (x->rc || !x->rules->topic || !field_of(x, object, part, "_base64").p) return;
-    if (!json_text_member(object, part).p) return;
-    struct slice text = field_of(x, object, part, "");
-    const char *format = (const char *)field_of(x, object, part, "_format").p;
-    int64_t id = number_of(x, field_of(x, object, part, "_schema_id"), "a schema id", INT32_MAX);
+    if (x->rc || !x->rules->topic || !m->text.p || !content_of(x, m->base64).p) return;
+    struct slice text = content_of(x, m->text);
+    const char *format = (const char *)content_of(x, m->format).p;
+    int64_t id = number_of(x, content_of(x, m->schema_id), "a schema id", INT32_MAX);
 
     struct strbuf headers = {0};
     for (int32_t i = 0; r && i < r->headers_n; i++) {
@@ -231,6 +307,17 @@ static void copies_compare(struct reader *x, struct slice object, enum record_vi
 }
 
 /* ---- records ---- */
+static void header_read(struct reader *x, struct slice object, struct record_header *h)
+{
+    struct members m;
+    members_read(object, &m);
+    name_refuse(x, m.ambiguous, "has two values in a header");
+    h->name = content_of(x, m.name);
+    h->value = part_read(x, &m.value, NULL);
+    copies_compare(x, &m.value, VIEW_HEADER, h->value, NULL);
+    if (!h->name.p) reader_fail(x, "a header", "has no \"name\"");
+}
+
 /* [{"name": N, "value": V}, ...] or {N: V, ...} */
 static void headers_read(struct reader *x, struct slice json, struct producer_record *out)
 {
@@ -245,48 +332,27 @@ static void headers_read(struct reader *x, struct slice json, struct producer_re
     out->headers = arena_zalloc(x->arena, n + 1, sizeof *out->headers);
     while (json_text_next(&json, &name, &value)) {
         struct record_header *h = &out->headers[out->headers_n++];
-        h->name = name.p ? content_of(x, name) : field_of(x, value, "name", "");
-        h->value = name.p ? content_of(x, value) : part_read(x, value, "value", NULL);
-        if (!name.p) copies_compare(x, value, VIEW_HEADER, h->value, NULL);
-        if (!h->name.p) reader_fail(x, "a header", "has no \"name\"");
+        if (name.p) *h = (struct record_header){.name = content_of(x, name), .value = content_of(x, value)};
+        else header_read(x, value, h);
     }
-}
-
-static bool is_incomplete_mark(struct slice name)
-{
-    return slice_eq_cstr(name, "\"masked\"") || slice_eq_cstr(name, "\"truncated\"");
-}
-
-static bool is_field(struct slice name)
-{
-    static const char known[] =
-        "\"topic\"partition\"offset\"timestamp\"headers\"key_message\"value_message\""
-        "key\"key_format\"key_size\"key_base64\"key_schema_id\"key_subject\"key_problem\""
-        "value\"value_format\"value_size\"value_base64\"value_schema_id\"value_subject\"value_problem\"";
-    return memmem(known, sizeof known, name.p, name.n);
 }
 
 bool record_line_is_record(struct slice json)
 {
-    struct slice name, value;
-    if (!json_text_member(json, "value").p && !json_text_member(json, "value_base64").p) return false;
-    while (json_text_next(&json, &name, &value))
-        if (!is_field(name) && !is_incomplete_mark(name)) return false;
-    return true;
+    struct members m;
+    members_read(json, &m);
+    return (m.value.text.p || m.value.base64.p) && !m.unknown.p;
 }
 
-/* Any other field means that the object is somebody's value, of which a part would be dropped. */
-static void fields_check(struct reader *x, struct slice object)
+static void members_check(struct reader *x, const struct members *m)
 {
-    struct slice name, value;
-    while (x->rc == 0 && json_text_next(&object, &name, &value)) {
-        if (is_incomplete_mark(name))
-            reader_fail(x, "the record", "is masked or truncated, so it cannot be written again");
-        else if (!is_field(name))
-            reader_fail(x, arena_strndup(x->arena, name.p, min_size(name.n, 60)),
-                        "is not a field of a record; if each object is a value, choose JSON values "
-                        "(--upload-format json)");
-    }
+    if (m->incomplete.p)
+        reader_fail(x, "the record", "is masked or truncated, so it cannot be written again");
+    /* The object is somebody's value, of which a part would be dropped. */
+    name_refuse(x, m->unknown,
+                "is not a field of a record; if each object is a value, choose JSON values "
+                "(--upload-format json)");
+    name_refuse(x, m->ambiguous, "has two values");
 }
 
 static void header_remove(struct producer_record *r, const char *name)
@@ -299,21 +365,23 @@ static void header_remove(struct producer_record *r, const char *name)
 
 static void record_read(struct reader *x, struct slice object, struct producer_record *out)
 {
-    fields_check(x, object);
-    headers_read(x, json_text_member(object, "headers"), out);
+    struct members m;
+    members_read(object, &m);
+    members_check(x, &m);
+    headers_read(x, m.headers, out);
     /* A consumer that finds a schema's header expects no ID in front of the payload. */
-    out->key = part_read(x, object, "key", &x->rules->key);
+    out->key = part_read(x, &m.key, &x->rules->key);
     if (x->framed) header_remove(out, REMOTE_KEY_HEADER);
-    out->value = part_read(x, object, "value", &x->rules->value);
+    out->value = part_read(x, &m.value, &x->rules->value);
     if (x->framed) header_remove(out, REMOTE_VALUE_HEADER);
-    copies_compare(x, object, VIEW_KEY, out->key, out);
-    copies_compare(x, object, VIEW_VALUE, out->value, out);
-    if (!out->value.p && !json_text_member(object, "value").p)
+    copies_compare(x, &m.key, VIEW_KEY, out->key, out);
+    copies_compare(x, &m.value, VIEW_VALUE, out->value, out);
+    if (!out->value.p && !m.value.text.p)
         reader_fail(x, "\"value\"", "is missing; write null for a tombstone");
     if (x->rules->keep_partitions)
-        out->partition = (int32_t)number_of(x, field_of(x, object, "partition", ""), "partition", INT32_MAX);
+        out->partition = (int32_t)number_of(x, content_of(x, m.partition), "partition", INT32_MAX);
     if (x->rules->keep_timestamps)
-        out->time_ms = number_of(x, field_of(x, object, "timestamp", ""), "timestamp", INT64_MAX);
+        out->time_ms = number_of(x, content_of(x, m.timestamp), "timestamp", INT64_MAX);
 }
 
 static bool is_bare(const struct producer_record *r, struct slice part, const char *id_header)

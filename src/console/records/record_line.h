@@ -17,6 +17,15 @@ struct record_line_schema {
     int64_t encoded, bare; /* how many were written with it, and with no schema at all */
 };
 
+/* What the schemas made of the first records, so that a second pass over the same ones need not encode them.
+ */
+struct record_line_kept {
+    size_t bytes_max;
+    bool replaying; /* set it for the second pass */
+    struct strbuf results;
+    size_t at;
+};
+
 struct record_line_rules {
     struct remote *registry; /* may be NULL */
     const char
@@ -24,6 +33,7 @@ struct record_line_rules {
     bool keep_partitions, keep_timestamps;
     bool cells; /* the JSON is made from the rows of a CSV file */
     struct record_line_schema key, value;
+    struct record_line_kept kept; /* its owner frees the results */
     /* Whether a record may name this schema: by its ID or, if that is negative, its subject. May be NULL. */
     bool (*may_use)(void *arg, const char *subject, int32_t id);
     void *arg;

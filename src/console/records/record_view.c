@@ -353,30 +353,48 @@ void record_view_print_text(const struct record_view_part *p, size_t bytes_max, 
     } else strbuf_add_json(out, cut(p->text, bytes_max));
 }
 
+/* The names of a part's members, each with its comma and colon. */
+struct part_names {
+    const char *text, *format, *size, *schema_id, *message, *problem, *base64;
+};
+#define PART_NAMES(part)                                                                                     \
+    {                                                                                                        \
+        ",\"" part "\":", ",\"" part "_format\":\"", "\",\"" part "_size\":", ",\"" part "_schema_id\":",    \
+            ",\"" part "_message\":", ",\"" part "_problem\":", ",\"" part "_base64\":"                      \
+    }
+static const struct part_names key_names = PART_NAMES("key"), value_names = PART_NAMES("value");
+
+static void number_print(const char *name, int64_t value, struct strbuf *out)
+{
+    strbuf_add_cstr(out, name);
+    strbuf_add_i64(out, value);
+}
+
 /* Returns whether it was cut. */
-static bool part_print(const struct record_view_part *p, const char *name, size_t bytes_max,
+static bool part_print(const struct record_view_part *p, const struct part_names *names, size_t bytes_max,
                        struct strbuf *out)
 {
     struct slice json;
     bool whole = max_size(p->text.n, p->bytes.n) <= bytes_max;
-    strbuf_printf(out, ",\"%s\":", name);
+    strbuf_add_cstr(out, names->text);
     record_view_print_text(p, bytes_max, out);
     if (!p->text.p) return false;
     bool is_json = p->format == VIEW_TEXT && p->wanted != VIEW_TEXT && json_text_valid(p->text, &json) &&
                    (json_text_is(json, '{') || json_text_is(json, '['));
-    strbuf_printf(out, ",\"%s_format\":\"%s\",\"%s_size\":%zu", name,
-                  format_names[is_json ? VIEW_JSON : p->format], name, p->size);
-    if (p->schema_id >= 0) strbuf_printf(out, ",\"%s_schema_id\":%d", name, p->schema_id);
+    strbuf_add_cstr(out, names->format);
+    strbuf_add_cstr(out, format_names[is_json ? VIEW_JSON : p->format]);
+    number_print(names->size, (int64_t)p->size, out);
+    if (p->schema_id >= 0) number_print(names->schema_id, p->schema_id, out);
     if (p->message.n) {
-        strbuf_printf(out, ",\"%s_message\":", name);
+        strbuf_add_cstr(out, names->message);
         strbuf_add_json(out, strbuf_slice(&p->message));
     }
     if (p->problem.n) {
-        strbuf_printf(out, ",\"%s_problem\":", name);
+        strbuf_add_cstr(out, names->problem);
         strbuf_add_json(out, strbuf_slice(&p->problem));
     }
     if (whole && p->bytes.p && (p->text.p != p->bytes.p || !is_text(p->bytes))) {
-        strbuf_printf(out, ",\"%s_base64\":", name);
+        strbuf_add_cstr(out, names->base64);
         strbuf_add_base64(out, p->bytes);
     }
     return !whole;
@@ -387,19 +405,20 @@ void record_view_print(struct record_view *v, size_t bytes_max, struct strbuf *o
     struct slice rest = v->record->headers, name, value;
     strbuf_add_cstr(out, "{\"topic\":");
     strbuf_add_json(out, slice_cstr(v->topic));
-    strbuf_printf(out, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld", v->partition,
-                  (long long)v->record->offset, (long long)v->record->time_ms);
-    bool truncated = part_print(record_view_part(v, VIEW_KEY, v->spelling), "key", bytes_max, out);
-    truncated |= part_print(record_view_part(v, VIEW_VALUE, v->spelling), "value", bytes_max, out);
+    number_print(",\"partition\":", v->partition, out);
+    number_print(",\"offset\":", v->record->offset, out);
+    number_print(",\"timestamp\":", v->record->time_ms, out);
+    bool truncated = part_print(record_view_part(v, VIEW_KEY, v->spelling), &key_names, bytes_max, out);
+    truncated |= part_print(record_view_part(v, VIEW_VALUE, v->spelling), &value_names, bytes_max, out);
     strbuf_add_cstr(out, ",\"headers\":[");
     int32_t n = 0;
     for (size_t from = out->n; out->n - from < bytes_max && record_header_next(&rest, &name, &value); n++) {
         strbuf_add_cstr(out, n ? ",{\"name\":" : "{\"name\":");
         strbuf_add_json(out, cut(record_view_header_name(v, name), bytes_max));
-        truncated |=
-            part_print(record_view_header(v, name, value), "value", bytes_max, out) || name.n > bytes_max;
+        truncated |= part_print(record_view_header(v, name, value), &value_names, bytes_max, out) ||
+                     name.n > bytes_max;
         strbuf_add_char(out, '}');
     }
-    strbuf_printf(out, "]%s%s}", truncated || n < v->record->headers_n ? ",\"truncated\":true" : "",
-                  v->masked ? ",\"masked\":true" : "");
+    strbuf_add_cstr(out, truncated || n < v->record->headers_n ? "],\"truncated\":true" : "]");
+    strbuf_add_cstr(out, v->masked ? ",\"masked\":true}" : "}");
 }

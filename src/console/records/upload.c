@@ -288,6 +288,8 @@ static int file_pass(struct upload *u, bool writing, struct outbox *to, struct s
     u->count = 0;
     u->rules.cells = csv;
     u->rules.topic = writing ? NULL : to->topic;
+    u->rules.kept.bytes_max = text.n;
+    u->rules.kept.replaying = writing;
     int rc = u->separator && !csv        ? pass_fail(&p, text.p, "only CSV has a separator")
              : u->format == UPLOAD_WHOLE ? record_pass(&p, RECORD_LINE_TEXT, text, text.p)
              : u->format == UPLOAD_LINES ? lines_pass(&p)
@@ -340,7 +342,7 @@ static int upload_report(struct upload *u, struct strbuf *why)
     return rc ? rc : schema_report(u, &u->rules.value, "value", why);
 }
 
-static int file_decode(struct upload *u, struct slice file, struct strbuf *why)
+int upload_decode(struct upload *u, struct slice file, struct strbuf *why)
 {
     struct strbuf problem = {0};
     const char *encoding = u->encoding ? u->encoding : text_marked_encoding(file);
@@ -351,12 +353,11 @@ static int file_decode(struct upload *u, struct slice file, struct strbuf *why)
     return rc;
 }
 
-int upload_check(struct upload *u, struct slice file, struct outbox *to, struct strbuf *why)
+int upload_check(struct upload *u, struct outbox *to, struct strbuf *why)
 {
     u->rules.key.subject = arena_printf(&u->arena, "%s-key", to->topic);
     u->rules.value.subject = arena_printf(&u->arena, "%s-value", to->topic);
-    int rc = file_decode(u, file, why);
-    if (rc == 0) rc = file_pass(u, false, to, why);
+    int rc = file_pass(u, false, to, why);
     if (rc == 0) rc = upload_report(u, why);
     if (rc) strbuf_reset(&u->notes);
     return rc;
@@ -372,6 +373,7 @@ void upload_fini(struct upload *u)
 {
     for (size_t i = 0; i < UPLOAD_SAMPLES; i++) strbuf_fini(&u->samples[i]);
     strbuf_fini(&u->text);
+    strbuf_fini(&u->rules.kept.results);
     strbuf_fini(&u->notes);
     strbuf_fini(&u->warnings);
     arena_fini(&u->arena);

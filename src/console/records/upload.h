@@ -37,8 +37,10 @@ struct upload {
         samples[UPLOAD_SAMPLES]; /* the beginnings of the first records, before a schema encodes them */
     struct arena arena;
 };
-/* Decodes the file, and checks all its records. The file is not needed afterwards. */
-int upload_check(struct upload *u, struct slice file, struct outbox *to, struct strbuf *why) MUST_USE;
+/* Takes the file's text. The file is not needed afterwards. */
+int upload_decode(struct upload *u, struct slice file, struct strbuf *why) MUST_USE;
+/* Checks all records of the text. */
+int upload_check(struct upload *u, struct outbox *to, struct strbuf *why) MUST_USE;
 /* Writes what has passed upload_check. */
 int upload_write(struct upload *u, struct outbox *to, struct strbuf *why) MUST_USE;
 /* As schema_list_messages, for the topic's schema of keys or values, after upload_check. */

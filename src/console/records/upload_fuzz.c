@@ -25,7 +25,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         struct upload u = {.rules = {.keep_partitions = true, .keep_timestamps = true}, .format = format};
         struct outbox to = {.topic = "t", .partitions_n = 2};
         struct strbuf why = {0};
-        int rc = upload_check(&u, text, &to, &why);
+        int rc = upload_decode(&u, text, &why);
+        if (rc == 0) rc = upload_check(&u, &to, &why);
         ASSERT(!rc == !why.n);
         upload_fini(&u);
         strbuf_fini(&why);

@@ -66,8 +66,8 @@ const char *text_marked_encoding(struct slice file)
 
 int text_decode(struct slice file, const char *encoding, struct strbuf *out, struct strbuf *why)
 {
-    const char *from = encoding ? encoding : text_marked_encoding(file);
     bool is_marked = text_marked_encoding(file) || text_skip_mark(file).n < file.n;
+    const char *from = encoding && !is_marked ? encoding : text_marked_encoding(file);
     if (encoding && is_marked && strncasecmp(encoding, "UTF", 3) != 0) {
         strbuf_printf(why, "1: the file has a byte-order mark, so it is not %s; name no encoding", encoding);
         return ERR_FORMAT;

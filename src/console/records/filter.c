@@ -30,6 +30,11 @@ static bool order_passes(const struct term *t, int64_t order)
     return order < 0 ? t->op == OP_LT || t->op == OP_LE : t->op == OP_GT || t->op == OP_GE;
 }
 
+static bool is_ordering(const struct term *t)
+{
+    return t->op == OP_LT || t->op == OP_LE || t->op == OP_GT || t->op == OP_GE;
+}
+
 static bool undecided(struct filter *s)
 {
     s->unsure = true;
@@ -78,7 +83,9 @@ static bool tagged_passes(struct filter *s, const struct term *t, struct slice c
         if (!date_parse(text, &d)) return undecided(s);
         if (!t->numeric) return time_passes(s, t, &d);
         /* 20300131 is meant as a date. */
-        return d.parts == DATE_DAY && t->number.exponent >= 8 ? undecided(s) : number_passes(s, t, stored);
+        if (d.parts == DATE_DAY ? t->number.exponent >= 8 : d.parts & DATE_DAY && t->number.exponent == 8)
+            return undecided(s);
+        return number_passes(s, t, stored);
     case SCHEMA_TAG_DURATION:
         return seconds_parse(text, &x) && seconds_parse(t->text, &y) ? order_passes(t, decimal_cmp(&x, &y))
                                                                      : undecided(s);
@@ -91,14 +98,14 @@ static bool tagged_passes(struct filter *s, const struct term *t, struct slice c
     return undecided(s);
 }
 
-/* A string equals only the same text, so that the id "007" is not 7. It is ordered as a time against a time
- * with a zone, and as a number against a number, unless quotes ask for the order of a schema's string. */
+/* A string equals only the same text, so that the id "007" is not 7. It is ordered as a time against a time,
+ * and as a number against a number, unless quotes ask for the order of a schema's string. */
 static bool string_passes(struct filter *s, const struct term *t, struct slice text, bool is_typed)
 {
     struct date d;
     if (t->op == OP_EQ) return slice_eq(text, t->text) || slice_eq_cstr(text, t->literal);
-    if (t->time.parts == DATE_INSTANT && date_parse(text, &d) && d.parts == DATE_INSTANT)
-        return time_passes(s, t, &d);
+    if (t->time.parts && date_parse(text, &d)) return time_passes(s, t, &d);
+    if (t->time.parts && !(is_typed && t->quoted)) return undecided(s);
     if (t->numeric && !(is_typed && t->quoted)) return number_passes(s, t, text);
     return order_passes(t, slice_cmp(text, t->text));
 }
@@ -171,6 +178,7 @@ static bool json_passes(struct filter *s, const struct term *t, const struct pat
     if (!step && t->structure.p && json_text_valid(json, &value) && structure_is(s, value, t->structure))
         return true;
     if (!step && t->pattern && pattern_in_json(s, t, json)) return true;
+    if (!step && is_ordering(t) && json_text_is(json, '{') && p->format != VIEW_AVRO) return undecided(s);
     for (int64_t i = 0; json_text_next(&json, &name, &value); i++) {
         bool indexed = step && !step->name;
         bool named =
@@ -180,6 +188,25 @@ static bool json_passes(struct filter *s, const struct term *t, const struct pat
         if (through && json_passes(s, t, step, value, p)) return true;
     }
     return false;
+}
+
+/* For bytes that are shown in hex. The page puts a blank between them, and a download does not. */
+static bool hex_passes(struct filter *s, const struct term *t, struct slice bytes)
+{
+    static const char digits[] = "0123456789abcdef";
+    if (t->op == OP_EXISTS) return true;
+    if (is_ordering(t)) return undecided(s);
+    if (t->pattern && pattern_in(s, t, bytes)) return true;
+    if (t->op != OP_MATCHES && t->literal[strspn(t->literal, "0123456789abcdefABCDEF ")]) return false;
+    if (bytes.n > VIEW_DECODE_BYTES_MAX) return undecided(s);
+
+    bool spaced = strchr(t->literal, ' ');
+    strbuf_reset(&s->scratch);
+    for (size_t i = 0; i < bytes.n; i++)
+        strbuf_add(&s->scratch, (char[]){digits[bytes.p[i] >> 4], digits[bytes.p[i] & 15], ' '},
+                   spaced && i + 1 < bytes.n ? 3 : 2);
+    return t->pattern ? pattern_in(s, t, strbuf_slice(&s->scratch))
+                      : strcasecmp(strbuf_cstr(&s->scratch), t->literal) == 0;
 }
 
 static bool part_passes(struct filter *s, const struct term *t, const struct path_step *path,
@@ -193,6 +220,7 @@ static bool part_passes(struct filter *s, const struct term *t, const struct pat
     }
     bool is_json = text.p && p->format != VIEW_TEXT && p->format != VIEW_HEX;
     if (t->null) return !text.p && t->op == OP_EQ;
+    if (p->format == VIEW_HEX && p->bytes.p) return hex_passes(s, t, p->bytes);
     if (is_json && (!t->pattern || json_text_is(text, '"')))
         return json_passes(s, t, NULL, java_trim(text), p);
     if (!t->pattern) return scalar_passes(s, t, text, SCALAR_STRING);

@@ -231,6 +231,7 @@ static struct slice part_read(struct reader *x, const struct part_members *m, st
     enum record_view_format format;
     if (!format_name || !record_view_format_parse(format_name, &format)) format = VIEW_TEXT;
     x->message = (const char *)content_of(x, m->message).p;
+    if (!x->message && subject && s) x->message = s->message;
     x->framed = false;
     strbuf_reset(&x->scratch);
     if (base64.p) {

@@ -1,11 +1,13 @@
 #include "records/send_back.h"
 #include "base/text.h"
 #include "base/topic_name.h"
+#include "schema/octets.h"
 
 #include <stdlib.h>
 
 #define TARGETS_MAX 200
 #define FLUSH_BYTES (4 << 20)
+#define CLOCK_AHEAD_MS_MAX 3600000 /* the default of message.timestamp.after.max.ms */
 #define SOURCE_HEADER "moldau-sent-back-from"
 
 static const struct convention {
@@ -89,6 +91,30 @@ static struct origin origin_of(const struct record *r)
                            chosen->drops_headers};
 }
 
+static struct send_back_target *target_of(struct send_back *b, struct slice topic, const char *problem);
+
+static void letter_count(struct send_back *b, struct send_back_target *t, struct send_back_choice letter)
+{
+    if (!t->count++) t->first = letter;
+    if (t->problem && !b->is_selection) b->progress.partitions[letter.partition].skipped++;
+}
+
+/* If such a letter ended the run, each further run would repeat the letters before it, and end there too. */
+static void letter_refused_cb(struct producer *p, const struct producer_record *copy, int16_t error)
+{
+    struct send_back_target *t = CONTAINER_OF(p, struct send_back_target, outbox.producer);
+    const char *source = (const char *)copy->headers[copy->headers_n - 1].value.p;
+    const char *problem = error == KERR_TOPIC_AUTHORIZATION_FAILED ? "the login may not write to their topic"
+                          : error == KERR_MESSAGE_TOO_LARGE || error == KERR_RECORD_LIST_TOO_LARGE
+                              ? "they are too large for their topic"
+                              : "their topic refuses them, as a compacted one does without a key";
+    struct send_back_choice letter;
+    bool parsed = send_back_choice_parse(strchr(source, ':') + 1, &letter);
+    ASSERT(parsed);
+    t->count--;
+    letter_count(t->owner, target_of(t->owner, (struct slice){0}, problem), letter);
+}
+
 static const char *target_open(struct send_back *b, struct send_back_target *t)
 {
     struct strbuf why = {0};
@@ -96,6 +122,8 @@ static const char *target_open(struct send_back *b, struct send_back_target *t)
     if (strcmp(t->topic, b->scan->topics[0].name) == 0) problem = "this is the topic that they are in";
     if (problem) return problem;
     int rc = outbox_open(&t->outbox, b->scan->caller, t->topic, &why);
+    t->owner = b;
+    t->outbox.producer.conf.refused = letter_refused_cb;
     if (rc) problem = arena_printf(&b->scan->arena, "%s", strbuf_cstr(&why));
     if (rc && rc != ERR_UNKNOWN_TOPIC_OR_PARTITION && rc != ERR_TOPIC_AUTHORIZATION_FAILED &&
         rc != ERR_INVALID_TOPIC_EXCEPTION) {
@@ -178,10 +206,10 @@ static bool part_matches(struct slice kept, struct slice original)
 }
 
 /* Anybody can write a letter's headers, and the topic may have been created again. So a record counts as the
- * original only if it has all that the letter has kept. If that is nothing, it must be the older of the two.
- */
+ * original only if it has all that the letter has kept. If that is nothing, it must be the older of the two,
+ * unless a person has chosen the letter and a clock can explain the difference. */
 static const struct record *original_of(struct send_back *b, const struct record *letter,
-                                        const struct origin *from)
+                                        const struct origin *from, const char **flaw)
 {
     struct strbuf name = {0};
     const struct record *r = NULL;
@@ -193,7 +221,11 @@ static const struct record *original_of(struct send_back *b, const struct record
     strbuf_fini(&name);
 
     if (!r || !part_matches(letter->key, r->key) || !part_matches(letter->value, r->value)) return NULL;
-    return letter->key.p || letter->value.p || r->time_ms <= letter->time_ms ? r : NULL;
+    if (letter->key.p || letter->value.p || r->time_ms <= letter->time_ms) return r;
+    if (r->time_ms - CLOCK_AHEAD_MS_MAX > letter->time_ms) return NULL;
+    *flaw = "they have neither key nor value, and are older than the records that they name; if a "
+            "producer's clock was ahead, choose them (--record)";
+    return b->chosen ? r : NULL;
 }
 
 static void letter_visit(void *arg, struct scan_lane *lane, const struct record *r)
@@ -208,11 +240,14 @@ static void letter_visit(void *arg, struct scan_lane *lane, const struct record 
     const struct origin from = origin_of(r);
     struct slice topic = b->to ? slice_cstr(b->to) : from.topic;
     const char *flaw = letter_flaw(b, r, &from);
-    const struct record *original = flaw || from.drops_headers ? original_of(b, r, &from) : NULL;
+    const struct record *original = flaw || from.drops_headers ? original_of(b, r, &from, &flaw) : NULL;
     const char *problem = flaw && !original ? flaw : !topic.n ? "no header says where they came from" : NULL;
+    bool needs_to = from.drops_headers && !original;
+    if (!problem && !needs_to && b->plain.partitions && slice_eq(topic, from.topic) &&
+        r->offset < b->plain.partitions[lane->partition].offset)
+        problem = "a run without a named topic has passed them; to send them again, choose them (--record)";
     struct send_back_target *t = target_of(b, topic, problem);
-    if (!t->count++) t->first = here;
-    if (t->problem && !b->is_selection) b->progress.partitions[lane->partition].skipped++;
+    letter_count(b, t, here);
     if (!b->execute || t->problem || b->rc) return;
 
     letter_post(&t->outbox, lane, r->offset, original ? original : r, b->to ? -1 : from.partition);
@@ -245,7 +280,11 @@ static void lanes_choose(struct send_back *b)
 static int lanes_resume(struct send_back *b, struct strbuf *why)
 {
     struct scan *s = b->scan;
-    int rc = progress_load(&b->progress, s, b->to, why);
+    size_t start = why->n;
+    int rc = b->to ? progress_load(&b->plain, s, NULL, why) : 0;
+    if (rc == ERR_GROUP_AUTHORIZATION_FAILED)
+        octets_truncate(why, start); /* so this login has made no such run */
+    if (rc == 0 || rc == ERR_GROUP_AUTHORIZATION_FAILED) rc = progress_load(&b->progress, s, b->to, why);
     for (size_t i = 0; rc == 0 && i < s->lanes_n; i++) {
         struct scan_lane *l = &s->lanes[i];
         const struct progress_partition *p = &b->progress.partitions[i];
@@ -295,6 +334,7 @@ int send_back_round(struct send_back *b, struct strbuf *why)
             (int64_t)(wanted_n - b->found_n);
         b->found_n = wanted_n;
     }
+    int64_t stored = b->written;
     b->written = 0;
     for (struct send_back_target *t = b->targets; t; t = t->next) {
         if (b->rc == 0 && !t->problem) b->rc = outbox_flush(&t->outbox, why);
@@ -302,6 +342,8 @@ int send_back_round(struct send_back *b, struct strbuf *why)
     }
     if (b->rc == 0 && more && b->execute && !b->is_selection)
         b->rc = progress_store(&b->progress, b->scan, why);
+    if (b->rc && !b->is_selection && b->written > stored)
+        strbuf_printf(why, "; the next run repeats the last %lld letters", (long long)(b->written - stored));
     return b->rc ? b->rc : more;
 }
 

@@ -14,6 +14,7 @@ struct send_back_choice {
 };
 struct send_back_target {
     struct send_back_target *next;
+    struct send_back *owner;
     const char *topic;   /* "": none is known */
     const char *problem; /* why these records are skipped; NULL: they are not */
     int64_t count;
@@ -39,7 +40,7 @@ struct send_back {
     int targets_n;
     int64_t written;
     size_t found_n; /* of the chosen records */
-    struct progress progress;
+    struct progress progress, plain; /* the second is that of runs without `to`, for one with it */
     bool has_earlier_run;
     int64_t earlier_skipped; /* by earlier runs */
     struct originals originals;

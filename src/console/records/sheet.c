@@ -29,6 +29,15 @@ static bool cell_has_digits(struct slice cell)
     return n == cell.n && at < n && isdigit(cell.p[at]);
 }
 
+/* 4,50 or 1.204,5, but not 1,500 or 1,2,3. */
+static bool cell_has_decimal_comma(struct slice cell)
+{
+    const uint8_t *comma = cell_has_digits(cell) ? memchr(cell.p, ',', cell.n) : NULL;
+    struct slice after =
+        comma ? slice_of(comma + 1, (size_t)(cell.p + cell.n - comma) - 1) : (struct slice){0};
+    return after.n && after.n != 3 && !memchr(after.p, ',', after.n) && !memchr(after.p, '.', after.n);
+}
+
 /* Spreadsheets shorten a number of twelve or more digits in this way, also when they save it. */
 static bool cell_is_rounded(struct slice cell)
 {
@@ -98,14 +107,14 @@ static bool separator_fits(struct slice text, char separator, int width)
     return n == 0;
 }
 
-/* Whether each unquoted comma lies in a number such as 12,50. */
+/* Whether each unquoted comma below the first row lies in a number such as 12,50. */
 static bool has_only_decimal_commas(struct slice text)
 {
     struct arena a = {0};
     struct csv c;
-    int n;
     csv_init(&c, text);
-    while ((n = csv_row(&c, &a, NULL, 0)) == 1 || (n == 2 && cell_has_digits(java_trim(c.row))))
+    int n = csv_row(&c, &a, NULL, 0);
+    while (n > 0 && ((n = csv_row(&c, &a, NULL, 0)) == 1 || (n == 2 && cell_has_digits(java_trim(c.row)))))
         arena_reset(&a);
     arena_fini(&a);
     return n == 0;
@@ -116,36 +125,43 @@ static bool has_only_decimal_commas(struct slice text)
 static char separator_below(struct slice text)
 {
     char best = ',';
-    for (int row = 2, most = 1; row <= SNIFFED_ROWS && most == 1; row++)
+    int most = 1;
+    for (int row = 2; row <= SNIFFED_ROWS && most == 1; row++)
         for (const char *separator = SEPARATORS; *separator; separator++) {
             int n = row_width(text, *separator, row);
             if (n > most) best = *separator;
             if (n > most) most = n;
         }
-    return (char)(best == ',' && has_only_decimal_commas(text) ? ';' : best);
+    return (char)(best == ',' && memchr(text.p, ',', text.n) && has_only_decimal_commas(text) ? ';' : best);
 }
 
-/* Chooses the one that divides all rows equally. If none does, the errors are those of the one that divides
- * the first row most often. Returns 0 if two fit. */
+/* Returns the one that divides the first row, or 0 if there is a doubt. Commas are also punctuation, so they
+ * yield to a second one if that alone divides all rows equally, but nothing yields to them. */
 static char separator_choose(struct slice text, char preferred, struct strbuf *why)
 {
-    char best = 0, fitting[sizeof SEPARATORS] = "";
-    int most = 1, dividing_n = 0, fitting_n = 0, widths[sizeof SEPARATORS];
-    for (size_t i = 0; SEPARATORS[i]; i++) {
-        widths[i] = row_width(text, SEPARATORS[i], 1);
-        dividing_n += widths[i] > 1;
-        if (widths[i] > most) best = SEPARATORS[i];
-        if (widths[i] > most) most = widths[i];
-    }
-    if (!dividing_n) return separator_below(text);
-    for (size_t i = 0; dividing_n > 1 && SEPARATORS[i]; i++)
-        if (widths[i] > 1 && separator_fits(text, SEPARATORS[i], widths[i]))
-            fitting[fitting_n++] = SEPARATORS[i];
+    char dividing[sizeof SEPARATORS] = "";
+    int n = 0, widths[sizeof SEPARATORS];
+    for (const char *separator = SEPARATORS; *separator; separator++)
+        if ((widths[n] = row_width(text, *separator, 1)) > 1) dividing[n++] = *separator;
+    if (!n) return separator_below(text);
+    if (preferred && strchr(dividing, preferred)) return preferred;
+    if (n == 2 && dividing[0] == ',' && separator_fits(text, dividing[1], widths[1]) &&
+        !separator_fits(text, ',', widths[0]))
+        return dividing[1];
 
-    if (preferred && strchr(fitting, preferred)) return preferred;
-    if (fitting_n < 2) return (char)(fitting_n ? fitting[0] : best);
-    strbuf_printf(why, "line 1: both %s and %s divide every row equally; choose the separator (--separator)",
-                  sheet_separator_name(fitting[0]), sheet_separator_name(fitting[1]));
+    const uint8_t *comma = memchr(text.p, ',', text.n);
+    if (n > 1)
+        strbuf_printf(why, "line 1: both %s and %s divide the first row", sheet_separator_name(dividing[0]),
+                      sheet_separator_name(dividing[1]));
+    else if (preferred)
+        strbuf_printf(why, "line 1: the file's name promises %s, but it has %s",
+                      sheet_separator_name(preferred), sheet_separator_name(dividing[0]));
+    else if (dividing[0] == ',' && widths[0] == 2 && comma + 1 < text.p + text.n && comma[1] == ' ' &&
+             has_only_decimal_commas(text))
+        strbuf_add_cstr(why, "line 1: the file has two columns, or one with decimal commas, for which "
+                             "semicolons are right");
+    else return dividing[0];
+    strbuf_add_cstr(why, "; choose the separator (--separator)");
     return 0;
 }
 
@@ -195,11 +211,11 @@ static void doubt_note(struct sheet_doubt *d, int line, bool quoted)
     if (!d->unquoted_line && !quoted) d->unquoted_line = line;
 }
 
-static void cell_note(struct sheet_column *c, struct slice cell, bool quoted, int line, char separator)
+static void cell_note(struct sheet_column *c, struct slice cell, bool quoted, int line)
 {
     bool is_number = cell_is_number(cell),
          is_value = is_number || cell_is(cell, "true") || cell_is(cell, "false");
-    bool thousands = separator == ';' && decimal_may_be_thousands(cell);
+    bool thousands = decimal_may_be_thousands(cell);
     if (cell_is_missing(cell, quoted)) {
         if (!c->missing_line) c->missing_line = line;
         return;
@@ -208,6 +224,7 @@ static void cell_note(struct sheet_column *c, struct slice cell, bool quoted, in
     c->has_digits |= cell_has_digits(cell);
     c->has_values |= is_value;
     c->has_fraction |= is_number && !thousands && memchr(cell.p, '.', cell.n);
+    c->has_whole |= is_number && !memchr(cell.p, '.', cell.n);
     c->has_non_year |= !cell_is_year(cell);
     if (thousands) doubt_note(&c->thousands, line, quoted);
     if (cell_is_rounded(cell)) doubt_note(&c->rounded, line, quoted);
@@ -237,7 +254,8 @@ static const char *cells_check(struct sheet *s, int n, int line)
                 "cell %d has no name in the first row; remove any title, quote cells that contain "
                 "the separator, or choose another (--separator)",
                 i + 1);
-        cell_note(&s->columns[i], cell, s->csv.quoted[i], line, s->csv.separator);
+        cell_note(&s->columns[i], cell, s->csv.quoted[i], line);
+        s->has_decimal_comma |= cell_has_decimal_comma(cell);
     }
     while (n < s->columns_n && !s->columns[n].name.n) n++;
     return n < s->columns_n ? "the row has fewer cells than the first row has names" : NULL;
@@ -251,7 +269,9 @@ static const char *columns_settle(struct sheet *s)
         if (cell_is_year(c->name) && c->has_values && !c->has_non_year) return NAMELESS;
         if (s->index == SHEET_INDEX && slice_eq_cstr(c->name, SHEET_INDEX_NAME))
             return "the first column has no name";
-        if (c->has_fraction) c->thousands = (struct sheet_doubt){0};
+        bool may_group =
+            s->csv.separator == ';' || s->has_decimal_comma || (s->csv.separator != ',' && c->has_whole);
+        if (c->has_fraction || !may_group) c->thousands = (struct sheet_doubt){0};
         int quoted_line = c->thousands.line ? c->thousands.line : c->rounded.line;
         if (!c->text_line) c->text_line = c->has_values ? quoted_line : c->missing_line;
     }
@@ -371,9 +391,12 @@ bool sheet_use_as_records(struct sheet *s)
         return false;
     *key = (struct sheet_column){.name = slice_cstr("key"),
                                  .takes = SCHEMA_TAKES_TEXT | SCHEMA_TAKES_NULL,
-                                 .is_aligned = key->is_aligned};
-    *value = (struct sheet_column){
-        .name = slice_cstr("value"), .takes = SCHEMA_TAKES_TEXT, .is_aligned = value->is_aligned};
+                                 .is_aligned = key->is_aligned,
+                                 .rounded = key->rounded};
+    *value = (struct sheet_column){.name = slice_cstr("value"),
+                                   .takes = SCHEMA_TAKES_TEXT,
+                                   .is_aligned = value->is_aligned,
+                                   .rounded = value->rounded};
     return true;
 }
 

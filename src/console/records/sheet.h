@@ -15,12 +15,13 @@ struct sheet_column {
     bool is_aligned;   /* blanks surround its name, so those around its cells are layout too */
     bool has_values;   /* some cell is a number or a boolean */
     bool has_fraction; /* some cell shows that its point is a decimal point */
+    bool has_whole;    /* some cell is a number without a point */
     bool has_non_year; /* some cell is not a year */
     /* The lines of the first cells that may not mean what they are read as; 0 if there is none. */
     int empty_line, missing_line; /* the second is R's NA */
     struct sheet_doubt {
         int line, unquoted_line;
-    } thousands, /* 1.500 in a file with semicolons */
+    } thousands, /* 1.500 where points may group digits */
         rounded; /* 4.00638E+12 */
 };
 struct sheet {
@@ -31,13 +32,14 @@ struct sheet {
     int columns_n;
     /* pandas and R write a first column without a name. */
     enum { SHEET_NO_INDEX, SHEET_ROW_NUMBERS, SHEET_INDEX } index;
+    bool has_decimal_comma;
     int64_t rows_n, first_row_number;
 };
 
 #define SHEET_INDEX_NAME "index"
 
 /* Reads the names and checks all rows. With a separator of 0, the file must leave no doubt about it, unless
- * `preferred` fits. sheet_fini follows in any case. */
+ * `preferred` divides its first row. sheet_fini follows in any case. */
 int sheet_init(struct sheet *s, struct slice text, char separator, char preferred,
                struct strbuf *why) MUST_USE;
 /* Refuses cells that may mean something else than they would be read as. Call it when `takes` is set. */

@@ -75,7 +75,8 @@ static const struct kp_produce_response_partition_produce *result_of(const struc
     return NULL;
 }
 
-/* Returns true if the batch leaves the request, because it was written or must be split or compressed. */
+/* Returns true if the batch leaves the request, because it was written, dropped, or must be split or
+ * compressed. */
 static bool batch_settle(struct producer *p, int32_t partition, int32_t place)
 {
     const struct kp_produce_response_topic_produce *t = p->response.responses;
@@ -90,10 +91,17 @@ static bool batch_settle(struct producer *p, int32_t partition, int32_t place)
         return true;
     }
     bool too_large = x->error_code == KERR_MESSAGE_TOO_LARGE || x->error_code == KERR_RECORD_LIST_TOO_LARGE;
-    if (!too_large || !p->conf.batch_bytes) return false;
+    bool is_lasting = too_large || x->error_code == KERR_INVALID_RECORD ||
+                      x->error_code == KERR_CORRUPT_MESSAGE ||
+                      x->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
+    if (!(p->conf.refused ? is_lasting : too_large) || !p->conf.batch_bytes) return false;
     if (q->count > 1) q->count_max = q->count / 2;
-    else if (p->conf.oversize_codec && !q->oversize) q->oversize = true;
-    else return false;
+    else if (too_large && p->conf.oversize_codec && !q->oversize) q->oversize = true;
+    else if (p->conf.refused) {
+        p->conf.refused(p, &q->first->record, x->error_code);
+        q->first = q->first->next;
+        q->oversize = false;
+    } else return false;
     kp_writer_fini(&q->batch);
     return true;
 }

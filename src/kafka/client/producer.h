@@ -23,6 +23,7 @@ enum producer_delivery {
 };
 
 struct producer;
+struct producer_record;
 /* The caller may change these settings, except partitions_n, while no records are queued. */
 struct producer_conf {
     struct slice topic;   /* borrowed */
@@ -43,6 +44,9 @@ struct producer_conf {
     /* Optional; called for each written batch. It must not call the producer. base_offset is -1 if the
      * broker does not report it: with acks 0, and for some duplicates. */
     void (*acknowledged)(struct producer *p, int32_t partition, int64_t base_offset, int32_t count);
+    /* Optional; needs batch_bytes. A record that the broker would refuse again is passed to it and dropped,
+     * and the flush goes on. It must not call the producer. */
+    void (*refused)(struct producer *p, const struct producer_record *record, int16_t error);
     /* Optional; called once when a flush ends, never from inside producer_flush. It may flush again. */
     void (*done)(struct producer *p);
 };

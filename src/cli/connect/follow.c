@@ -357,9 +357,8 @@ static void missed_find_cb(void *arg, const char *path, const struct stat *st)
 static char *follow_held_path(const struct follow *f, const struct stat *held)
 {
     static const char deleted[] = " (deleted)";
-    char link[40], path[PATH_MAX];
-    snprintf(link, sizeof link, "/proc/self/fd/%d", f->fd);
-    ssize_t n = readlink(link, path, sizeof path), mark_n = held->st_nlink ? 0 : (ssize_t)strlen(deleted);
+    char path[PATH_MAX];
+    ssize_t n = os_fd_path(f->fd, path, sizeof path), mark_n = held->st_nlink ? 0 : (ssize_t)strlen(deleted);
     return n > mark_n && n < PATH_MAX ? xstrndup(path, (size_t)(n - mark_n)) : inode_find(f, f->inode);
 }
 
@@ -391,7 +390,8 @@ static uint32_t gap_id(struct connect_offset from, int64_t inode)
 
 /* Returns true if no line can lie between `from` and the current file, or if the user accepts that gap.
  * Otherwise it fails the connector, but waits while a rotated file is still written, since that may become
- * the archive of `held`. held is NULL if the offset's file was not found. */
+ * the archive of `held`. held is NULL if the offset's file was not found. The same inode then does not
+ * show a truncation, since a new file often gets that of a deleted one. */
 static bool follow_may_pass(struct follow *f, const struct stat *held, struct connect_offset from,
                             int64_t current_inode)
 {
@@ -404,7 +404,7 @@ static bool follow_may_pass(struct follow *f, const struct stat *held, struct co
                        .excluded = {f->inode, current_inode, f->rotated->inode},
                        .after = held ? age_of(f->fd, "", held) : (struct age){0}};
     missed_find(&m, held);
-    bool is_gone = !held && from.identified && from.inode != current_inode, none = !m.paths.n && !is_gone;
+    bool is_gone = !held && from.identified, none = !m.paths.n && !is_gone;
     if (!none && !f->doubt_ms) f->doubt_ms = os_now_mono_ms();
     bool waits = held && llabs(os_now_wall_ms() - m.written_ms) < QUIET_MS &&
                  os_now_mono_ms() - f->doubt_ms < ARCHIVE_MS_MAX;
@@ -414,8 +414,8 @@ static bool follow_may_pass(struct follow *f, const struct stat *held, struct co
             f->c->file, m.paths.s, id);
     else if (is_gone)
         connector_fail(f->c,
-                       "The former %s (inode %lld) has left its directory, and any lines after byte %lld "
-                       "were not sent. " GAP_ADVICE,
+                       "The former %s (inode %lld) was truncated or has left its directory, and any lines "
+                       "after byte %lld were not sent. " GAP_ADVICE,
                        f->c->file, (long long)from.inode, (long long)from.position, id);
     strbuf_fini(&m.paths);
     return none && !f->c->failed;

@@ -46,6 +46,13 @@ bool os_stdout_is_file(void)
     return lseek(STDOUT_FILENO, 0, SEEK_CUR) >= 0;
 }
 
+ssize_t os_fd_path(int fd, char *out, size_t n)
+{
+    char link[40];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    return readlink(link, out, n);
+}
+
 void os_sleep_ms(int64_t ms)
 {
     struct timespec ts = {ms / 1000, ms % 1000 * 1000000};

@@ -28,6 +28,8 @@ void os_event_wait(int fd, int64_t ms);
 void os_event_wait_two(int one, int other, int64_t ms);
 /* False for a pipe, a socket or a terminal. */
 bool os_stdout_is_file(void);
+/* As readlink, for the path under which the kernel knows an open file. */
+ssize_t os_fd_path(int fd, char *out, size_t n);
 void os_sleep_ms(int64_t ms);
 /* What a shell's command says, at most max bytes; ERR_IO: it failed. */
 int os_output(const char *command, size_t max, struct strbuf *out) MUST_USE;

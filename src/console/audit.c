@@ -56,7 +56,7 @@ bool audit_begin(struct ask *a, const char *action, const char *detail)
 
 void audit_end(struct ask *a, const char *action, const char *detail)
 {
-    bool refused = a->status == 401 || a->status == 403 || a->status == 429;
+    bool refused = a->status == 401 || a->status == 403 || a->is_locked_out;
     const char *outcome = !a->status ? "done" : refused ? "refused" : "failed";
     audit_write(a, action, outcome, a->status && !*detail ? strbuf_cstr(&a->why) : detail);
 }

@@ -251,6 +251,13 @@ static rd_kafka_resp_err_t start_choose(struct member *m, rd_kafka_topic_partiti
     rd_kafka_resp_err_t err =
         rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition, &low, &high, wait_ms);
     p->offset = RD_KAFKA_OFFSET_BEGINNING;
+    if (err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && m->o->from_end) {
+        snprintf(why, sizeof why,
+                 "%s-%d does not exist, so its start cannot be committed, and with from_end the next run "
+                 "would skip its records. Create it first, or choose from_beginning",
+                 p->topic, p->partition);
+        member_fatal(m, why);
+    }
     if (err)
         return err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION ? 0 : err; /* all of its records will be new */
     if (high > low && !m->o->from_end) {

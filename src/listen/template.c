@@ -36,6 +36,7 @@ struct topic {
 };
 struct moldau_template {
     rd_kafka_t *rk;
+    int64_t queue_bytes;
     rd_kafka_queue_t *reports;
     struct os_thread *thread;
     pthread_mutex_t lock; /* topics, random, failed_n, failure, refusal */
@@ -217,7 +218,7 @@ static int send_record(struct moldau_template *t, const struct moldau_record *r,
         int rc = choose(t, r, topic, &partition, why);
         if (rc) return rc;
     }
-    if ((int64_t)r->value_n > rk_queue_bytes(t->rk)) {
+    if ((int64_t)r->value_n > t->queue_bytes) {
         strbuf_printf(why, "a record for %s cannot be sent: it is larger than buffer.memory", topic);
         if (sent_err) *sent_err = RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
         return ERR_IO;
@@ -481,6 +482,7 @@ struct moldau_template *template_new(const struct moldau_template_options *o, st
         free(t);
         return NULL;
     }
+    t->queue_bytes = rk_queue_bytes(t->rk);
     pthread_mutex_init(&t->lock, NULL);
     list_init(&t->topics);
     t->random = hash_u64((uint64_t)os_now_wall_ms() ^ (uint64_t)(uintptr_t)t);

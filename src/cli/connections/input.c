@@ -21,6 +21,7 @@ static bool input_fill(struct input *in)
         in->failed = n < 0 && errno != EINTR && errno != EAGAIN;
         in->ended = n == 0 || in->failed;
         if (in->failed) rk_say("ERROR", "Cannot read standard input: %s", strerror(errno));
+        in->newline = NULL;
         if (n > 0) in->rest = slice_of(in->chunk, (size_t)n);
     }
     return in->rest.n > 0;
@@ -31,14 +32,20 @@ static struct slice without_cr(struct slice line)
     return slice_of(line.p, line.n - (line.n && line.p[line.n - 1] == '\r'));
 }
 
+static const uint8_t *find(const uint8_t *p, const uint8_t *end, char c)
+{
+    const uint8_t *found = memchr(p, c, (size_t)(end - p));
+    return found ? found : end;
+}
+
 bool input_next(struct input *in, struct slice *line)
 {
     strbuf_reset(&in->line);
     while (input_fill(in)) {
         const uint8_t *first = in->rest.p + (in->after_cr && in->rest.p[0] == '\n');
-        const uint8_t *end = in->rest.p + in->rest.n, *at = first;
-        uint8_t other_end = in->cr_ends_line ? '\r' : '\n';
-        while (at < end && *at != '\n' && *at != other_end) at++;
+        const uint8_t *end = in->rest.p + in->rest.n;
+        if (!in->newline || in->newline < first) in->newline = find(first, end, '\n');
+        const uint8_t *at = in->cr_ends_line ? find(first, in->newline, '\r') : in->newline;
 
         struct slice piece = slice_of(first, (size_t)(at - first));
         in->after_cr = at < end && *at == '\r';

@@ -16,6 +16,7 @@ struct input {
     bool ended, after_cr;
     uint8_t *chunk;
     struct slice rest; /* of the chunk */
+    const uint8_t *newline; /* the next one in the chunk, or its end; NULL: not searched yet */
     struct strbuf line;
 };
 /* Returns false if there are no more lines. The line is valid until the next call. */

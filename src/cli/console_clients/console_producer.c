@@ -40,7 +40,7 @@ struct console_producer {
     rd_kafka_t *rk;
     const char *topic;
     bool sync, prompt;
-    int64_t lost, max_block_ms;
+    int64_t lost, max_block_ms, queue_bytes;
     int64_t batch_bytes, keyless_bytes; /* the second begins at a random multiple of the first */
     /* librdkafka also calls a partition unavailable that its broker's thread has yet to take over. So the
      * first metadata decides until a delivery is reported. */
@@ -233,13 +233,13 @@ static void send_record(struct console_producer *p, rd_kafka_headers_t *headers,
         report(p, key, value, text);
         return;
     }
-    if ((int64_t)value.n > rk_queue_bytes(p->rk)) {
+    if ((int64_t)value.n > p->queue_bytes) {
         char text[200];
         snprintf(
             text, sizeof text,
             "The message is %zu bytes when serialized which is larger than %lld, which is the total memory "
             "buffer you have configured with the buffer.memory configuration.",
-            value.n, (long long)rk_queue_bytes(p->rk));
+            value.n, (long long)p->queue_bytes);
         if (headers) rd_kafka_headers_destroy(headers);
         report(p, key, value, text);
         return;
@@ -261,7 +261,6 @@ static void send_record(struct console_producer *p, rd_kafka_headers_t *headers,
         return;
     }
     if (p->sync) await_deliveries(p);
-    else rd_kafka_poll(p->rk, 0);
 }
 
 static int encode_field(struct console_producer *p, struct serde_writer *w, struct slice *field,
@@ -440,6 +439,7 @@ static int run(struct console_producer *p, const struct properties *props)
         strbuf_fini(&why);
         return 1;
     }
+    p->queue_bytes = rk_queue_bytes(p->rk);
     rk_catch_signals();
     rc = send_all(p);
     int signal_at_end = rk_signal;

@@ -31,17 +31,22 @@ void utf8_add(struct strbuf *out, uint32_t c)
     while (more--) strbuf_add_char(out, (char)(0x80 | ((c >> (6 * more)) & 0x3f)));
 }
 
+static bool word_is_ascii(const uint8_t *p)
+{
+    uint64_t word;
+    memcpy(&word, p, sizeof word);
+    return !(word & UINT64_MAX / 0xff * 0x80);
+}
+
 bool text_is_utf8(struct slice text, int *line)
 {
-    int lines = 1;
-    for (size_t i = 0, n; i < text.n; i += n) {
-        lines += text.p[i] == '\n';
-        n = utf8_len(text.p + i, text.n - i);
-        if (n) continue;
-        if (line) *line = lines;
-        return false;
-    }
-    return true;
+    size_t at = 0;
+    for (size_t n = 1; n && at < text.n; at += n)
+        n = text.n - at >= 8 && word_is_ascii(text.p + at) ? 8 : utf8_len(text.p + at, text.n - at);
+    if (at == text.n) return true;
+    if (line) *line = 1;
+    for (size_t i = 0; line && i < at; i++) *line += text.p[i] == '\n';
+    return false;
 }
 
 struct slice text_skip_mark(struct slice file)

@@ -20,6 +20,8 @@
 
 #define FULL_MS 100           /* a partition may be full so long before it is paused */
 #define POLL_MESSAGES 256     /* a step: handlers' ends are looked at between */
+#define AHEAD_MS 100          /* of the handlers' work, which a feeder may ask for ahead */
+#define AHEAD_PER_SUCCESS 4
 #define CLOSE_FLUSH_MS 5000
 #define CLIENT_WAIT_MS 100  /* librdkafka's own timers, where no event tells of them */
 
@@ -85,34 +87,26 @@ static void update_stopped(struct runtime *r, int32_t place)
         tracker_pause(r->o.tracker, p->topic, p->partition, r->paused || p->paused || p->stuck || p->seeking);
 }
 
-/* A partition that is full for a moment only stops the polling: pausing it would throw away what librdkafka
- * has fetched ahead. One that stays full is paused, so that others go on. */
 static void set_full(struct runtime *r, int32_t place, bool full)
 {
     struct place *p = &r->places[place];
     if (p->full == full) return;
     p->full = full;
     p->full_ms = os_now_mono_ms();
-    if (full) r->full_n++;
-    else if (p->stuck) {
-        p->stuck = false;
-        update_stopped(r, place);
-    } else {
-        r->full_n--;
-        r->more = true; /* what was not polled waits without another event */
-    }
+    if (!p->stuck) r->full_n += full ? 1 : -1;
+    if (!full) r->more = true; /* what was not polled waits without another event */
+    r->may_unpark |= p->stuck && !full;
 }
 
-static void stop_full(struct runtime *r)
+/* The partition's records are void, so it has room again. */
+static void set_empty(struct runtime *r, int32_t place)
 {
-    int64_t now = os_now_mono_ms();
-    for (int i = 0; r->full_n && i < r->places_n; i++) {
-        struct place *p = &r->places[i];
-        if (!p->full || p->stuck || now - p->full_ms < FULL_MS) continue;
-        p->stuck = true;
-        r->full_n--;
-        update_stopped(r, i);
-    }
+    struct place *p = &r->places[place];
+    parked_discard(&p->parked, &r->parked_bytes);
+    set_full(r, place, false);
+    if (!p->stuck) return;
+    p->stuck = false;
+    update_stopped(r, place);
 }
 
 void task_view(struct task *t)
@@ -148,6 +142,7 @@ static void apply(struct runtime *r, const struct listen_effect *x)
     case LISTEN_BEGIN:
         t->record = x->record;
         t->attempt = x->attempt;
+        if (!r->consumer) t->began_ms = os_now_mono_ms();
         strbuf_reset(&t->stderr_line);
         r->o.begin(r->o.arg, t);
         break;
@@ -227,11 +222,25 @@ bool task_is_last_attempt(const struct task *t)
     return t->attempt >= t->runtime->o.listen.attempts_max;
 }
 
+void runtime_forget_pace(struct runtime *r)
+{
+    r->pace.successes_n = 0;
+}
+
+static void pace_note(struct runtime *r, const struct task *t, enum listen_result result)
+{
+    r->pace.last_ms = os_now_mono_ms();
+    r->pace.successes_n = result == LISTEN_OK ? r->pace.successes_n + 1 : 0;
+    double weight = 1.0 / (double)max_i64(min_i64(r->pace.successes_n, 8), 1);
+    r->pace.handler_ms += weight * ((double)(r->pace.last_ms - t->began_ms) - r->pace.handler_ms);
+}
+
 void task_done(struct task *t, enum listen_result result, const char *why)
 {
     struct runtime *r = t->runtime;
     struct listen_event ev = {.type = LISTEN_RESULT, .record = t->record, .pause_ms = t->pause_ms};
     t->pause_ms = 0; /* of this attempt alone */
+    if (!r->consumer) pace_note(r, t, result);
     strbuf_reset(&t->why);
     if (why) strbuf_add_cstr(&t->why, why);
     if (r->o.ended && !r->o.ended(r->o.arg, t, result)) return;
@@ -273,7 +282,7 @@ static void runtime_positioned_cb(void *arg, const struct tracker_position *at)
                                                 .offset = at->offset,
                                                 .done = at->metadata,
                                                 .uncommitted = at->uncommitted});
-    set_full(r, place, false);
+    set_empty(r, place);
     r->places[place].drained = r->places[place].seeking;
     if (at->uncommitted) r->commit_due_ms = 0;
 }
@@ -307,7 +316,7 @@ static void drop(struct runtime *r, int32_t place)
     struct place *p = &r->places[place];
     if (p->seeking) r->seeking_n--;
     p->held = p->leaving = p->drained = p->seeking = false;
-    set_full(r, place, false);
+    set_empty(r, place);
     runtime_core_step(r, &ev);
 }
 
@@ -414,7 +423,7 @@ static void finish_seek(struct runtime *r, int32_t place)
     tracker_seek(r->o.tracker, p->topic, p->partition, p->seek_to);
     p->seeking = p->drained = false;
     r->seeking_n--;
-    set_full(r, place, false);
+    set_empty(r, place);
     update_stopped(r, place);
 }
 
@@ -434,13 +443,13 @@ void runtime_pause(struct runtime *r, const char *topic, int32_t partition, bool
 {
     int32_t place = runtime_place_of(r, topic, partition);
     r->places[place].paused = paused;
+    r->may_unpark = true;
     update_stopped(r, place);
 }
 
 /* ---- polling ---- */
-static void take_end(struct runtime *r, const rd_kafka_message_t *m)
+static void take_end(struct runtime *r, int32_t place, const rd_kafka_message_t *m)
 {
-    int32_t place = runtime_place_of(r, rd_kafka_topic_name(m->rkt), m->partition);
     runtime_core_step(r, &(struct listen_event){.type = LISTEN_END, .partition = place, .offset = m->offset});
     if (r->commit_due_ms < 0 && listen_commit_offset(&r->core, place) == m->offset)
         r->commit_due_ms = os_now_mono_ms() + min_i64(r->o.commit_ms, END_COMMIT_MS_MAX);
@@ -467,17 +476,11 @@ static bool skips_own_letter(struct runtime *r, const rd_kafka_message_t *m)
     return skips;
 }
 
-static void take(struct runtime *r, rd_kafka_message_t *m)
+/* m is a record, or the end of its partition. */
+static void deliver(struct runtime *r, int32_t place, rd_kafka_message_t *m)
 {
-    if (!tracker_admit(r->o.tracker, m) || skips_own_letter(r, m)) {
-        rd_kafka_message_destroy(m);
-        return;
-    }
     if (m->err) {
-        if (m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) take_end(r, m);
-        else if (rk_ends_consumer(m->err)) fatal(r, rd_kafka_message_errstr(m));
-        else if (runtime_is_news(r, rd_kafka_message_errstr(m)))
-            runtime_say(r, "WARN", "%s", rd_kafka_message_errstr(m));
+        take_end(r, place, m);
         rd_kafka_message_destroy(m);
         return;
     }
@@ -486,11 +489,71 @@ static void take(struct runtime *r, rd_kafka_message_t *m)
     t->runtime = r;
     strbuf_init(&t->why);
     struct listen_event ev = {.type = LISTEN_RECORD,
-                              .partition = runtime_place_of(r, rd_kafka_topic_name(m->rkt), m->partition),
+                              .partition = place,
                               .offset = m->offset,
                               .key = m->key ? slice_of(m->key, m->key_len) : (struct slice){0},
                               .cookie = t};
     runtime_core_step(r, &ev);
+}
+
+static void take(struct runtime *r, rd_kafka_message_t *m)
+{
+    if (!tracker_admit(r->o.tracker, m) || skips_own_letter(r, m)) {
+        rd_kafka_message_destroy(m);
+        return;
+    }
+    if (m->err && m->err != RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+        if (rk_ends_consumer(m->err)) fatal(r, rd_kafka_message_errstr(m));
+        else if (runtime_is_news(r, rd_kafka_message_errstr(m)))
+            runtime_say(r, "WARN", "%s", rd_kafka_message_errstr(m));
+        rd_kafka_message_destroy(m);
+        return;
+    }
+    int32_t place = runtime_place_of(r, rd_kafka_topic_name(m->rkt), m->partition);
+    struct place *p = &r->places[place];
+    if (p->full || p->parked.n) parked_add(&p->parked, m, &r->parked_bytes);
+    else deliver(r, place, m);
+}
+
+/* A partition that is full for a moment only stops the polling. One that stays full is paused, so that others
+ * go on. librdkafka would then discard what it has fetched ahead, so that is polled and parked first. */
+static void stop_full(struct runtime *r)
+{
+    int64_t now = os_now_mono_ms();
+    bool is_due = false;
+    for (int i = 0; r->full_n && !is_due && i < r->places_n; i++)
+        is_due = r->places[i].full && !r->places[i].stuck && now - r->places[i].full_ms >= FULL_MS;
+    if (!is_due) return;
+
+    rd_kafka_message_t *m;
+    for (size_t n = rd_kafka_queue_length(r->queue);
+         n && r->parked_bytes < r->ahead.bytes_max && (m = rd_kafka_consumer_poll(r->consumer, 0)) != NULL;
+         n--)
+        take(r, m);
+    for (int i = 0; i < r->places_n; i++) {
+        struct place *p = &r->places[i];
+        if (p->stuck || (!p->full && !p->parked.n)) continue;
+        p->stuck = true;
+        r->full_n -= p->full;
+        r->may_unpark |= !p->full;
+        update_stopped(r, i);
+    }
+}
+
+static bool takes_parked(const struct runtime *r, const struct place *p)
+{
+    return p->parked.n && !p->full && !p->paused && !p->seeking && !r->paused;
+}
+
+static void unpark(struct runtime *r)
+{
+    if (!r->may_unpark || r->stopping) return;
+    r->may_unpark = false;
+    for (int i = 0; i < r->places_n; i++) {
+        while (takes_parked(r, &r->places[i]))
+            deliver(r, i, parked_take(&r->places[i].parked, &r->parked_bytes));
+        if (!r->places[i].full && !r->places[i].parked.n) set_empty(r, i);
+    }
 }
 
 static void tick(struct runtime *r)
@@ -517,6 +580,7 @@ static void poll_consumer(struct runtime *r)
     if (!r->stopping) tracker_poll(r->o.tracker);
     finish_seeks(r);
     stop_full(r);
+    unpark(r);
     while (n < POLL_MESSAGES && !r->full_n && (m = rd_kafka_consumer_poll(r->consumer, 0)) != NULL) {
         bytes += (int64_t)m->len;
         take(r, m);
@@ -524,7 +588,7 @@ static void poll_consumer(struct runtime *r)
     }
     if (ahead_is_low(&r->ahead, (int64_t)rd_kafka_queue_length(r->queue), n, bytes, os_now_mono_ms()))
         wake(r);
-    r->more = n == POLL_MESSAGES;
+    r->more = n == POLL_MESSAGES || (r->may_unpark && !r->stopping);
 }
 
 void runtime_start(struct runtime *r)
@@ -562,10 +626,28 @@ int64_t runtime_records_left(const struct runtime *r)
     return r->o.listen.records_max ? r->o.listen.records_max - r->done_n - r->fed_n : INT64_MAX;
 }
 
+bool runtime_has_pace(const struct runtime *r)
+{
+    return r->pace.successes_n && r->pace.handler_ms < AHEAD_MS;
+}
+
+/* How many records the handlers can be expected to begin soon, beyond those that run. */
+static int64_t runtime_ahead(const struct runtime *r)
+{
+    const struct listen_config *c = &r->o.listen;
+    if (os_now_mono_ms() - r->pace.last_ms > AHEAD_MS || !runtime_has_pace(r)) return 0;
+    int64_t most = min_i64(c->window_max, r->pace.successes_n * AHEAD_PER_SUCCESS);
+    double work_ms = (double)AHEAD_MS * c->workers_max;
+    return r->pace.handler_ms * (double)most <= work_ms ? most : (int64_t)(work_ms / r->pace.handler_ms);
+}
+
 int64_t runtime_room(const struct runtime *r)
 {
     const struct listen_config *c = &r->o.listen;
-    int64_t room = min_i64(c->workers_max - listen_busy(&r->core), c->window_max - r->fed_n);
+    int64_t ahead = runtime_ahead(r), waiting = r->fed_n - listen_busy(&r->core);
+    int64_t room = c->workers_max - listen_busy(&r->core);
+    if (ahead && waiting <= ahead / 4) room += ahead - waiting; /* in large steps */
+    room = min_i64(room, c->window_max - r->fed_n);
     return r->stopping ? 0 : min_i64(room, runtime_records_left(r));
 }
 
@@ -677,6 +759,7 @@ void runtime_set_paused(struct runtime *r, bool paused)
 {
     if (r->paused == paused) return;
     r->paused = paused;
+    r->may_unpark = true;
     for (int i = 0; i < r->places_n; i++) update_stopped(r, i);
 }
 
@@ -732,8 +815,10 @@ static void free_held(void *arg, int32_t place)
 void runtime_free(struct runtime *r)
 {
     if (r->left) return; /* its threads know it; nobody polls, so nobody is called */
-    for (int i = 0; i < r->places_n; i++)
+    for (int i = 0; i < r->places_n; i++) {
+        parked_discard(&r->places[i].parked, &r->parked_bytes);
         if (r->places[i].held) free_held(r, i);
+    }
     listen_fini(&r->core);
     if (r->queue) rd_kafka_queue_destroy(r->queue);
     if (r->reports) rd_kafka_queue_destroy(r->reports);

@@ -32,6 +32,7 @@ struct task {
     int32_t place; /* of one that was fed */
     enum task_fate fate;
     int attempt;   /* 1 for the first */
+    int64_t began_ms; /* its last attempt */
     void *handler; /* the caller's */
     struct runtime *runtime;
     struct listen_record *record;
@@ -123,8 +124,12 @@ rd_kafka_headers_t *runtime_dead_headers(const rd_kafka_message_t *m, const char
 
 /* ---- Without a consumer configuration, the caller feeds the records, which have no order and no commits.
  * ---- */
-/* How many more records could begin now. */
+/* How many more records could begin now, or are worth asking for ahead. */
 int64_t runtime_room(const struct runtime *r);
+/* Whether the last handlers have succeeded so quickly that runtime_room may have asked ahead. */
+bool runtime_has_pace(const struct runtime *r);
+/* Asks for nothing ahead until further handlers have succeeded. */
+void runtime_forget_pace(struct runtime *r);
 /* How many more tasks records_max allows; INT64_MAX if that is not set. */
 int64_t runtime_records_left(const struct runtime *r);
 /* Takes a task from the heap that has only view and origin set. It may be returned before this call ends. */

@@ -5,14 +5,16 @@
 #include "listen/runtime.h"
 #include "listen/ahead.h"
 #include "listen/outage.h"
+#include "listen/parked.h"
 
 struct place {
     char *topic;
     int32_t partition;
     bool held, leaving, drained;
     bool full;       /* the core wants no more of it just now */
-    bool stuck;      /* and has not for some time */
+    bool stuck;      /* it was full for some time, and is paused until nothing of it is parked */
     int64_t full_ms; /* since when it is full */
+    struct parked parked;
     bool paused;     /* by the caller */
     bool seeking;    /* once it is drained, to seek_to */
     int64_t seek_to;
@@ -33,9 +35,15 @@ struct runtime {
     int places_n, places_cap;
     struct map numbers; /* of the places, plus 1, by topic and partition */
     int full_n;    /* places that are full and not stuck: nothing is polled meanwhile */
+    int64_t parked_bytes;
+    bool may_unpark; /* a stuck place may be able to go on */
     int leaving_n; /* partitions that leave and have something running */
     int seeking_n;
     int fed_n;
+    struct {
+        int64_t successes_n, last_ms; /* since the last failure */
+        double handler_ms;            /* a moving average */
+    } pace;
     uint32_t fed_serial;
     int event;
     int64_t commit_due_ms;  /* -1: not armed */

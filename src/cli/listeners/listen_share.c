@@ -1,6 +1,6 @@
-/* moldau listen --share: feeds the runtime from a share group. It acquires only as many records as handlers
- * are free, so the rest stay available to other members. Retries keep the lock: releasing a record would use
- * up its deliveries, without a backoff. */
+/* moldau listen --share: feeds the runtime from a share group. It acquires only the records that its handlers
+ * will begin within a moment, so the rest stay available to other members. Retries keep the lock: releasing a
+ * record would use up its deliveries, without a backoff. */
 #include "listeners/listen_int.h"
 #include "connections/share_tool.h"
 #include "cli/tools.h"
@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #define JOB_LOOK_MS 5
+#define EARLY_MS_MAX 2000 /* after which a record that was acquired ahead is left to other members */
 #define DRAIN_MS 5000
 #define DRAIN_LOOK_MS 50
 
@@ -23,6 +24,7 @@ struct fed_record {
     struct share_record *record;
     struct task *task;
     struct arena headers;
+    int64_t begin_by_ms; /* INT64_MAX unless it was acquired ahead */
 };
 
 void listen_share_check(const struct cli_option *o, const struct runtime_options *r)
@@ -81,14 +83,20 @@ bool listen_share_step(struct listener *l)
     struct listen_share *s = l->share;
     share_consumer_limit(s->tool.consumer, runtime_records_left(l->runtime));
     share_tool_turn(&s->tool, runtime_room(l->runtime), 0);
+    int64_t now_ms = os_now_mono_ms();
     LIST_FOREACH(it, &s->fed)
     {
         const struct fed_record *f = LIST_ENTRY(it, struct fed_record, link);
-        if (share_record_lost(f->record)) runtime_withdraw(f->task);
+        bool is_overdue = now_ms > f->begin_by_ms && !f->task->attempt;
+        if (share_record_lost(f->record) || is_overdue) runtime_withdraw(f->task);
     }
     for (struct share_record *r; (r = share_consumer_next(s->tool.consumer)) != NULL;) {
         struct fed_record *f = xmalloc(sizeof *f);
         *f = (struct fed_record){.record = r, .task = xcalloc(1, sizeof *f->task)};
+        /* It may have ended the member that held it, and would then cost those beside it their deliveries. */
+        if (r->deliveries > 1) runtime_forget_pace(l->runtime);
+        bool is_early = r->deliveries == 1 && s->tool.conf.record_limit && runtime_has_pace(l->runtime);
+        f->begin_by_ms = is_early ? now_ms + EARLY_MS_MAX : INT64_MAX;
         arena_init(&f->headers);
         list_push_back(&s->fed, &f->link);
         f->task->view = share_tool_view(r, &f->headers);

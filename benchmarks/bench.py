@@ -15,6 +15,7 @@ import applications
 import balancing
 import clients
 import clusters
+import commands
 import coordinators
 import distance
 import extras
@@ -32,7 +33,7 @@ import tiers
 from options import ARGS, NO_KAFKA, QUICK, ROUNDS, parser
 from system import System
 
-CASES = {name: getattr(m, name) for m in (throughput, applications, footprint, storage, journal, extras, coordinators, distance)
+CASES = {name: getattr(m, name) for m in (throughput, applications, footprint, storage, journal, extras, coordinators, distance, commands)
          for name in m.CASE_NAMES}
 CASES |= {name: functools.partial(getattr(m, name), System, QUICK, not NO_KAFKA)
           for m in (clients, listeners, clusters, balancing, restoring, mirrors, outages, tiers, scaling) for name in m.CASE_NAMES}

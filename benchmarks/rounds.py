@@ -4,7 +4,7 @@ import statistics
 from collections.abc import Callable, Iterable, Mapping
 
 Figures = Mapping[str, float | None]  # by system
-SYSTEMS = ("floor", "moldau", "kafka", "other")  # other: the commit of --against
+SYSTEMS = ("floor", "moldau", "kafka", "peer", "other")  # peer: the program that a row names; other: the commit of --against
 tables: dict[str, dict[str, list[Figures]]] = {}  # title, label, round
 printed: dict[str, dict[str, list[Figures]]] = {}
 

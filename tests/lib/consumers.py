@@ -151,8 +151,10 @@ class Group:
                           "consume": ["app", "consume", *common], "pool": ["app", "consume", *common, "--workers", "2"]}[self.kind]]
 
     def join(self, *options):
+        log_start = len(self.log())
         with open(self.dir + "/out", "a") as out, open(self.dir + "/log", "a") as log:
             self.members.append(subprocess.Popen(self.command((*self.options, *options)), stdin=subprocess.DEVNULL, stdout=out, stderr=log))
+        self.members[-1].log_start = log_start
         return self.members[-1]
 
     def start(self, *options):

@@ -7,6 +7,7 @@ from fnmatch import fnmatchcase
 
 KAFKA_DEFAULTS = {"cleanup.policy": "delete", "retention.ms": "604800000", "retention.bytes": "-1", "delete.retention.ms": "86400000",
                   "min.compaction.lag.ms": "0", "max.message.bytes": "1048588", "message.timestamp.type": "CreateTime"}
+NOBODY = "User:nobody"
 USERS = ["User:clerk", "User:intern"]
 GROUPS = ["billing", "counter", "early", "audit"]
 SHARE_GROUP = "queue"
@@ -84,6 +85,8 @@ class View:
         topic = self.topics.pop(old)
         self.topics.update({new: topic} if new else {})
         self.acls |= {(user, new, DENY) for user, pattern, permission in self.acls if new and permission == DENY and covers(pattern, old)}
+        if new and self.is_unlisted(new) and not self.is_unlisted(old):
+            self.acls.add((NOBODY, new, DENY))  # as an operator closes it on an open cluster
         self.positions, self.metadata = ({(g, new if t == old else t, i): x for (g, t, i), x in held.items() if new or t != old}
                                          for held in (self.positions, self.metadata))
 
@@ -145,6 +148,7 @@ def right_differences(wanted, got):
 def differences(wanted, got, renumbered=False):
     """Returns {(kind, name): details}."""
     out = {("topic", name): name in got.topics for name in wanted.topics.keys() ^ got.topics.keys()}
+    out.update({("missing records", name): "the topic" for name in wanted.topics.keys() - got.topics.keys() if any(log.ahead_of(0) for log in wanted.topics[name].logs)})
     for name in wanted.topics.keys() & got.topics.keys():
         ours, theirs = wanted.topics[name], got.topics[name]
         if len(ours.logs) != len(theirs.logs):

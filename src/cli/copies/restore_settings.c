@@ -9,13 +9,13 @@
 #include <stdlib.h>
 
 #define TIME_TYPE "message.timestamp.type"
-#define WEEK_MS 604800000
 #define TOPICS_AT_ONCE 100
 #define RECORDS_AT_ONCE 5000 /* a controller writes at most 10,000 for a request */
 
-/* Kafka's defaults. Points of earlier releases omit these values, and tiered storage has no settings. */
+/* Kafka's defaults, but a retention that deletes nothing. A point lacks what its login could not read, and
+ * those of earlier releases omit these values. Tiered storage has no settings. */
 static const char *const assumed[][2] = {
-    {"cleanup.policy", "delete"},     {"retention.ms", "604800000"},
+    {"cleanup.policy", "delete"},     {"retention.ms", "-1"},
     {"retention.bytes", "-1"},        {"delete.retention.ms", "86400000"},
     {"max.message.bytes", "1048588"}, {"message.timestamp.type", "CreateTime"}};
 
@@ -189,7 +189,8 @@ static int topic_fit(struct choosing *x, struct restore_topic *t)
         struct refusal refusal = {.setting = t->settings[accepted]};
         rc = settings_validate(r, *t, t->settings, accepted + 1);
         if (rc != ERR_INVALID_CONFIG || restore_pair_value(r->set, refusal.setting.name)) break;
-        if (state_setting_keeps_records(refusal.setting.name)) {
+        if (state_setting_keeps_records(refusal.setting.name) ||
+            slice_eq_cstr(refusal.setting.name, STATE_MINIMUM)) {
             strbuf_printf(&r->admin->why,
                           " (%.*s decides which records are kept; give another value with --set, or take the "
                           "cluster's with --set %.*s=)",
@@ -217,10 +218,6 @@ static void unknown_assume(struct choosing *x, struct restore_topic *t)
         if (!setting_find(result, slice_cstr(assumed[i][0])))
             setting_put(result, (struct kp_backup_point_setting){slice_cstr(assumed[i][0]),
                                                                  slice_cstr(assumed[i][1]), true});
-    int64_t default_ms =
-        state_setting_number(x->defaults.settings, x->defaults.settings_n, "retention.ms", WEEK_MS);
-    if (!known && (default_ms < 0 || default_ms > WEEK_MS))
-        setting_put(result, *setting_find(&x->defaults, retention));
     if (!known && state_has_policy(result->settings, result->settings_n, "delete"))
         restore_warn(x->restore,
                      "the point does not say how long the source kept %.*s, which gets retention.ms=%.*s. "

@@ -200,28 +200,41 @@ static bool topic_is_listed(const struct kp_backup_point *s, struct slice topic)
     return false;
 }
 
-/* No ACL can stand for a source's default of denying, so the cluster must have it too. */
-static int default_access_check(struct restore *r)
+/* Whether the original may have been closed to somebody. On an open cluster, any ACL does that. */
+static bool topic_was_protected(const struct restore *r, const struct restore_topic *t,
+                                enum state_access source)
 {
-    const enum state_access source = (enum state_access)r->plan.point.default_access;
-    const char *reason =
-        r->access == STATE_ACCESS_OPEN ? "allow.everyone.if.no.acl.found=true" : "no authorizer";
-    if (!r->with_denials || !state_access_exposes(source, r->access, false)) return 0;
+    const struct slice original = t->from->stored->name;
+    return source == STATE_ACCESS_CLOSED || topic_is_listed(&r->plan.point, original) ||
+           topic_is_listed(&r->present, original) ||
+           (source == STATE_ACCESS_UNKNOWN && (r->access == STATE_ACCESS_OPEN || r->plan.point.acls_n));
+}
+
+/* No ACL can stand for a source's default of denying, so the cluster must have it too. A cluster that does
+ * not tell its default counts as open. */
+static int default_access_check(struct restore *r, enum state_access source)
+{
+    const char *reason = r->access == STATE_ACCESS_OPEN      ? "has allow.everyone.if.no.acl.found=true"
+                         : r->access == STATE_ACCESS_UNKNOWN ? "does not show this login whether it has "
+                                                               "allow.everyone.if.no.acl.found=true"
+                                                             : "has no authorizer";
+    if (!r->with_denials || !r->connected || r->access == STATE_ACCESS_CLOSED) return 0;
     strbuf_reset(&r->admin->why);
     if (state_access_exposes(source, r->access, true)) {
         strbuf_printf(&r->admin->why,
-                      "the source denied what no ACL allowed, but this cluster has %s, so anyone could use "
-                      "the copy. Change that, or add --skip acls",
+                      "the source denied what no ACL allowed, but this cluster %s, so anyone could use the "
+                      "copy. Change that, or add --skip acls",
                       reason);
         return ERR_POLICY_VIOLATION;
     }
     for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++) {
-        if (topic_is_listed(&r->changes, t->name) || topic_is_listed(&r->present, t->name)) continue;
-        strbuf_printf(
-            &r->admin->why,
-            "anyone could use %.*s, because it has no ACL and this cluster has %s, and the backup does "
-            "not say whether the source had that too. Give the topic an ACL here, or add --skip acls",
-            SLICE_ARGS(t->name), reason);
+        if (t->finished || topic_is_listed(&r->changes, t->name) || topic_is_listed(&r->present, t->name) ||
+            !topic_was_protected(r, t, source))
+            continue;
+        strbuf_printf(&r->admin->why,
+                      "anyone could use %.*s, because it has no ACL and this cluster %s, while the original "
+                      "may have been protected. Give the topic an ACL here, or add --skip acls",
+                      SLICE_ARGS(t->name), reason);
         return ERR_POLICY_VIOLATION;
     }
     return 0;
@@ -344,7 +357,8 @@ int restore_state_plan(struct restore *r)
     groups_want(r, &x.wanted);
     int rc = r->connected && x.wanted.groups_n ? state_read_groups(r->admin, &r->present, &r->arena) : 0;
     if (rc == 0 && r->connected &&
-        (r->is_whole || point->acls_n || r->access == STATE_ACCESS_OPEN || some_topic_is_renamed(r)))
+        (r->is_whole || point->acls_n || r->access == STATE_ACCESS_OPEN ||
+         r->access == STATE_ACCESS_UNKNOWN || some_topic_is_renamed(r)))
         rc = state_read_access(r->admin, &r->present, &r->arena);
     if (rc) return rc;
     x.withholds_grants = had_acls(r) && !r->regrants;
@@ -359,15 +373,16 @@ int restore_state_plan(struct restore *r)
     denials_add(r);
     access_warn(r);
     rc = r->connected ? changes_check(r) : 0;
-    return rc ? rc : default_access_check(r);
+    return rc ? rc : default_access_check(r, (enum state_access)point->default_access);
 }
 
 int restore_denials_plan(struct restore *r)
 {
     if (!r->connected || !some_topic_is_renamed(r)) return 0;
     int rc = state_read_access(r->admin, &r->present, &r->arena);
-    if (rc == 0) denials_add(r);
-    return rc;
+    if (rc) return rc;
+    denials_add(r);
+    return default_access_check(r, STATE_ACCESS_OPEN); /* only this cluster's ACLs are known */
 }
 
 int restore_groups(struct restore *r)

@@ -95,6 +95,22 @@ static int partitions_count(struct admin *a, struct slice topic, int32_t *n)
     return 0;
 }
 
+/* Asks once for all topics that the groups have offsets in. partitions_count asks again for any that fail. */
+static void partition_counts_prefetch(struct admin *a)
+{
+    struct group_offsets *expected = &a->batch->expected;
+    if (expected->n) qsort(expected->v, (size_t)expected->n, sizeof *expected->v, topic_part_cmp);
+    struct slice *names = arena_zalloc(&a->c.arena, (size_t)expected->n + 1, sizeof *names);
+    struct kp_metadata_response m;
+    int32_t n = 0;
+    for (int32_t i = 0; i < expected->n; i++)
+        if (!n || !slice_eq(names[n - 1], expected->v[i].tp.topic)) names[n++] = expected->v[i].tp.topic;
+    if (!n || caller_metadata(&a->c, names, n, &m, &a->why)) return;
+    for (const struct kp_metadata_response_topic *t = m.topics; t < m.topics + m.topics_n; t++)
+        if (!t->error_code)
+            (void)group_offset_add(a, &a->batch->topics, (struct topic_part){t->name, t->partitions_n});
+}
+
 static int add_whole_topic(struct admin *a, struct slice topic, struct group_offsets *out)
 {
     int32_t n = 0;
@@ -751,6 +767,7 @@ int group_reset(struct admin *a, const struct cli_option *o, int *code)
     struct group_state *states = arena_zalloc(&a->c.arena, (size_t)n + 1, sizeof *states);
     if (rc == 0) group_batch_begin(a, groups, n, true);
     if (a->batch && !cli_given(o, "all-topics")) a->batch->expected = (struct group_offsets){0};
+    if (a->batch) partition_counts_prefetch(a);
     for (int i = 0; a->batch && i < rows.n; i++)
         (void)group_offset_add(a, &a->batch->expected, rows.v[i].to.tp);
     for (int i = 0; i < n && rc == 0; i++)

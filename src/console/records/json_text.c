@@ -153,14 +153,6 @@ bool json_text_next(struct slice *rest, struct slice *name, struct slice *value)
     return take_after_sign(rest, value);
 }
 
-struct slice json_text_member(struct slice object, const char *name)
-{
-    struct slice quoted, value;
-    while (json_text_next(&object, &quoted, &value))
-        if (quoted.n >= 2 && slice_eq_cstr(slice_of(quoted.p + 1, quoted.n - 2), name)) return value;
-    return slice_of(NULL, 0);
-}
-
 /* The UTF-16 unit that is escaped at `at`; -1 if there is none. */
 static int32_t unit_at(struct slice text, size_t at)
 {

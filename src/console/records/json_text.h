@@ -18,8 +18,6 @@ void json_text_compact(struct strbuf *out, struct slice json);
 
 /* Walks an object or array; rest starts as its text. name has its quotes, and is null in an array. */
 bool json_text_next(struct slice *rest, struct slice *name, struct slice *value);
-/* The value of an object's member; null if there is none. */
-struct slice json_text_member(struct slice object, const char *name);
 
 /* Replaces JSON's escapes in any text. Invalid ones stay as they are. */
 void json_text_unescape(struct strbuf *out, struct slice text);

@@ -22,6 +22,17 @@ static int32_t level_of(struct prng *prng)
     return prng_below(prng, 2) ? KP_LEVEL_DEFAULT : (int32_t)prng_below(prng, 12);
 }
 
+TEST(level_minus_1_is_the_default_of_gzip)
+{
+    static const uint8_t zeros[100000];
+    struct kp_writer asked = {0}, plain = {0};
+    CHECK_INT(kp_compress(KP_CODEC_GZIP, -1, slice_of(zeros, sizeof zeros), &asked), 0);
+    CHECK_INT(kp_compress(KP_CODEC_GZIP, 6, slice_of(zeros, sizeof zeros), &plain), 0);
+    CHECK(slice_eq(kp_writer_slice(&asked), kp_writer_slice(&plain)));
+    kp_writer_fini(&asked);
+    kp_writer_fini(&plain);
+}
+
 TEST(every_codec_gives_back_what_went_in)
 {
     static uint8_t in[300000];

@@ -13,35 +13,6 @@
 
 #define ILLEGAL "java.lang.IllegalArgumentException"
 
-/* ---- words ---- */
-int acl_number_of(const char *word, const char *(*name)(int), int end)
-{
-    for (int i = 1; i < end; i++) {
-        const char *a = word, *b = name(i);
-        while (b && *a && *b) {
-            if (*a == '_') a++;
-            else if (*b == '_') b++;
-            else if ((*a | 0x20) == (*b | 0x20)) a++, b++;
-            else break;
-        }
-        if (b && !*a && !*b) return i;
-    }
-    return 0;
-}
-/* What makes sense for a resource, a bit for each operation. */
-#define BIT(op) (1u << ACL_##op)
-static const unsigned supported[ACL_RESOURCES_END] = {
-    [ACL_TOPIC] = BIT(ALL) | BIT(READ) | BIT(WRITE) | BIT(CREATE) | BIT(DELETE) | BIT(ALTER) | BIT(DESCRIBE) |
-                  BIT(DESCRIBE_CONFIGS) | BIT(ALTER_CONFIGS),
-    [ACL_GROUP] =
-        BIT(ALL) | BIT(READ) | BIT(DELETE) | BIT(DESCRIBE) | BIT(DESCRIBE_CONFIGS) | BIT(ALTER_CONFIGS),
-    [ACL_CLUSTER] = BIT(ALL) | BIT(CREATE) | BIT(ALTER) | BIT(DESCRIBE) | BIT(CLUSTER_ACTION) |
-                    BIT(DESCRIBE_CONFIGS) | BIT(ALTER_CONFIGS) | BIT(IDEMPOTENT_WRITE),
-    [ACL_TRANSACTIONAL_ID] = BIT(ALL) | BIT(WRITE) | BIT(DESCRIBE) | BIT(TWO_PHASE_COMMIT),
-    [ACL_DELEGATION_TOKEN] = BIT(ALL) | BIT(DESCRIBE),
-    [ACL_USER] = BIT(ALL) | BIT(CREATE_TOKENS) | BIT(DESCRIBE_TOKENS),
-};
-
 /* ---- what the options ask for ---- */
 struct resource {
     int type, pattern;
@@ -111,10 +82,10 @@ static void check_operations(const struct command *c, unsigned operations)
     for (int i = 0; i < c->resources_n; i++) {
         int type = c->resources[i].type;
         struct strbuf names;
-        if (!(operations & ~supported[type])) continue;
+        if (!(operations & ~acl_operations_of(type))) continue;
         strbuf_init(&names);
         for (int op = ACL_ALL; op < ACL_OPERATIONS_END; op++)
-            if (supported[type] & 1u << op)
+            if (acl_operations_of(type) & 1u << op)
                 strbuf_printf(&names, "%s%s", names.n ? ", " : "", acl_operation_name(op));
         tool_usage_error("ResourceType %s only supports operations [%s]", acl_resource_name(type),
                          strbuf_cstr(&names));
@@ -125,13 +96,13 @@ static unsigned role_operations(const struct command *c, int type)
 {
     unsigned v = 0;
     if (cli_given(c->o, "producer")) {
-        if (type == ACL_TOPIC) v |= BIT(WRITE) | BIT(DESCRIBE) | BIT(CREATE);
-        if (type == ACL_TRANSACTIONAL_ID) v |= BIT(WRITE) | BIT(DESCRIBE);
-        if (type == ACL_CLUSTER && cli_given(c->o, "idempotent")) v |= BIT(IDEMPOTENT_WRITE);
+        if (type == ACL_TOPIC) v |= ACL_BIT(WRITE) | ACL_BIT(DESCRIBE) | ACL_BIT(CREATE);
+        if (type == ACL_TRANSACTIONAL_ID) v |= ACL_BIT(WRITE) | ACL_BIT(DESCRIBE);
+        if (type == ACL_CLUSTER && cli_given(c->o, "idempotent")) v |= ACL_BIT(IDEMPOTENT_WRITE);
     }
     if (cli_given(c->o, "consumer")) {
-        if (type == ACL_TOPIC) v |= BIT(READ) | BIT(DESCRIBE);
-        if (type == ACL_GROUP) v |= BIT(READ);
+        if (type == ACL_TOPIC) v |= ACL_BIT(READ) | ACL_BIT(DESCRIBE);
+        if (type == ACL_GROUP) v |= ACL_BIT(READ);
     }
     return v;
 }
@@ -575,7 +546,7 @@ static void check_options(struct command *c)
 static unsigned read_operations(const struct command *c)
 {
     const struct cli_option *o = option(c, "operation");
-    unsigned v = o->n ? 0 : BIT(ALL);
+    unsigned v = o->n ? 0 : ACL_BIT(ALL);
     for (int i = 0; i < o->n; i++) {
         int op = acl_number_of(o->values[i], acl_operation_name, ACL_OPERATIONS_END);
         if (op < ACL_ALL) tool_usage_error("%s is not an operation; see moldau acls --help", o->values[i]);

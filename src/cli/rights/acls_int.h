@@ -2,7 +2,7 @@
 #ifndef MOLDAU_ACLS_INT_H
 #define MOLDAU_ACLS_INT_H
 
-#include "auth/acl.h"
+#include "auth/acl_words.h"
 #include "cli/tools.h"
 #include "kp/delete_acls.h"
 #include "kp/describe_acls.h"
@@ -13,8 +13,6 @@ struct acl_kind {
     enum acl_resource type;
 };
 extern const struct acl_kind acl_kinds[6];
-/* AlterConfigs, alter_configs and ALTERCONFIGS are the same word. 0: there is no such name. */
-int acl_number_of(const char *word, const char *(*name)(int), int end);
 /* name, principal: NULL is any. */
 int acls_describe(struct admin *a, int type, const char *name, int pattern, const char *principal,
                   struct kp_describe_acls_response *resp) MUST_USE;

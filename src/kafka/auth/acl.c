@@ -1,6 +1,8 @@
 #include "auth/acl.h"
+#include "auth/acl_words.h"
 #include "auth/cidr.h"
 #include "base/hash.h"
+#include "base/ip.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -376,6 +378,7 @@ const char *acl_flaw(const struct acl *e)
 {
     const char *principal = (const char *)e->principal.p;
     size_t n = e->principal.n;
+    struct ip ip;
     bool is_wildcard = e->pattern == ACL_LITERAL && slice_eq_cstr(e->name, "*");
     if (n >= 5 && strncasecmp(principal, "User:", 5) == 0) {
         if (memcmp(principal, "User:", 5) != 0) return "a principal's type is written User, in this case";
@@ -386,8 +389,9 @@ const char *acl_flaw(const struct acl *e)
     if (!is_wildcard && e->resource == ACL_TOPIC &&
         !has_only(e->name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))
         return "an ACL names one topic, and a topic's name has only letters, digits, '.', '_' and '-'";
-    if (e->host.n && !slice_eq_cstr(e->host, "*") && !memchr(e->host.p, ':', e->host.n) &&
-        !has_only(e->host, "0123456789./"))
-        return "the host is compared with the client's IP address, so a name never matches";
+    if (e->operation >= ACL_ALL && !(acl_operations_of(e->resource) & 1u << e->operation))
+        return "this type of resource has no such operation";
+    if (e->host.n && !slice_eq_cstr(e->host, "*") && !ip_parse(e->host, &ip) && !cidr_valid(e->host))
+        return "the host must be an IP address or a range such as 10.0.0.0/8, without a name or a port";
     return NULL;
 }

@@ -35,12 +35,13 @@ int rebalance_factor(struct admin *a, const struct cli_option *options, const st
 {
     struct factor f = {.topics = topics, .topics_n = topics_n, .wanted = factor};
     job_init(&f.job, a, "topics", options);
-    f.job.execute = true;
+    f.job.execute = !cli_given(options, "dry-run");
+    f.job.how_to_execute = "Leave out --dry-run";
     f.job.goals.fewer_racks = true;
     f.job.prepare = factor_prepare;
     int rc = factor < 1 ? job_fail(&f.job, "the replication factor must be at least 1") : job_plan(&f.job);
     if (rc == 0) rc = job_run(&f.job);
-    for (int32_t i = 0; rc == 0 && i < topics_n; i++)
+    for (int32_t i = 0; rc == 0 && f.job.execute && i < topics_n; i++)
         job_say(&f.job, "Topic %.*s has a replication factor of %d.", TEXT(topics[i]), factor);
     return job_end(&f.job, rc);
 }

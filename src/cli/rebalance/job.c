@@ -30,6 +30,7 @@ void job_init(struct job *j, struct admin *a, const char *name, const struct cli
 {
     *j = (struct job){.admin = a,
                       .name = name,
+                      .how_to_execute = "Add --execute",
                       .throttle = usage_rate(options, "throttle", 0, false),
                       .patience_ms = PATIENCE_S * 1000ll,
                       .json = report_wanted(cli_value(options, "output"), true)};
@@ -152,7 +153,8 @@ static void job_warn(const struct job *j)
         job_say(j, "%d partition%s already being moved. %s", s->moving_n, s->moving_n == 1 ? " is" : "s are",
                 j->execute ? "Waiting for that first; `moldau balance --cancel` would cancel it."
                            : "The plan assumes that this has finished.");
-    else if (s->throttled_n && !j->execute) job_say(j, "A throttle was left behind. --execute removes it.");
+    else if (s->throttled_n && !j->execute)
+        job_say(j, "A throttle was left behind. Carrying out a plan removes it.");
 }
 
 static int job_wait(struct job *j)
@@ -174,7 +176,7 @@ int job_run(struct job *j)
     if (!j->execute) {
         show_plan(j);
         if (j->plan.moves_n || j->elections_n)
-            job_say(j, "Nothing was changed. Add --execute to carry out the plan.");
+            job_say(j, "Nothing was changed. %s to carry out the plan.", j->how_to_execute);
         return 0;
     }
     struct sigaction action = {.sa_handler = signal_note};

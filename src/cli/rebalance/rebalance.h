@@ -16,7 +16,7 @@
                 rule)
 
 /* `topics --alter --replication-factor`: gives these topics, sorted by name, that many replicas, and waits
- * until they have them. options has "throttle" and "output". Returns the exit code. */
+ * until they have them. options has "dry-run", "throttle" and "output". Returns the exit code. */
 int rebalance_factor(struct admin *a, const struct cli_option *options, const struct slice *topics,
                      int32_t topics_n, int32_t factor);
 

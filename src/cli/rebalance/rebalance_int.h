@@ -58,6 +58,7 @@ struct job {
     int64_t throttle; /* bytes a second; 0: none */
     int64_t patience_ms;
     bool json, execute;
+    const char *how_to_execute; /* begins the hint after a plan */
     struct balance_goals goals;
     /* Optional. Marks in the survey what must change, before each plan. */
     int (*prepare)(struct job *j);

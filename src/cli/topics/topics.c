@@ -761,6 +761,8 @@ int topics_main(int argc, char **argv)
                     .applies_to = "describe"),
         REPORT_OPTION,
         USAGE_VALUE("delete-config", "ignored, as in Kafka 4; use moldau configs", .repeat = CLI_EACH),
+        USAGE_FLAG("dry-run", "only print the plan for the new replication factor",
+                   .needs = "alter+replication-factor"),
         REBALANCE_THROTTLE_OPTION(.needs = "alter+replication-factor"),
         {0},
     };

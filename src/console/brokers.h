@@ -1,6 +1,7 @@
 /* A cluster's brokers, and whether each responds. Metadata lists a dead broker until its session expires, or
- * for ever without a quorum, and then drops it. So each is probed while a page asks, and one that still has
- * replicas keeps its row. Everything runs on the loop. */
+ * for ever without a quorum, and then drops it. So each is probed while a page asks, and one that is still
+ * registered or has replicas keeps its row. A probe's result counts only for a few seconds. Everything runs
+ * on the loop. */
 #ifndef MOLDAU_CONSOLE_BROKERS_H
 #define MOLDAU_CONSOLE_BROKERS_H
 

@@ -143,17 +143,24 @@ static void cluster_refresh(struct cluster *c)
     watch_refresh(c->watch);
 }
 
-void cluster_changed(struct cluster *c)
+/* Requests for the lists wait for this refresh. */
+static void cluster_outdate(struct cluster *c)
 {
     c->changed = true;
     cluster_refresh(c);
-    c->refreshed_ms -= FRESH_MS; /* the broker that answers may not know of the change yet */
     if (!timer_armed(&c->patience)) timer_set_ms(&c->console->shard, &c->patience, PATIENCE_MS);
+}
+
+void cluster_changed(struct cluster *c)
+{
+    cluster_outdate(c);
+    c->refreshed_ms -= FRESH_MS; /* the broker that answers may not know of the change yet */
 }
 
 void cluster_consult(struct cluster *c, struct ask *a)
 {
-    if (os_mono_ms(c->console->shard.os) - c->refreshed_ms > FRESH_MS) cluster_refresh(c);
+    if (ask_flag(a, "fresh")) cluster_outdate(c);
+    else if (os_mono_ms(c->console->shard.os) - c->refreshed_ms > FRESH_MS) cluster_refresh(c);
     if (c->changed) list_push_back(&c->waiting, &a->queued);
     else ask_proceed(a);
 }

@@ -3,7 +3,7 @@ import { post } from "./api.js";
 import { attentionCard } from "./attention.js";
 import { closeButton, commandDialog, openDialog } from "./dialog.js";
 import { badge, button, card, facts, fill, h, heading, notice, quiet, tiles, toast } from "./dom.js";
-import { bytes, count, duration, rate, sum, time } from "./format.js";
+import { bytes, count, duration, plural, rate, sum, time } from "./format.js";
 import { downNotice, healthCard, watchBrokers } from "./health.js";
 import { balanceDialog, cordonState, drainDialog, electDialog, progressCard } from "./moving.js";
 import { brokerSettings } from "./settings.js";
@@ -110,6 +110,46 @@ function withMeans(brokers) {
   return brokers.map((b) => ({ ...b, mean })).sort((a, b) => a.id - b.id);
 }
 
+/** element.outage(ids) marks the brokers that are down. It does not wait for a description, which only a working quorum gives. */
+function quorumCard(page) {
+  let nodes = [],
+    down = [];
+  const role = (n) => {
+    if (n.isDown) return badge("Down", "bad");
+    return n.isLost ? badge("Unknown") : badge(n.status, n.status === "Leader" ? "good" : "");
+  };
+  const show = localTable(
+    "Controller quorum",
+    [
+      ["Node", (n) => n.id],
+      ["Role", role],
+      ["Log end", (n) => count(n.log_end_offset), "number"],
+      ["Lag", (n) => count(n.lag), "number"],
+      ["Last caught up", (n) => time(n.last_caught_up_time_ms), "number.minor"],
+    ],
+    "There is no quorum.",
+  );
+  const warning = h(".stack");
+  function draw() {
+    const voters = nodes.filter((n) => n.status !== "Observer"),
+      up = voters.filter((n) => !down.includes(n.id)).length;
+    const isLost = up < voters.length && 2 * up <= voters.length;
+    fill(
+      warning,
+      isLost && notice(`The quorum is lost: it needs a majority of its ${plural(voters.length, "voter")}, and has ${up}.`, "bad"),
+    );
+    return show(nodes.map((n) => ({ ...n, isDown: down.includes(n.id), isLost })));
+  }
+  const described = page.live(
+    () => page.describe("quorum"),
+    (r) => ((nodes = r.nodes), draw()),
+    15,
+  );
+  const element = card("Controller quorum", warning, described);
+  element.outage = (ids) => ((down = ids), draw());
+  return element;
+}
+
 export function brokersPage(page, broker) {
   if (broker) {
     const drain = page.may("administer") && button("Drain", () => drainDialog(page, broker), "danger");
@@ -135,8 +175,8 @@ export function brokersPage(page, broker) {
     ],
     "No broker is known.",
   );
-  let cordoned = [],
-    down = [];
+  const quorum = quorumCard(page);
+  let cordoned = [];
   const cordons = page.live(
     () => page.describe("changed-settings").catch(() => null),
     (r) => {
@@ -150,7 +190,7 @@ export function brokersPage(page, broker) {
   );
   const render = (r) => {
     const rows = withMeans(r.brokers ?? []).map((b) => ({ ...b, cordoned: cordoned.includes(String(b.id)) }));
-    down = rows.filter((b) => !b.up).map((b) => b.id);
+    quorum.outage(rows.filter((b) => !b.up).map((b) => b.id));
     return [downNotice(page, r), brokers(rows)];
   };
   return [
@@ -161,20 +201,7 @@ export function brokersPage(page, broker) {
     progressCard(page),
     card(null, identity, watchBrokers(page, render)),
     h(".optional", cordons),
-    listCard(
-      page,
-      "Controller quorum",
-      "quorum",
-      "nodes",
-      [
-        ["Node", (n) => n.id],
-        ["Role", (n) => (down.includes(n.id) ? badge("Down", "bad") : badge(n.status, /leader/i.test(n.status) ? "good" : ""))],
-        ["Log end", (n) => count(n.log_end_offset), "number"],
-        ["Lag", (n) => count(n.lag), "number"],
-        ["Last caught up", (n) => time(n.last_caught_up_time_ms), "number.minor"],
-      ],
-      "There is no quorum.",
-    ),
+    quorum,
     listCard(
       page,
       "Log directories",
@@ -267,15 +294,23 @@ function hangingCard(page) {
     "No transaction hangs.",
   );
   const result = h(".stack", { role: "status" }, quiet("A hanging transaction is open in a partition, but unknown to its coordinator."));
+  const ask = ({ id, listed }) =>
+    listed
+      ? page.describe("hanging", { "broker-id": id }).catch((error) => ({ id, problem: error.message }))
+      : { id, problem: "It is down." };
   async function find() {
     fill(result, quiet("Looking…"));
     try {
-      const found = await Promise.all(
-        (await page.call("summary")).brokers.filter((b) => b.up).map((b) => page.describe("hanging", { "broker-id": b.id })),
-      );
+      const { brokers } = await page.call("summary", { fresh: true });
+      const answers = await Promise.all(brokers.sort((a, b) => a.id - b.id).map(ask)),
+        missed = answers.filter((r) => r.problem);
+      const found = new Map(answers.flatMap((r) => r.producers ?? []).map((p) => [`${p.topic} ${p.partition} ${p.producer_id}`, p]));
       fill(
         result,
-        show([...new Map(found.flatMap((r) => r.producers).map((p) => [`${p.topic} ${p.partition} ${p.producer_id}`, p])).values()]),
+        missed.map((r) => notice(`Broker ${r.id} could not be asked, so a transaction may hang there. ${r.problem}`, "warn")),
+        found.size || (answers.length && !missed.length)
+          ? show([...found.values()])
+          : quiet(missed.length < answers.length ? "None hangs on the other brokers." : "No broker was asked."),
       );
     } catch (error) {
       fill(result, notice(error.message, "bad"));

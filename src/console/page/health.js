@@ -109,7 +109,7 @@ export function downNotice(page, { brokers, broker_count: all, brokers_up: up })
       page.link("brokers", b.id),
       b.silent_since_ms
         ? ` has not responded since ${time(b.silent_since_ms).slice(11)}.`
-        : " has left the cluster, but still has replicas.",
+        : ` has left the cluster, but ${b.replicas ? "still has replicas" : "is still registered"}.`,
     ]);
   return up < all && notice([`${all - up} of ${plural(all, "broker")} ${all - up === 1 ? "is" : "are"} down.`, lines], "bad");
 }

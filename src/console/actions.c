@@ -14,6 +14,7 @@
 #define LOOK_MS 15000
 #define CHANGE_MS 90000
 #define ARGUMENTS_MAX 200
+#define EARLIEST_LOCAL (-4)         /* the lowest time of get-offsets that the page needs */
 #define PARTITION_ERROR "\terror: " /* delete-records prints it and, like Kafka's, exits with 0 */
 
 enum scope { OF_CLUSTER, OF_TOPIC, OF_GROUP };
@@ -74,6 +75,7 @@ static void with_new_topic(struct command_line *c, const char *topic)
     for (int rc; !c->ask->status && (rc = props_next(&p)) != 0;) {
         if (rc < 0 || c->n > ARGUMENTS_MAX)
             ask_fail(c->ask, 400, "line %d of the settings cannot be used", p.line);
+        setting_check(c->ask, conf_def_topic(slice_cstr(strbuf_cstr(&p.name))), strbuf_cstr(&p.value));
         command_line_option(c, "--config",
                             arena_printf(&c->ask->arena, "%s=%s", strbuf_cstr(&p.name),
                                          setting_value(c->ask, strbuf_cstr(&p.name), strbuf_cstr(&p.value))));
@@ -106,6 +108,7 @@ static void with_setting(struct command_line *c, const char *topic)
     bool keeps = value && (strcmp(value, "compact") == 0 || strcmp(value, "-1") == 0);
     if (!keeps && (strstr(name, "cleanup.policy") || strncmp(name, "retention.", 10) == 0))
         internal_refuse(c, topic);
+    setting_check(c->ask, conf_def_topic(slice_cstr(name)), value);
     with_topic(c, topic);
     with_setting_value(c, name, value);
 }
@@ -114,7 +117,7 @@ static void with_setting(struct command_line *c, const char *topic)
 static void with_time(struct command_line *c, const char *topic)
 {
     if (*topic) command_line_topic_pattern(c, topic);
-    command_line_number(c, "--time", -2);
+    command_line_number(c, "--time", EARLIEST_LOCAL);
 }
 
 static void with_topic_list(struct command_line *c, const char *topic)
@@ -197,6 +200,13 @@ static void with_drained(struct command_line *c, const char *name)
     command_line_drained(c);
 }
 
+/* The plan shows all brokers, so it needs a role for the whole cluster. */
+static void with_factor(struct command_line *c, const char *name)
+{
+    (void)name;
+    command_line_factor(c, ROLE_SEE);
+}
+
 static void with_broker_id(struct command_line *c, const char *name)
 {
     (void)name;
@@ -241,6 +251,7 @@ static const struct action actions[] = {
     {"hanging", ROLE_SEE, OF_CLUSTER, "transactions", "find-hanging", with_broker_id},
     {"plan-balance", ROLE_SEE, OF_CLUSTER, "balance", "", NULL},
     {"plan-drain", ROLE_SEE, OF_CLUSTER, "drain", "", with_drained},
+    {"plan-change-replicas", ROLE_SEE, OF_CLUSTER, "topics", "--alter --dry-run", with_factor},
     {"all-offsets", ROLE_SEE, OF_CLUSTER, "get-offsets", "--exclude-internal-topics", with_time},
     {"offsets", ROLE_SEE, OF_TOPIC, "get-offsets", "", with_time},
     {"partition-sizes", ROLE_SEE, OF_TOPIC, "log-dirs", "--describe", with_topic_list},
@@ -290,7 +301,8 @@ static bool patience_over(void *arg)
 static const char *complaint_of(struct ask *a, const struct os_child_run *r)
 {
     static const char *const preambles[] = {
-        "Exception: ", "command : ", "Error: ", "moldau drain: ", "moldau balance: "};
+        "Exception: ",    "command : ",       "Error: ",        "Error occurred: ",
+        "moldau drain: ", "moldau balance: ", "moldau topics: "};
     static const char *const endings[] = {"\n (", "\nUse --help", "\nGROUP ", "\nTOPIC "};
     const char *text = strstr(strbuf_cstr(&r->out), "Error");
     if (!text) text = strbuf_cstr(r->err.n ? &r->err : &r->out);

@@ -48,6 +48,12 @@ void command_line_drained(struct command_line *c)
     if (ask_flag(c->ask, "allow-fewer-racks")) command_line_words(c, "--allow-fewer-racks");
 }
 
+void command_line_factor(struct command_line *c, enum role role)
+{
+    command_line_topic_pattern(c, ask_topic(c->ask, ask_required(c->ask, "topic"), role));
+    command_line_number(c, "--replication-factor", 1);
+}
+
 void command_line_init(struct command_line *c, struct ask *a, const char *tool)
 {
     *c = (struct command_line){.ask = a};

@@ -24,6 +24,8 @@ void command_line_number(struct command_line *c, const char *option, int64_t min
 void command_line_topic_pattern(struct command_line *c, const char *topic);
 /* What moldau drain is to empty, for its plan and for its run. */
 void command_line_drained(struct command_line *c);
+/* The request's topic, for which the person needs this role, and its new number of replicas. */
+void command_line_factor(struct command_line *c, enum role role);
 /* The cluster's registry, without a login that its URL may contain. */
 void command_line_registry(struct command_line *c);
 /* Returns the text, and adds it to the response. */

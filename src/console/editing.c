@@ -1,8 +1,9 @@
 /* The arguments of the commands that change ACLs, SCRAM users, quotas and settings. A secret goes to a
  * command's standard input, never into its arguments. */
 #include "console/editing.h"
-#include "auth/acl.h"
-#include "conf/conf.h"
+#include "auth/acl_words.h"
+#include "base/props.h"
+#include "base/text.h"
 #include "schema/decimal.h"
 
 #include <math.h>
@@ -43,6 +44,27 @@ const char *setting_value(struct ask *a, const char *name, const char *value)
             (n == truncl(n) || (units[i].worth > 1 && n * units[i].worth >= 1)))
             return arena_printf(&a->arena, "%lld", llroundl(n * units[i].worth));
     return value;
+}
+
+void setting_check(struct ask *a, const struct conf_def *d, const char *value)
+{
+    if (!d || !value || strstr(value, "${")) return; /* only the broker can resolve a placeholder */
+    struct slice plain = java_trim(slice_cstr(setting_value(a, d->name, value)));
+    const char *kind = strrchr(d->name, '.'),
+               *units = !kind                         ? ""
+                        : strcmp(kind, ".ms") == 0    ? ", or a time in ms, s, min, h or d"
+                        : strcmp(kind, ".bytes") == 0 ? ", or a size in B, KB, MB, GB or TB"
+                                                      : "";
+    struct strbuf why = {0};
+    int64_t n;
+
+    if (d->type == CONF_TYPE_INT || d->type == CONF_TYPE_SHORT || d->type == CONF_TYPE_LONG) {
+        if (!text_i64(plain, &n))
+            ask_fail(a, 422, "Invalid value %s for %s: it takes a whole number%s", value, d->name, units);
+    } else if (d == conf_def_topic(slice_cstr(d->name)) &&
+               conf_topic_validate(slice_cstr(d->name), plain, &why))
+        ask_fail(a, 422, "%s", strbuf_cstr(&why));
+    strbuf_fini(&why);
 }
 
 void with_setting_value(struct command_line *c, const char *name, const char *value)
@@ -108,6 +130,7 @@ void with_broker_setting(struct command_line *c, const char *unused)
     if (name[strspn(name, NAME_CHARACTERS)]) ask_fail(a, 400, "this is not the name of a setting");
     if (value && conf_authorizer_has(slice_cstr(name)))
         ask_fail(a, 400, "this setting is read at startup; change it in the broker's file");
+    setting_check(a, d, value);
     if (ask_flag(a, "all")) command_line_words(c, "--broker-defaults");
     else command_line_number(c, "--broker", 0);
     if (value && (!d || d->type == CONF_TYPE_PASSWORD))
@@ -133,17 +156,25 @@ void with_acl(struct command_line *c, const char *unused)
         command_line_option(c, "--resource-pattern-type", choice(a, "pattern", " literal prefixed "));
 }
 
-/* Only a new ACL is checked: one that is stored must stay removable. */
+/* Only a new ACL is checked: one that is stored must stay removable. The command trims the names. */
 void with_new_acl(struct command_line *c, const char *unused)
 {
     struct ask *a = c->ask;
-    const char *type = ask_text(a, "type", "");
+    const char *word = ask_text(a, "type", "");
+    int type = strcmp(word, "transactional-id") == 0   ? ACL_TRANSACTIONAL_ID
+               : strcmp(word, "delegation-token") == 0 ? ACL_DELEGATION_TOKEN
+               : strcmp(word, "user-principal") == 0
+                   ? ACL_USER
+                   : acl_number_of(word, acl_resource_name, ACL_RESOURCES_END);
     bool is_prefix = strcmp(ask_text(a, "pattern", ""), "prefixed") == 0;
-    const struct acl e = {.resource = strcmp(type, "topic") == 0 ? ACL_TOPIC : ACL_RESOURCE_ANY,
-                          .pattern = is_prefix ? ACL_PREFIXED : ACL_LITERAL,
-                          .name = slice_cstr(strcmp(type, "cluster") == 0 ? "" : ask_text(a, "resource", "")),
-                          .principal = slice_cstr(ask_text(a, "principal", "")),
-                          .host = slice_cstr(ask_text(a, "host", "*"))};
+    const struct acl e = {
+        .resource = (int8_t)type,
+        .pattern = is_prefix ? ACL_PREFIXED : ACL_LITERAL,
+        .operation =
+            (int8_t)acl_number_of(ask_text(a, "operation", ""), acl_operation_name, ACL_OPERATIONS_END),
+        .name = java_trim(slice_cstr(type == ACL_CLUSTER ? "" : ask_text(a, "resource", ""))),
+        .principal = java_trim(slice_cstr(ask_text(a, "principal", ""))),
+        .host = java_trim(slice_cstr(ask_text(a, "host", "*")))};
     with_acl(c, unused);
     if (!strchr(ask_text(a, "principal", ""), ':'))
         ask_fail(a, 400, "a principal has a type, as in User:alice");

@@ -36,8 +36,7 @@ static void command_build(struct command_line *c, struct ask *a)
     command_line_init(c, a, replicas ? "topics" : drain ? "drain" : "balance");
     if (replicas) {
         command_line_words(c, "--alter");
-        command_line_topic_pattern(c, ask_topic(a, ask_required(a, "topic"), ROLE_ADMINISTER));
-        command_line_number(c, "--replication-factor", 1);
+        command_line_factor(c, ROLE_ADMINISTER);
     } else if (drain) command_line_drained(c);
     else if (!is_action(a, "balance")) ask_fail(a, 400, "there is no such action");
     if (!replicas) command_line_words(c, "--execute");

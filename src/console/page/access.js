@@ -59,8 +59,10 @@ async function aclPlan(page, acl, adds) {
 
   const condition = `${open ? "Because" : "If"} ${OPEN_SETTING} is true,`,
     where = acl.pattern_type === "PREFIXED" || acl.resource_name === "*" ? ", wherever a name has no other ACL" : "";
+  const ownLoss = acl.operation.toUpperCase() === "ALL" ? "" : ` ${acl.principal} also loses the operations that this one does not imply.`,
+    closed = allows ? `everybody else loses all access${where}.${ownLoss}` : `everybody loses all access${where}.`;
   const text = adds
-    ? `${own} This is the first ACL there. ${condition} everybody else loses all access${where}. That includes the console's own login, unless it is a super user.`
+    ? `${own} This is the first ACL there. ${condition} ${closed} The console's own login is affected too, unless it is a super user.`
     : `This is the last ACL of ${resourceText(acl)}. ${condition} everybody may then do everything there${where}. That includes ${acl.principal}. To keep it closed, first add an ACL for somebody else.`;
   return { content: notice(text, adds ? "warn" : "bad"), basis };
 }
@@ -90,7 +92,7 @@ function aclsCard(page, administers) {
         aclPlan(
           page,
           {
-            principal: v.principal,
+            principal: v.principal.trim(),
             permission: v.permission.toUpperCase(),
             operation: v.operation.replace(/\B[A-Z]/g, "_$&"),
             resource_type: v.type.replace("-", "_").toUpperCase(),

@@ -43,12 +43,25 @@ export const isLevel = (a) => !["Sum", "SampleCount"].includes(a.Statistic);
 /** @type {(alarm: Record<string, any>) => string} */
 const measureOf = (a) => (MEASURES[a.Statistic] ?? "") + (METRICS[a.MetricName] ?? a.MetricName).toLowerCase();
 
-/** The steps of a policy that can apply while the alarm fires. Their bounds count from its threshold. */
-export const stepsFor = (policy, { ComparisonOperator: comparison }) =>
-  policy.StepScalingPolicyConfiguration.StepAdjustments.filter(({ MetricIntervalLowerBound: from, MetricIntervalUpperBound: to }) => {
-    const reach = comparison.startsWith("Greater") ? (to ?? Infinity) : -(from ?? -Infinity);
-    return reach > 0 || (reach === 0 && comparison.includes("OrEqual"));
-  });
+/** How far a step extends into the side of the threshold on which the alarm fires. Its bounds count from the threshold. */
+export const reachOf = ({ MetricIntervalLowerBound: from, MetricIntervalUpperBound: to }, { ComparisonOperator: comparison }) =>
+  comparison.startsWith("Greater") ? (to ?? Infinity) : -(from ?? -Infinity);
+
+/** The steps of a policy that can apply while the alarm fires. */
+export const stepsFor = (policy, alarm) =>
+  policy.StepScalingPolicyConfiguration.StepAdjustments.filter(
+    (step) => reachOf(step, alarm) > 0 || (reachOf(step, alarm) === 0 && alarm.ComparisonOperator.includes("OrEqual")),
+  );
+
+/** Throws if the policy would ignore the alarm, or act only at its threshold. No metric is below 0, so that is enough for "≤ 0". */
+function checkSteps(policy, alarm) {
+  const steps = stepsFor(policy, alarm),
+    isUpper = alarm.ComparisonOperator.startsWith("Greater");
+  if (steps.some((step) => reachOf(step, alarm) > 0 || (!isUpper && Number(alarm.Threshold) === 0))) return;
+  const acts = steps.length ? `act only at exactly ${alarm.Threshold}` : "never act",
+    [side, example] = isUpper ? ["above", "From 0"] : ["below", "Up to 0"];
+  throw new Error(`The policy ${policy.PolicyName} would ${acts}: it has no step ${side} the threshold, such as "${example}".`);
+}
 
 export function conditionOf(a) {
   const span =
@@ -128,10 +141,7 @@ export function alarmDialog(page, { policies, clusters }, old, proposed = {}, de
     verb: old ? "Save" : "Create",
     body,
     check: (v) => {
-      const idle = policies.find((p, i) => v[`policy-${i}`] && p.PolicyType === "StepScaling" && !stepsFor(p, v).length);
-      const side = v.ComparisonOperator.startsWith("Greater") ? ["above", "From 0"] : ["below", "Up to 0"];
-      if (idle)
-        throw new Error(`The policy ${idle.PolicyName} would never act: it has no step ${side[0]} the threshold, such as "${side[1]}".`);
+      for (const p of policies.filter((p, i) => v[`policy-${i}`] && p.PolicyType === "StepScaling")) checkSteps(p, v);
       return Promise.all(["group", "topic"].map((kind) => unknownName(page, kind, v[kind])));
     },
     fields: [

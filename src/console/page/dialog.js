@@ -26,6 +26,7 @@ const commandBox = (text) =>
  * preview(values, task) resolves to {command, content, blocked, ...}, and act(values, task, thatResult) to a message.
  * A task has a signal, and say(text) for progress. Cancelling lets the current request of an act finish.
  * A preview's basis stands for the state that it relies on. It is previewed again before the act, which needs the same basis.
+ * That preview's task has `confirming`.
  * quick: the form says it all, so it may be submitted before the preview has arrived.
  */
 export function actionDialog(page, { title, fields = null, verb, danger = false, quick = false, preview, act }) {
@@ -59,7 +60,7 @@ export function actionDialog(page, { title, fields = null, verb, danger = false,
 
   async function actIfUnchanged(task, result) {
     if (result.basis !== undefined) {
-      const now = await preview(valuesOf(form), { ...task, signal: page.signal });
+      const now = await preview(valuesOf(form), { ...task, signal: page.signal, confirming: true });
       if (task.signal.aborted) return null;
       if (now.basis !== result.basis) {
         show((previewed = now));

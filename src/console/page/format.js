@@ -32,6 +32,13 @@ export const bytes = scaled([
   [2 ** 30, " GB"],
   [2 ** 40, " TB"],
 ]);
+/** As balance and drain print sizes, whose output follows their plan on the page. */
+export const decimalBytes = known((n) => {
+  let size = n / 1000,
+    unit = 0;
+  for (; size >= 999.95; unit++) size /= 1000;
+  return n < 1000 ? `${n} B` : `${size.toFixed(1)} ${"kMGTPE"[unit]}B`;
+});
 export const duration = scaled([
   [1e3, " s"],
   [6e4, " min"],

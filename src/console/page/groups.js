@@ -91,18 +91,20 @@ function offsetsDialog(page, group, type, topics) {
     rows = [];
 
   /** The tool's own "all topics" has only the partitions with a commit. Only those can be shifted. */
+  function planFor(goal, wanted, commits, signal) {
+    const all = type === "streams" || goal === "shift" ? [] : [...new Set(commits.map((p) => p.topic))];
+    return run("plan-offsets", { ...wanted, goal, topics: wanted.topic ? [wanted.topic] : all }, signal);
+  }
+
   async function plan(wanted, commits, signal) {
-    const goal = JSON.stringify(wanted),
-      named = wanted.topic ? [wanted.topic] : type === "streams" ? [] : [...new Set(commits.map((p) => p.topic))];
+    const goal = JSON.stringify(wanted);
     const edited = new Map(
       goal === planned.goal ? rows.filter((p) => p.box.value !== p.box.defaultValue).map((p) => [keyOf(p), p.box.value]) : [],
     );
     planned = {};
     fill(editor);
     const [target, oldest, newest] = await Promise.all(
-      [wanted.goal, "earliest", "latest"].map((to) =>
-        run("plan-offsets", { ...wanted, goal: to, topics: to === "shift" && !wanted.topic ? [] : named }, signal),
-      ),
+      [wanted.goal, "earliest", "latest"].map((to) => planFor(to, wanted, commits, signal)),
     );
     signal.throwIfAborted();
     const now = new Map(commits.map((p) => [keyOf(p), p.offset])),
@@ -131,19 +133,23 @@ function offsetsDialog(page, group, type, topics) {
     planned = { goal, commits: JSON.stringify(commits) };
   }
 
-  async function preview(values, { signal }) {
+  async function preview(values, { signal, confirming }) {
     const wanted = { ...values, time: isoTime(values.time) };
     const described = (await page.describe("members", { group, type })).groups[0]?.offsets ?? [];
     const commits = described.map((p) => ({ topic: p.topic, partition: p.partition, offset: p.current_offset ?? p.start_offset }));
     signal.throwIfAborted();
-    if (planned.goal !== JSON.stringify(wanted) || planned.commits !== JSON.stringify(commits)) await plan(wanted, commits, signal);
+    // Only other partitions need a new plan: the end of a busy topic would never be the one that was shown.
+    const isOutdated =
+      confirming && String(planOf(await planFor("earliest", wanted, commits, signal)).map(keyOf)) !== String(rows.map(keyOf));
+    if (isOutdated || planned.goal !== JSON.stringify(wanted) || planned.commits !== JSON.stringify(commits))
+      await plan(wanted, commits, signal);
 
     const typed = rows.filter((p) => p.box.value).map(({ topic, partition, box }) => ({ topic, partition, offset: Number(box.value) }));
     if (rows.length && !typed.length) return { blocked: true, content: notice("Enter an offset for at least one partition.") };
     const checked = await run("check-offsets", { offsets: typed }, signal),
       offsets = planOf(checked);
     const { command } = await run("set-offsets", { offsets, preview: true }, signal);
-    return { command, offsets, content: effectsOf(rows, offsetsOf(checked)), basis: JSON.stringify([commits, offsets]) };
+    return { command, offsets, content: effectsOf(rows, offsetsOf(checked)), basis: JSON.stringify([commits, offsets, rows.map(keyOf)]) };
   }
 
   actionDialog(page, {

@@ -1,7 +1,7 @@
 // Balancing, draining and changing the number of replicas: the plan first, then the progress.
 import { actionDialog, commandDialog } from "./dialog.js";
 import { badge, button, card, checkbox, field, h, input, notice, quiet } from "./dom.js";
-import { bytes, count, plural, sentence } from "./format.js";
+import { count, decimalBytes, plural, sentence } from "./format.js";
 import { table } from "./table.js";
 
 const MOVES_SHOWN = 100;
@@ -17,7 +17,7 @@ function planOf({ brokers, moves, bytes: total, elections, warnings }) {
     b.before[what] === b.after[what] ? quiet(format(b.after[what])) : `${format(b.before[what])} → ${format(b.after[what])}`;
   const summary =
     moves.length || elections
-      ? `${plural(moves.length, "partition")} will move, copying ${bytes(total)}.${elections ? ` ${plural(elections, "leader")} will change back.` : ""}`
+      ? `${plural(moves.length, "partition")} will move, copying ${decimalBytes(total)}.${elections ? ` ${plural(elections, "leader")} will change back.` : ""}`
       : "Nothing needs to move.";
   return [
     notice(summary),
@@ -28,7 +28,7 @@ function planOf({ brokers, moves, bytes: total, elections, warnings }) {
         ["Broker", (b) => [b.id, " ", b.state !== "up" && badge(b.state, "warn")]],
         ["Replicas", change("replicas", count), "number"],
         ["Leaders", change("leaders", count), "number"],
-        ["Size", change("bytes", bytes), "number.minor"],
+        ["Size", change("bytes", decimalBytes), "number.minor"],
       ],
       brokers,
     ),
@@ -42,7 +42,7 @@ function planOf({ brokers, moves, bytes: total, elections, warnings }) {
             ["Partition", (m) => `${m.topic}-${m.partition}`, "name"],
             ["From", (m) => m.from.join(", ")],
             ["To", (m) => m.to.join(", ")],
-            ["Size", (m) => bytes(m.bytes), "number"],
+            ["Size", (m) => decimalBytes(m.bytes), "number"],
           ],
           moves.slice(0, MOVES_SHOWN),
         ),
@@ -56,8 +56,9 @@ function plannedDialog(page, action, body, more) {
     preview: async (values, { signal }) => {
       const { command } = await page.call("move", { action, ...body, ...values, preview: true }, signal);
       const { data } = await page.call("run", { action: `plan-${action}`, ...body, ...values }, signal);
-      // Sizes keep changing, and single moves with them.
-      return { command, content: planOf(data), basis: JSON.stringify([data.warnings, data.brokers.map((b) => [b.id, b.state])]) };
+      // Sizes keep changing, and with them the choice of the partitions.
+      const brokers = data.brokers.map((b) => [b.id, b.state, b.before.replicas]);
+      return { command, content: planOf(data), basis: JSON.stringify([data.warnings, brokers, data.moves.length]) };
     },
     act: (values) => page.call("move", { action, ...body, ...values }, null).then(() => started(page)),
   });
@@ -118,18 +119,20 @@ export const cordonState = (page, broker) =>
   );
 
 export const replicasDialog = (page, topic, proposed) =>
-  commandDialog(page, "change-replicas", {
-    call: "move",
-    title: `Change the replicas of ${topic}`,
-    verb: "Change",
-    fields: h(
-      ".row.fields",
-      field("Replicas", input("replication-factor", { type: "number", min: 1, required: true, value: proposed })),
-      throttleField(),
-    ),
-    body: (values) => ({ topic, ...values }),
-    done: () => started(page),
-  });
+  plannedDialog(
+    page,
+    "change-replicas",
+    { topic },
+    {
+      title: `Change the replicas of ${topic}`,
+      verb: "Change",
+      fields: h(
+        ".row.fields",
+        field("Replicas", input("replication-factor", { type: "number", min: 1, required: true, value: proposed })),
+        throttleField(),
+      ),
+    },
+  );
 
 export const electDialog = (page) =>
   commandDialog(page, "elect-all", {

@@ -1,5 +1,5 @@
 // A service's limits, policies and schedules in words.
-import { conditionOf, METRICS, stepsFor, subjectOf } from "./alarms.js";
+import { conditionOf, METRICS, reachOf, stepsFor, subjectOf } from "./alarms.js";
 import { count, duration, plural } from "./format.js";
 
 export const COOLDOWN_S = 300;
@@ -46,8 +46,9 @@ function stepsText(policy, alarm) {
   const texts = stepsFor(policy, alarm).map(
     (s) =>
       stepText(policy.StepScalingPolicyConfiguration.AdjustmentType, s.ScalingAdjustment) +
-      bound("from", s.MetricIntervalLowerBound) +
-      bound("up to", s.MetricIntervalUpperBound),
+      (reachOf(s, alarm)
+        ? bound("from", s.MetricIntervalLowerBound) + bound("up to", s.MetricIntervalUpperBound)
+        : ` at exactly ${count(alarm.Threshold)}`),
   );
   return texts.join(", or ") || `nothing happens, because ${policy.PolicyName} has no step ${side} the threshold`;
 }

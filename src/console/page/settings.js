@@ -80,7 +80,7 @@ function changeDialog(page, action, body, s, more) {
     ],
     verb: "Save",
     body: (values) => ({ ...body, ...values, name: s.name, value: values.value.trim() }),
-    plan: (_, { value }) => settingPlan(page, body, s.name, value),
+    plan: ({ all }, { value }) => settingPlan(page, { ...body, everywhere: all }, s.name, value),
     quick: true,
     done: () => `Changed ${s.name}.`,
   });

@@ -4,7 +4,7 @@ import { actionDialog, commandDialog } from "./dialog.js";
 import { badge, button, card, checkbox, facts, field, fill, h, heading, input, notice, select, textarea, when } from "./dom.js";
 import { bytes, count, exactDuration, plural, rate } from "./format.js";
 import { groupList } from "./groups.js";
-import { confirmation, deletionPlan, logsOf, recordsIn } from "./losses.js";
+import { confirmation, deletionPlan, idleRetention, isCounted, logsOf, tally } from "./losses.js";
 import { replicasDialog } from "./moving.js";
 import { recordBrowser } from "./records.js";
 import { topicSchemas } from "./schemas.js";
@@ -40,6 +40,9 @@ function createDialog(page) {
         throw new Error("Write the retention with a unit, as in 30min, 12h or 7d, or -1 for no limit.");
       if (retention.trim() && /^\s*retention\.ms\b/m.test(settings))
         throw new Error("The settings also have a retention.ms. Keep one of the two.");
+      const policy = settings.match(/^\s*cleanup\.policy[ \t]*[=: ](.*)$/m)?.[1].trim(),
+        isLimited = /^\d/.test(retention.trim()) || /^\s*retention\.(ms|bytes)\W+(?<!-)\d/m.test(settings);
+      return isLimited && policy !== undefined && !policy.includes("delete") && idleRetention(policy);
     },
     body: ({ retention, ...v }) => ({ ...v, settings: v.settings + (retention.trim() && `\nretention.ms=${retention.trim()}`) }),
     done: async ({ topic }) => {
@@ -59,7 +62,10 @@ function createDialog(page) {
 function deleteDialog(page, topic) {
   commandDialog(page, "delete-topic", {
     title: `Delete ${topic}`,
-    fields: [notice("The topic and all its records are deleted. This cannot be undone.", "bad"), confirmation(topic)],
+    fields: [
+      notice("When you confirm, the topic is deleted with its records and all that arrive until then. This cannot be undone.", "bad"),
+      confirmation(topic),
+    ],
     verb: "Delete topic",
     danger: true,
     body: () => ({ topic }),
@@ -83,13 +89,21 @@ function emptyDialog(page, topic) {
       const policy = described.entities[0]?.configs.find((s) => s.name === "cleanup.policy")?.value;
       if (policy && !policy.includes("delete"))
         throw new Error(`The topic has cleanup.policy=${policy}. Add "delete" to that setting first.`);
-      if (!plan.logs) throw new Error("The records cannot be counted. Check that every partition has a leader.");
+      if (!plan.logs?.every(isCounted))
+        return {
+          blocked: true,
+          basis: null,
+          content: [plan.content, notice("Records can be deleted only while every partition has a leader.", "bad")],
+        };
       const request = { action: "delete-records", topic, partitions: plan.logs.map(({ partition, end }) => ({ partition, offset: end })) };
       return { ...plan, request, command: (await page.call("run", { ...request, preview: true }, signal)).command };
     },
     act: async (values, task, { request }) => {
       await page.call("run", request, null);
-      const newer = await logsOf(page, topic).then(recordsIn, () => 0);
+      const newer = await logsOf(page, topic).then(
+        (logs) => tally(logs).records,
+        () => 0,
+      );
       return `Deleted the records of ${topic}${newer ? `, except for ${count(newer)} that arrived after the preview` : ""}.`;
     },
   });
@@ -104,7 +118,10 @@ function deleteSeveralDialog(page, topics, deleted) {
     verb: "Delete topics",
     danger: true,
     fields: [
-      notice(`These topics and all their records are deleted: ${topics.join(", ")}. This cannot be undone.`, "bad"),
+      notice(
+        `When you confirm, these topics are deleted with their records and all that arrive until then: ${topics.join(", ")}. This cannot be undone.`,
+        "bad",
+      ),
       field(`Type "${words}" to confirm`, input("confirm", { required: true, pattern: words })),
     ],
     preview: async (_, { signal }) => {

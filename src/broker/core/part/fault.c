@@ -121,9 +121,9 @@ static void fence_report(struct part *p, int64_t base_offset, int64_t pos, int64
         end = log_segment(p->log, i)->base_offset;
     if (end <= part_decided_start(p)) return;
     logline(LOG_ERROR, log_directory(p->log),
-            "damage at position %lld of segment %020lld, offset %lld: %s; reads of it are refused, but the "
-            "rest of the partition is available",
-            (long long)pos, (long long)base_offset, (long long)offset, what);
+            "damage at position %lld of segment %020lld, offset %lld: %s; reads are refused from there up "
+            "to offset %lld, and the rest of the partition is available",
+            (long long)pos, (long long)base_offset, (long long)offset, what, (long long)end - 1);
     damage_add(p, offset, end);
 }
 

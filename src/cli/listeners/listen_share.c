@@ -69,6 +69,7 @@ void listen_share_returned(void *listener, struct task *t)
 {
     const struct listener *l = listener;
     struct fed_record *f = t->origin;
+    if (f->record->deliveries > 1) runtime_forget_pace(t->runtime);
     share_consumer_settle(l->share->tool.consumer, f->record,
                           t->fate == TASK_HANDLED    ? VERDICT_ACCEPT
                           : t->fate == TASK_GIVEN_UP ? VERDICT_REJECT
@@ -81,6 +82,12 @@ void listen_share_returned(void *listener, struct task *t)
 bool listen_share_step(struct listener *l)
 {
     struct listen_share *s = l->share;
+    /* A redelivered record may have ended its last member, and would cost those beside it their deliveries.
+     */
+    LIST_FOREACH(it, &s->fed)
+    {
+        if (LIST_ENTRY(it, struct fed_record, link)->record->deliveries > 1) runtime_forget_pace(l->runtime);
+    }
     share_consumer_limit(s->tool.consumer, runtime_records_left(l->runtime));
     share_tool_turn(&s->tool, runtime_room(l->runtime), 0);
     int64_t now_ms = os_now_mono_ms();
@@ -93,8 +100,6 @@ bool listen_share_step(struct listener *l)
     for (struct share_record *r; (r = share_consumer_next(s->tool.consumer)) != NULL;) {
         struct fed_record *f = xmalloc(sizeof *f);
         *f = (struct fed_record){.record = r, .task = xcalloc(1, sizeof *f->task)};
-        /* It may have ended the member that held it, and would then cost those beside it their deliveries. */
-        if (r->deliveries > 1) runtime_forget_pace(l->runtime);
         bool is_early = r->deliveries == 1 && s->tool.conf.record_limit && runtime_has_pace(l->runtime);
         f->begin_by_ms = is_early ? now_ms + EARLY_MS_MAX : INT64_MAX;
         arena_init(&f->headers);

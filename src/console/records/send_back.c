@@ -104,8 +104,7 @@ static void letter_refused_cb(struct producer *p, const struct producer_record *
 {
     struct send_back_target *t = CONTAINER_OF(p, struct send_back_target, outbox.producer);
     const char *source = (const char *)copy->headers[copy->headers_n - 1].value.p;
-    const char *problem = error == KERR_TOPIC_AUTHORIZATION_FAILED ? "the login may not write to their topic"
-                          : error == KERR_MESSAGE_TOO_LARGE || error == KERR_RECORD_LIST_TOO_LARGE
+    const char *problem = error == KERR_MESSAGE_TOO_LARGE || error == KERR_RECORD_LIST_TOO_LARGE
                               ? "they are too large for their topic"
                               : "their topic refuses them, as a compacted one does without a key";
     struct send_back_choice letter;

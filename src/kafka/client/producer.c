@@ -62,6 +62,8 @@ static void batch_acknowledge(struct producer *p, int32_t partition, int64_t bas
     q->oversize = false;
     for (int32_t i = 0; i < q->count; i++) q->first = q->first->next;
     q->sequence = (int32_t)(((int64_t)q->sequence + q->count) & INT32_MAX);
+    /* The limit may have come from one refused record, which is gone. */
+    if (p->conf.refused && q->count == q->count_max && q->count_max < INT32_MAX / 2) q->count_max *= 2;
     if (p->conf.acknowledged) p->conf.acknowledged(p, partition, base_offset, q->count);
 }
 
@@ -91,9 +93,8 @@ static bool batch_settle(struct producer *p, int32_t partition, int32_t place)
         return true;
     }
     bool too_large = x->error_code == KERR_MESSAGE_TOO_LARGE || x->error_code == KERR_RECORD_LIST_TOO_LARGE;
-    bool is_lasting = too_large || x->error_code == KERR_INVALID_RECORD ||
-                      x->error_code == KERR_CORRUPT_MESSAGE ||
-                      x->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
+    bool is_lasting =
+        too_large || x->error_code == KERR_INVALID_RECORD || x->error_code == KERR_CORRUPT_MESSAGE;
     if (!(p->conf.refused ? is_lasting : too_large) || !p->conf.batch_bytes) return false;
     if (q->count > 1) q->count_max = q->count / 2;
     else if (too_large && p->conf.oversize_codec && !q->oversize) q->oversize = true;

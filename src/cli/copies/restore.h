@@ -29,6 +29,7 @@ struct restore_topic {
     int32_t existing_partitions; /* 0: it does not exist */
     struct uuid id;
     bool finished; /* by an earlier run */
+    bool was_produced; /* an earlier run has produced some of its records */
     struct restore_range {
         int64_t start, end;
     } * ranges; /* of each partition, once its records are written */

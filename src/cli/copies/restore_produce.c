@@ -270,11 +270,12 @@ static int produce_check(struct restore *r)
         }
     }
     int rc = n ? ends_read(r, &pull) : 0;
-    for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
+    for (struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
         for (int32_t i = 0; rc == 0 && i < t->existing_partitions; i++) {
             const struct produced *p = t->from->parts[i].arg;
             if (p->present && !p->matches) rc = topic_refuse(r, t, "other records");
-            r->was_produced |= p->present > 0;
+            t->was_produced |= p->present > 0;
+            r->was_produced |= t->was_produced;
         }
     return rc;
 }

@@ -110,11 +110,6 @@ static bool acl_is_among(const struct kp_backup_point *s, const struct kp_backup
     return s->acls_n && bsearch(acl, s->acls, (size_t)s->acls_n, sizeof *acl, state_acl_order);
 }
 
-static bool topic_was_restored(const struct restore *r, const struct restore_topic *t)
-{
-    return t->finished || (r->was_produced && t->existing_partitions);
-}
-
 /* Whether the cluster has had the backup's ACLs, so that one which it lacks was probably revoked. */
 static bool had_acls(struct restore *r)
 {
@@ -122,7 +117,8 @@ static bool had_acls(struct restore *r)
     bool has_some = false, has_denial = false;
     if (r->present.acls_n)
         qsort(r->present.acls, (size_t)r->present.acls_n, sizeof *r->present.acls, state_acl_order);
-    for (int32_t i = 0; i < r->topics_n; i++) existing += topic_was_restored(r, &r->topics[i]);
+    for (int32_t i = 0; i < r->topics_n; i++)
+        existing += r->topics[i].finished || (r->was_produced && r->topics[i].existing_partitions);
     for (int32_t i = 0; i < r->plan.point.acls_n; i++) {
         if (!acl_is_among(&r->present, &r->plan.point.acls[i])) continue;
         has_some = true; /* which may be the administrator's right on a new cluster */
@@ -232,13 +228,16 @@ static int default_access_check(struct restore *r, enum state_access source)
         return ERR_POLICY_VIOLATION;
     }
     for (const struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++) {
-        if (topic_was_restored(r, t) || topic_is_listed(&r->changes, t->name) ||
+        if (t->finished || t->was_produced || topic_is_listed(&r->changes, t->name) ||
             topic_is_listed(&r->present, t->name) || !topic_was_protected(r, t, source))
             continue;
-        strbuf_printf(&r->admin->why,
-                      "anyone could use %.*s, because it has no ACL and this cluster %s, while the original "
-                      "may have been protected. Give the topic an ACL here, or add --skip acls",
-                      SLICE_ARGS(t->name), reason);
+        strbuf_printf(
+            &r->admin->why,
+            "anyone could use %.*s, because this login sees no ACL for it and this cluster %s, while "
+            "the original may have been protected. Give the topic an ACL here%s, or add --skip acls",
+            SLICE_ARGS(t->name), reason,
+            r->access == STATE_ACCESS_UNKNOWN ? " and the login Describe and DescribeConfigs on the cluster"
+                                              : "");
         return ERR_POLICY_VIOLATION;
     }
     return 0;

@@ -117,7 +117,7 @@ class Site:
     def start(self, kind: str) -> None:
         """Only a node that has lost its identity needs a command."""
         if kind == "identity" and sh(MOLDAU, "server", "--check", self.one.file, check=False).returncode:
-            (self.data / "meta.properties").unlink()
+            (self.data / "meta.properties").unlink(missing_ok=True)
         if not (self.data / "meta.properties").exists():
             sh(MOLDAU, "storage", "format", "-t", CLUSTER_ID, "-c", self.one.file)
         self.one.restart()

@@ -1,4 +1,4 @@
-/* What the examples share: a container that runs until SIGTERM or SIGINT, or until it fails. */
+/* Runs an example's container until SIGTERM or SIGINT, or until it fails. */
 #ifndef RUN_H
 #define RUN_H
 

@@ -1,4 +1,4 @@
-/* What backup, restore and archive share when they read a cluster with cursors: their patience, and their
+/* Reads a cluster with cursors for backup, restore and archive, which so have the same timeouts and
  * messages. Calls block, and leave the reason of a failure in the admin's `why`. The cursors of a topic that
  * was deleted are closed. */
 #ifndef MOLDAU_COPIES_PULL_H

@@ -1,5 +1,5 @@
-/* How one mirrored partition stands to its source. Pure: copy.c reports events. What the copy asks the source
- * next is its cursor's state (client/cursor_step.h).
+/* How one mirrored partition stands to its source. Pure: copy.c reports events. The state of its cursor
+ * (client/cursor_step.h) decides the next request to the source.
  *
  *                   +-------------- EMPTY -------------+
  *                   |                                  v

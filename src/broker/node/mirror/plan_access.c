@@ -218,8 +218,8 @@ static bool acl_may_serve(const struct kp_backup_point_acl *e, const struct slic
     return e->resource_type == ACL_TOPIC ? state_acl_first_topic(e, topics, n) != NULL : n > 0;
 }
 
-/* Of a right that only one side of a failback has, and that no mirror has followed, nothing tells whether it
- * was granted there or revoked on the other side. */
+/* A right that only one side of a failback has may have been granted there or revoked on the other side. Only
+ * a mirror that has followed it can tell. */
 static bool acl_is_in_doubt(const struct acl_diff *x, const struct kp_backup_point_acl *e)
 {
     return x->out && e->permission == ACL_ALLOW && resource_is_copied(e->resource_type) &&

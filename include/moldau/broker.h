@@ -1,4 +1,4 @@
-/* libmoldau: a Kafka broker on threads of the calling process. See docs/TESTING.md.
+/* libmoldau: a Kafka broker on threads of the calling process. See docs/FIXTURES.md.
  *
  * Any number of brokers can run side by side, each a cluster of its own. Functions can be called from any
  * thread. The library installs no signal handlers and starts no processes. */

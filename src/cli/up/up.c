@@ -127,7 +127,7 @@ int up_main(int argc, char **argv)
                    "and remove all data",
                    .excludes = NOT_EPHEMERAL),
         USAGE_FLAG("registry", "with --ephemeral: start a schema registry", .needs = "ephemeral"),
-        USAGE_FLAG("control", "with --ephemeral: serve requests for faults (docs/TESTING.md)",
+        USAGE_FLAG("control", "with --ephemeral: serve requests for faults (docs/FIXTURES.md)",
                    .needs = "ephemeral", .excludes = "msk"),
         USAGE_VALUE("override", "with --ephemeral or --msk: a broker setting, as name=value",
                     .repeat = CLI_EACH, .needs = "ephemeral msk"),

@@ -1,4 +1,4 @@
-/* The lines in which moldau up --ephemeral tells a fixture how to connect (docs/TESTING.md). */
+/* The lines in which moldau up --ephemeral tells a fixture how to connect (docs/FIXTURES.md). */
 #ifndef MOLDAU_UP_CLIENTS_H
 #define MOLDAU_UP_CLIENTS_H
 

@@ -1,4 +1,4 @@
-/* moldau server --ephemeral: brokers for tests, which leave nothing behind (docs/TESTING.md). */
+/* moldau server --ephemeral: brokers for tests, which leave nothing behind (docs/FIXTURES.md). */
 #ifndef MOLDAU_EPHEMERAL_H
 #define MOLDAU_EPHEMERAL_H
 

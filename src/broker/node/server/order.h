@@ -1,4 +1,4 @@
-/* A request to a control address of ephemeral brokers (docs/TESTING.md), on its way between processes:
+/* A request to a control address of ephemeral brokers (docs/FIXTURES.md), on its way between processes:
  *
  *   HTTP process (control_http.c) <-> supervisor (supervisor.c) <-> broker (control.c)
  *

@@ -1,4 +1,4 @@
-/* The search language (docs/CONSOLE.md). It has no loops, variables or calls.
+/* The search language (docs/RECORDS.md). It has no loops, variables or calls.
  *
  *   any  = all {"or" all}       term = "not" term | "(" any ")" | QUOTED | FIELD "exists" | FIELD OP LITERAL
  *   all  = term {"and" term}

@@ -73,7 +73,7 @@ struct slice record_view_header_bytes(const struct record *r, const char *name);
 /* Adds the JSON string, or null, that a download has for this part. */
 void record_view_print_text(const struct record_view_part *p, size_t bytes_max, struct strbuf *out);
 
-/* One JSON object, as docs/CONSOLE.md describes it. The key, the value and the headers are each cut after
+/* One JSON object, as docs/RECORDS.md describes it. The key, the value and the headers are each cut after
  * about bytes_max. */
 void record_view_print(struct record_view *v, size_t bytes_max, struct strbuf *out);
 

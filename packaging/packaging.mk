@@ -74,7 +74,7 @@ $(ARCHIVE): $(PORTABLE_FILES) $(wildcard *.md bin bin/* docs/* examples/* exampl
 	@cp -RP $(PORTABLE)/* packaging/release/* CHANGELOG.md CONTRIBUTING.md docs examples examples/grafana include $(RELEASE)
 	@cp -R --parents packaging/*/README.md packaging/helm $(RELEASE)
 	@sed '/^## Run$$/,$$d' README.md | cat - packaging/archive-start.md > $(RELEASE)/README.md
-	@sed -n '/^## Features/,$$p' README.md >> $(RELEASE)/README.md
+	@sed -n '/^## Speed and size/,$$p' README.md >> $(RELEASE)/README.md
 	@cp -P bin/* $(RELEASE)/bin
 	@ln -s libexec/moldau $(RELEASE)/moldau.symbols
 	@chmod -R u=rwX,go=rX $(RELEASE)

@@ -6,7 +6,7 @@
 #include "console/secret.h"
 #include "os/blocking.h"
 #include "os/child.h"
-#include "records/json_text.h"
+#include "base/json_text.h"
 
 #include <stdlib.h>
 

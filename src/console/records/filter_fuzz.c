@@ -1,6 +1,6 @@
 /* The first line is a search, and the rest is a record's key and value. Whatever they are, the record prints
  * as JSON, and the printed line reads back as the same bytes. */
-#include "records/json_text.h"
+#include "base/json_text.h"
 #include "records/record_line.h"
 #include "records/filter.h"
 

@@ -1,7 +1,7 @@
 #include "records/filter_int.h"
 #include "base/date.h"
 #include "base/text.h"
-#include "records/json_text.h"
+#include "base/json_text.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "records/mask.h"
 #include "base/text.h"
 #include "libs/pattern.h"
-#include "records/json_text.h"
+#include "base/json_text.h"
 
 #include <ctype.h>
 #include <stdlib.h>

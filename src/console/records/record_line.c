@@ -2,7 +2,7 @@
 #include "base/base64.h"
 #include "base/props.h"
 #include "base/text.h"
-#include "records/json_text.h"
+#include "base/json_text.h"
 #include "registry/remote.h"
 #include "schema/octets.h"
 

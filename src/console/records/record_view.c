@@ -1,6 +1,6 @@
 #include "records/record_view.h"
 #include "base/text.h"
-#include "records/json_text.h"
+#include "base/json_text.h"
 #include "registry/remote.h"
 #include "schema/msgpack.h"
 #include "schema/protobuf_raw.h"

@@ -2,7 +2,7 @@
 #include "records/sheet.h"
 #include "base/props.h"
 #include "base/text.h"
-#include "records/json_text.h"
+#include "base/json_text.h"
 #include "schema/decimal.h"
 #include "schema/schema.h"
 

@@ -1,6 +1,6 @@
 /* The input is a file to upload. In each format it is either read or refused with a reason, and the rows of a
  * CSV file become valid JSON. */
-#include "records/json_text.h"
+#include "base/json_text.h"
 #include "records/sheet.h"
 #include "records/upload.h"
 

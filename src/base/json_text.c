@@ -1,5 +1,5 @@
 /* The functions named *_end return the end of what begins at p, or NULL if it is malformed. */
-#include "records/json_text.h"
+#include "base/json_text.h"
 #include "base/percent.h"
 #include "base/text.h"
 

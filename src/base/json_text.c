@@ -6,6 +6,7 @@
 #include <endian.h>
 
 #define SHORT_STRING_WORDS 6
+#define ONES (UINT64_MAX / 0xff) /* 1 in each byte */
 
 static const uint8_t *space_end(const uint8_t *p, const uint8_t *end)
 {
@@ -13,16 +14,25 @@ static const uint8_t *space_end(const uint8_t *p, const uint8_t *end)
     return p;
 }
 
+static inline uint64_t word_load(const uint8_t *p)
+{
+    uint64_t word;
+    memcpy(&word, p, sizeof word);
+    return le64toh(word);
+}
+
+/* The lowest bit of the result is in the first byte that is below the limit; 0 if there is none. */
+static inline uint64_t bytes_below(uint64_t word, uint8_t limit)
+{
+    return (word - ONES * limit) & ~word & ONES * 0x80;
+}
+
 /* Most strings end within a few words, sooner than a call of memchr pays off. */
 static inline const uint8_t *quote_find(const uint8_t *p, const uint8_t *end)
 {
-    const uint64_t ones = UINT64_MAX / 0xff;
     for (int i = 0; i < SHORT_STRING_WORDS && end - p >= 8; i++, p += 8) {
-        uint64_t word;
-        memcpy(&word, p, sizeof word);
-        word = le64toh(word) ^ ones * '"';
-        uint64_t zeros = (word - ones) & ~word & ones * 0x80; /* its lowest bit is in the first zero byte */
-        if (zeros) return p + __builtin_ctzll(zeros) / 8;
+        uint64_t quotes = bytes_below(word_load(p) ^ ONES * '"', 1);
+        if (quotes) return p + __builtin_ctzll(quotes) / 8;
     }
     return memchr(p, '"', (size_t)(end - p));
 }
@@ -166,32 +176,49 @@ static int32_t unit_at(struct slice text, size_t at)
     return unit;
 }
 
-/* Returns the length of the escape that text begins with. */
-static size_t escape_add(struct strbuf *out, struct slice text)
+/* Returns the length of the escape that text begins with. Clears *valid if it is invalid. */
+static size_t escape_add(struct strbuf *out, struct slice text, bool *valid)
 {
     static const char letters[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t";
     int32_t unit = unit_at(text, 0), low = unit_at(text, 6);
     if (unit < 0) {
         const char *letter = text.n > 1 && text.p[1] ? strchr(letters, text.p[1]) : NULL;
         strbuf_add(out, letter ? &meanings[letter - letters] : "\\", 1);
+        *valid &= letter != NULL;
         return letter ? 2 : 1;
     }
     bool surrogate = unit >= 0xD800 && unit < 0xE000;
     bool pair = surrogate && unit < 0xDC00 && low >= 0xDC00 && low < 0xE000;
+    *valid &= pair || !surrogate;
     if (surrogate) unit = pair ? 0x10000 + (unit - 0xD800) * 0x400 + (low - 0xDC00) : 0xFFFD;
     utf8_add(out, (uint32_t)unit);
     return pair ? 12 : 6;
 }
 
-void json_text_unescape(struct strbuf *out, struct slice text)
+bool json_text_unescape(struct strbuf *out, struct slice text)
 {
+    bool valid = true;
     while (text.n) {
         const uint8_t *escape = memchr(text.p, '\\', text.n);
         size_t n = escape ? (size_t)(escape - text.p) : text.n;
         strbuf_add(out, text.p, n);
-        if (escape) n += escape_add(out, slice_of(escape, text.n - n));
+        if (escape) n += escape_add(out, slice_of(escape, text.n - n), &valid);
         text = slice_of(text.p + n, text.n - n);
     }
+    return valid;
+}
+
+size_t json_text_plain_bytes(struct slice text)
+{
+    size_t n = 0;
+    for (; text.n - n >= 8; n += 8) {
+        uint64_t word = word_load(text.p + n);
+        uint64_t special = (word & ONES * 0x80) | bytes_below(word, ' ') | bytes_below(word ^ ONES * '"', 1) |
+                           bytes_below(word ^ ONES * '\\', 1);
+        if (special) return n + (size_t)__builtin_ctzll(special) / 8;
+    }
+    while (n < text.n && text.p[n] >= ' ' && text.p[n] < 0x80 && text.p[n] != '"' && text.p[n] != '\\') n++;
+    return n;
 }
 
 struct slice json_text_content(struct slice value, struct strbuf *scratch)

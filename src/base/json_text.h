@@ -19,8 +19,11 @@ void json_text_compact(struct strbuf *out, struct slice json);
 /* Walks an object or array; rest starts as its text. name has its quotes, and is null in an array. */
 bool json_text_next(struct slice *rest, struct slice *name, struct slice *value);
 
-/* Replaces JSON's escapes in any text. Invalid ones stay as they are. */
-void json_text_unescape(struct strbuf *out, struct slice text);
+/* Replaces JSON's escapes in any text. Returns false if one is invalid: it stays as it is, or becomes U+FFFD
+ * if it is half a surrogate pair. */
+bool json_text_unescape(struct strbuf *out, struct slice text);
+/* The number of leading bytes that are ASCII and need no escape in a string. */
+size_t json_text_plain_bytes(struct slice text);
 /* The content of a string, or any other value as it is. It may lie in scratch. */
 struct slice json_text_content(struct slice value, struct strbuf *scratch);
 

@@ -146,7 +146,8 @@ static void path_of_reference(struct remote *r, struct slice context, const json
 static void path_of_id(struct remote *r, int32_t id)
 {
     strbuf_reset(&r->path);
-    strbuf_printf(&r->path, "/schemas/ids/%d", id);
+    strbuf_add_cstr(&r->path, "/schemas/ids/");
+    strbuf_add_i64(&r->path, id);
 }
 
 static void path_of_guid(struct remote *r, const uint8_t *guid)

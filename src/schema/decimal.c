@@ -1,6 +1,8 @@
 #include "schema/decimal.h"
 
 #include <ctype.h>
+#include <float.h>
+#include <stdlib.h>
 
 #define EXPONENT_MAX INT64_C(1000000000000)
 #define STORED_BYTES_MAX (DECIMAL_DIGITS_MAX / 2) /* a byte holds more than two digits */
@@ -58,6 +60,21 @@ int decimal_cmp(const struct decimal *a, const struct decimal *b)
     int order = (a->exponent > b->exponent) - (a->exponent < b->exponent);
     while (!order && (x.n || y.n)) order = digit_take(&x) - digit_take(&y);
     return sign_of(a) * order;
+}
+
+double decimal_real(const struct decimal *d, const char *text)
+{
+    static const double powers[] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
+                                    1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
+    int64_t whole = 0, exponent = d->exponent;
+    if (FLT_EVAL_METHOD != 0 || !d->digits.n || d->digits.n > DBL_DIG) return strtod(text, NULL);
+    for (struct slice digits = d->digits; digits.n; exponent--) whole = whole * 10 + digit_take(&digits);
+    if (llabs(exponent) >= (int64_t)NELEMS(powers)) return strtod(text, NULL);
+
+    /* Both operands are exact, so the one rounding is the right one (Clinger, "How to Read Floating Point
+     * Numbers Accurately", 1990). */
+    double real = exponent < 0 ? (double)whole / powers[-exponent] : (double)whole * powers[exponent];
+    return d->negative ? -real : real;
 }
 
 /* ---- big-endian integers ---- */

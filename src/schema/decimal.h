@@ -16,6 +16,8 @@ struct decimal {
 /* Reads a number such as 7, -007, .5 or 1.50E+3. */
 bool decimal_parse(struct slice text, struct decimal *out) MUST_USE;
 int decimal_cmp(const struct decimal *a, const struct decimal *b);
+/* As strtod of the zero-terminated text that d was read from, but faster for short numbers. */
+double decimal_real(const struct decimal *d, const char *text);
 
 /* Prints a big-endian two's complement integer, divided by ten to the power of scale, as a JSON number.
  * Returns false, and adds nothing, if it is empty or has more than `precision` digits. Scale and precision

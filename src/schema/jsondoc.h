@@ -1,6 +1,6 @@
-/* JSON documents, read by Jansson and printed as Jackson prints them. Jansson alone would refuse integers
- * beyond 64 bits and round decimals, so the spelling of those numbers is kept beside the tree. It
- * also refuses a NUL in a key, which the tree therefore has as the two bytes of JSONDOC_KEY_NUL. */
+/* JSON documents as Jansson's trees, printed as Jackson prints them. A tree has no integers beyond 64 bits
+ * and rounds decimals, so the spelling of those numbers is kept beside it. A key cannot hold a NUL, which the
+ * tree therefore has as the two bytes of JSONDOC_KEY_NUL. */
 #ifndef MOLDAU_SCHEMA_JSONDOC_H
 #define MOLDAU_SCHEMA_JSONDOC_H
 
@@ -12,9 +12,13 @@
 #define JSONDOC_BYTES_MAX ((size_t)16 << 20)
 #define JSONDOC_KEY_NUL "\xc0\x80" /* as in Java's modified UTF-8; no valid text has it */
 
+struct jsondoc_root {
+    struct jsondoc_root *next;
+    json_t *value;
+};
 /* Owns any number of trees. A zeroed one is empty. */
 struct jsondoc {
-    json_t *roots;
+    struct jsondoc_root *roots;
     struct lookup spellings;
     bool huge_numbers; /* numbers beyond the range of a double are read as the largest one, not refused */
     bool unique_keys;  /* a repeated key is refused; otherwise the last one counts */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #define NODE_STEPS 3 /* a node costs some twenty lookups */
+#define FILTERED_KEYS_MAX 16
 
 /* One schema node applied to one value. */
 struct check {
@@ -15,13 +16,30 @@ struct check {
     json_t *value;
     bool *evaluated; /* for each of the value's items or properties, in order */
     struct encoding *encoding;
+    uint64_t keywords; /* has the bit of each of the node's keys, and perhaps more */
 };
 
 static bool node_apply(const struct check *outer, const json_t *node, json_t *value, bool *evaluated);
 
-static json_t *keyword(const struct check *c, const char *name)
+/* A node has few of the keywords that are asked for, so a filter saves most lookups. */
+static uint64_t keyword_bit(const char *name)
 {
-    return jsonschema_get(c->schema, c->node, name);
+    return UINT64_C(1) << (name[0] ? (uint8_t)name[0] + 5u * (uint8_t)name[1] : 0) % 64;
+}
+
+static uint64_t keywords_filter(const json_t *node)
+{
+    json_t *object = (json_t *)(uintptr_t)node;
+    uint64_t bits = 0;
+    if (json_object_size(node) > FILTERED_KEYS_MAX) return UINT64_MAX;
+    for (void *it = json_object_iter(object); it; it = json_object_iter_next(object, it))
+        bits |= keyword_bit(json_object_iter_key(it));
+    return bits;
+}
+
+static inline json_t *keyword(const struct check *c, const char *name)
+{
+    return c->keywords & keyword_bit(name) ? jsonschema_get(c->schema, c->node, name) : NULL;
 }
 
 static bool node_try(const struct check *c, const json_t *node, json_t *value, bool *evaluated)
@@ -121,7 +139,7 @@ static bool number_check(const struct check *c)
 static bool string_check(const struct check *c)
 {
     struct slice text = jsondoc_slice(c->value);
-    struct slice pattern = jsondoc_slice(json_object_get(c->node, "pattern"));
+    struct slice pattern = jsondoc_slice(keyword(c, "pattern"));
     size_t characters = 0;
     for (size_t i = 0; i < text.n; i++) characters += (text.p[i] & 0xc0) != 0x80;
     return trail_spend_bytes(c->trail, text.n) && count_check(c, characters, "minLength", "maxLength") &&
@@ -258,10 +276,11 @@ static bool node_apply(const struct check *outer, const json_t *node, json_t *va
     size_t n = json_array_size(value) + json_object_size(value);
     if (!trail_spend(t, NODE_STEPS + n / 8)) return false;
     if (json_is_boolean(node)) return json_is_true(node) || trail_fail(t, "the schema allows no value here");
-    const struct check c = {outer->schema, t, node, value, xcalloc(n + 1, sizeof(bool)), outer->encoding};
+    bool few[16] = {0}, *own = n < NELEMS(few) ? few : xcalloc(n, sizeof *own);
+    const struct check c = {outer->schema, t, node, value, own, outer->encoding, keywords_filter(node)};
     bool ok = trail_enter(t, "") && trail_leave(t, keywords_check(&c));
     for (size_t i = 0; ok && evaluated && i < n; i++) evaluated[i] |= c.evaluated[i];
-    free(c.evaluated);
+    if (own != few) free(own);
     return ok;
 }
 

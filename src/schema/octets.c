@@ -1,5 +1,6 @@
 #include "schema/octets.h"
 
+#include <endian.h>
 #include <math.h>
 
 bool octets_varint(struct slice *in, uint64_t *out)
@@ -34,8 +35,10 @@ bool octets_fixed(struct slice *in, size_t bytes, uint64_t *out)
 
 void octets_add_varint(struct strbuf *out, uint64_t v)
 {
-    for (; v >= 0x80; v >>= 7) strbuf_add_char(out, (char)(v | 0x80));
-    strbuf_add_char(out, (char)v);
+    uint8_t bytes[10], *p = bytes;
+    for (; v >= 0x80; v >>= 7) *p++ = (uint8_t)(v | 0x80);
+    *p++ = (uint8_t)v;
+    strbuf_add(out, bytes, (size_t)(p - bytes));
 }
 
 void octets_add_zigzag(struct strbuf *out, int64_t v)
@@ -45,7 +48,8 @@ void octets_add_zigzag(struct strbuf *out, int64_t v)
 
 void octets_add_fixed(struct strbuf *out, size_t bytes, uint64_t v)
 {
-    for (; bytes; bytes--, v >>= 8) strbuf_add_char(out, (char)v);
+    ASSERT(bytes <= sizeof v);
+    strbuf_add(out, &(uint64_t){htole64(v)}, bytes);
 }
 
 bool octets_add_real(struct strbuf *out, double v, bool single)

@@ -70,7 +70,7 @@ bool typed_integer(struct encoding *e, json_t *v, int bits, int64_t *out)
 
 static double real_of_number(const struct typed_number *n, bool single)
 {
-    double real = strtod((const char *)n->text.p, NULL);
+    double real = decimal_real(&n->value, (const char *)n->text.p);
     return single ? (float)real : real;
 }
 

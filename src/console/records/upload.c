@@ -172,7 +172,8 @@ static const char *intruder_of(struct slice text)
                                            {"\u201e", "a typographic quote"},
                                            {"'", "a single quote"}};
     for (size_t i = 0; i < NELEMS(known); i++)
-        if (slice_eq_cstr(slice_of(text.p, min_size(text.n, strlen(known[i][0]))), known[i][0]))
+        if (json_text_is(text, *known[i][0]) &&
+            slice_eq_cstr(slice_of(text.p, min_size(text.n, strlen(known[i][0]))), known[i][0]))
             return known[i][1];
     return NULL;
 }

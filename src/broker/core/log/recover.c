@@ -404,7 +404,8 @@ static int create(struct log *l, int64_t base_offset)
  * offsets have no gaps. */
 static bool lost_before(const struct log *l, const struct log_open_opts *o, int64_t base, int64_t next)
 {
-    if (l->cfg.clean_compact && !(o->gaps_are_losses && base > o->gaps_up_to)) return false;
+    bool losses = o->gaps_are_losses || (!o->is_sole && l->inventory.end > l->inventory.first);
+    if (l->cfg.clean_compact && !(losses && base > o->gaps_up_to)) return false;
     return base > next && base > log_open_keeps_below(o);
 }
 

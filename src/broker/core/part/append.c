@@ -190,7 +190,7 @@ void part_append(struct part *p, struct part_append *a)
         return;
     }
     if (rc == 0 && !a->internal && !a->owned && recompress_plan(&p->cfg, &h, &how))
-        rc = recompress_batch(&how, a, &h);
+        rc = a->too_large ? a->too_large : recompress_batch(&how, a, &h);
     if (rc) {
         append_ends(p, a, rc);
         return;

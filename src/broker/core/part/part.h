@@ -276,6 +276,7 @@ struct part_append {
     /* The batch, compressed anew; freed by the partition. If the caller sets it, it has validated the batch.
      */
     uint8_t *owned;
+    int too_large; /* set by a caller that has compressed it anew in vain: the error, which needs no repeat */
     int64_t producer_id; /* of a batch that waits to be written, -1: none; with what was known before it */
     struct producer_was producer_was;
     int64_t base_offset, last_offset, append_time_ms, log_start_offset;

@@ -48,6 +48,7 @@ static void pack_done(struct os_job *j, void *owner)
 {
     struct line *l = CONTAINER_OF(j, struct line, job);
     struct part_append *a = first_of(l)->append;
+    if (l->rc == ERR_MESSAGE_TOO_LARGE || l->rc == ERR_RECORD_LIST_TOO_LARGE) a->too_large = l->rc;
     if (l->rc) free(l->copy.owned);
     else a->records = slice_of(a->owned = l->copy.owned, l->copy.records.n);
 

@@ -3,16 +3,19 @@
 # mypy: disable-error-code="import-not-found, import-untyped, no-untyped-call"
 import os
 import re
+import statistics
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 import clusters
 import rounds
 from broker import MOLDAU, sh, until
 from cluster import PEER, Cluster
+from commands import order, spent
 from failover import UNSET_TIMEOUTS
 from messages import Asker
 from messaging import Load, java_clients
@@ -22,7 +25,7 @@ from warm import KAFKA_WARM_SECONDS, touch_memory, warm_up
 from wire import batch
 from writing import create, in_sync
 
-CASE_NAMES = ["keyed", "rolling", "secured", "curve", "sparse", "steady", "synced"]
+CASE_NAMES = ["keyed", "rolling", "secured", "curve", "sparse", "steady", "synced", "gzip"]
 STEADY_SECONDS = 8 if QUICK else 30
 KEYED_RATE = 5000
 PROMPT_RETENTION: dict[str, Any] = {"log_retention_check_interval_ms": 2000, "log_initial_task_delay_ms": 0, "log_segment_delete_delay_ms": 1000}
@@ -162,6 +165,30 @@ def synced() -> None:
             note(rows, name, {f"{conns} producers (MB/s)": got["mb_s"], f"{conns} producers (CPU seconds a GB)": got["cpu_s_gb"]})
         s.stop()
     rounds.table("acks=all, 16 KB batches; only moldau syncs", rows.items())
+
+
+def gzip_seconds(s: System) -> float:
+    """The broker's CPU seconds for a GB of lines."""
+    lines = Path(s.dir, "lines")
+    lines.write_text("".join(order(i) + "\n" for i in range(100000 if QUICK else 500000)))
+
+    def run() -> float:
+        before = s.cpu_seconds()
+        spent(["kcat", "-b", f"127.0.0.1:{s.port}", "-t", "t", "-P", "-z", "gzip", "-X", "linger.ms=50"], lines)
+        return (s.cpu_seconds() - before) * 1e9 / lines.stat().st_size
+    warm_up(lambda: 1 / run(), KAFKA_WARM_SECONDS if s.name == "kafka" else 0)
+    return statistics.median(run() for _ in range(3))
+
+
+def gzip() -> None:
+    """A broker decompresses each batch to validate its records."""
+    rows: Rows = {}
+    for name in systems(floor=False):
+        s = System(name)
+        s.create({"t": PARTITIONS})
+        note(rows, name, {"broker CPU (seconds a GB of lines)": gzip_seconds(s)})
+        s.stop()
+    rounds.table("kcat writes JSON lines with gzip", rows.items())
 
 
 def session_cpu_us(s: System, topics: dict[str, int], seconds: float) -> float:

@@ -91,7 +91,8 @@ static bool convert(struct slice file, const char *from, struct strbuf *out, siz
     return true;
 }
 
-int text_decode(struct slice file, const char *encoding, struct strbuf *out, struct strbuf *why)
+int text_decode_in_place(struct slice file, const char *encoding, struct strbuf *converted, struct slice *out,
+                         struct strbuf *why)
 {
     bool is_marked = text_marked_encoding(file) || text_skip_mark(file).n < file.n;
     const char *from = encoding && !is_marked ? encoding : text_marked_encoding(file);
@@ -99,15 +100,16 @@ int text_decode(struct slice file, const char *encoding, struct strbuf *out, str
         strbuf_printf(why, "1: the file has a byte-order mark, so it is not %s; name no encoding", encoding);
         return ERR_FORMAT;
     }
-    size_t start = out->n, left = 0;
-    if (!from) strbuf_add_slice(out, text_skip_mark(file));
-    else if (!convert(file, from, out, &left)) {
+    size_t start = converted->n, left = 0;
+    if (from && !convert(file, from, converted, &left)) {
         strbuf_printf(why, "1: this system cannot read the encoding %s; save the file as UTF-8", from);
         return ERR_FORMAT;
     }
 
     /* UTF-16 without a mark is often valid UTF-8, with a zero byte beside each letter. */
-    struct slice text = slice_of(strbuf_cstr(out) + start, out->n - start);
+    struct slice text = *out = from || !file.n
+                                   ? slice_of(strbuf_cstr(converted) + start, converted->n - start)
+                                   : text_skip_mark(file);
     const uint8_t *zero = from ? NULL : memchr(text.p, 0, text.n);
     int line = 0; /* iconv lets sequences beyond U+10FFFF pass */
     if (!zero && !left && text_is_utf8(text, &line)) return 0;
@@ -115,6 +117,15 @@ int text_decode(struct slice file, const char *encoding, struct strbuf *out, str
     if (zero) strbuf_add_cstr(why, "the file has a zero byte, as in UTF-16; save it as UTF-8");
     else strbuf_printf(why, "the file is not %s; save it as UTF-8", from ? from : "UTF-8");
     return ERR_FORMAT;
+}
+
+int text_decode(struct slice file, const char *encoding, struct strbuf *out, struct strbuf *why)
+{
+    struct slice text = {0};
+    size_t start = out->n;
+    int rc = text_decode_in_place(file, encoding, out, &text, why);
+    if (out->n == start) strbuf_add_slice(out, text);
+    return rc;
 }
 
 int text_decode_file(struct slice file, struct strbuf *out, struct strbuf *why)

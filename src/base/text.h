@@ -13,7 +13,10 @@ bool text_is_utf8(struct slice text, int *line);
 /* Appends the file as UTF-8, without a byte-order mark. Unless `encoding` names another, it is in that of
  * its mark, or else in UTF-8. Returns ERR_FORMAT with "LINE: sentence" in why. */
 int text_decode(struct slice file, const char *encoding, struct strbuf *out, struct strbuf *why) MUST_USE;
-/* The same without a named encoding, and with "line " in front of the reason. */
+/* The same without a copy: *out lies in the file if that is UTF-8, and is appended to `converted` if not. */
+int text_decode_in_place(struct slice file, const char *encoding, struct strbuf *converted, struct slice *out,
+                         struct strbuf *why) MUST_USE;
+/* As text_decode without a named encoding, and with "line " in front of the reason. */
 int text_decode_file(struct slice file, struct strbuf *out, struct strbuf *why) MUST_USE;
 /* Returns the encoding that a byte-order mark names; NULL for UTF-8, and without a mark. */
 const char *text_marked_encoding(struct slice file);

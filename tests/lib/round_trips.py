@@ -53,16 +53,17 @@ class Relay(contextlib.ExitStack):
             body = body.replace(address(port), address(listener.getsockname()[1]))
         return framed(body)
 
-    def run(self, *command: str) -> str:
-        """Returns the standard output of a command that succeeds."""
+    def run(self, *command: str, code: int = 0) -> str:
+        """Returns the standard output of a command that ends with this code, and then its errors if that is a failure."""
         self.trips = []
         with tempfile.TemporaryFile() as out, tempfile.TemporaryFile() as err, \
                 subprocess.Popen([*command, "--bootstrap-server", self.bootstrap], stdout=out, stderr=err) as process:
             while process.poll() is None:
                 held = self.requests(process.pid)
                 for client, response in [(client, self.response(client, request)) for client, request in held]:
-                    client.sendall(response)
+                    with contextlib.suppress(ConnectionError):
+                        client.sendall(response)
                 if held:
                     self.trips.append({struct.unpack_from(">h", request)[0] for _, request in held})
-            assert process.returncode == 0, output_in(out) + output_in(err)
-            return str(output_in(out))
+            assert process.returncode == code, output_in(out) + output_in(err)
+            return str(output_in(out) + (output_in(err) if code else ""))

@@ -125,13 +125,13 @@ static int upload(struct tool *t, const char *path, struct strbuf *why)
     if (rc == 0) rc = outbox_open(&to, &t->admin.c, cli_value(t->o, "topic"), why);
     rk_defer_signals();
     if (rc == 0) rc = upload_decode(u, strbuf_slice(&file), why);
-    strbuf_fini(&file);
     if (rc == 0) rc = upload_check(u, &to, why);
     fprintf(stderr, "%s%s", strbuf_cstr(&u->notes), strbuf_cstr(&u->warnings));
     if (rc == 0) rc = upload_write(u, &to, why);
     printf("Records written: %lld\n", (long long)to.written);
     outbox_close(&to);
     upload_fini(u);
+    strbuf_fini(&file);
     return rc;
 }
 

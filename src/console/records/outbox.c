@@ -1,9 +1,25 @@
+/* Records pass through two stages, so that the caller prepares some while others are on their way:
+ *
+ *   outbox_add -> entries, in `arena` -> outbox_send -> the producer's queues, in `sending` -> outbox_settle
+ */
 #include "records/outbox.h"
 #include "kp/compress.h"
 #include "os/blocking.h"
 
 #define BATCH_BYTES (512 << 10)
 #define TIMEOUT_MS 8000
+#define LEADERS_MAX 32
+#define SEND_BYTES (2 << 20) /* also what one partition gets of the records without a key */
+#define SEND_BYTES_MAX (16 << 20)
+#define PARTITION_BYTES (16 << 10) /* of a flush; the broker pays for each batch, however small */
+#define POLL_BYTES (64 << 10)
+#define RETRY_MS 100
+#define ID_WAIT_MS 3000
+
+struct outbox_entry {
+    struct outbox_entry *next;
+    struct producer_record record;
+};
 
 static void outbox_acknowledged(struct producer *p, int32_t partition, int64_t base_offset, int32_t count)
 {
@@ -18,7 +34,7 @@ int outbox_open(struct outbox *o, struct caller *c, const char *topic, struct st
     struct slice name = slice_cstr(topic);
     struct kp_metadata_response m;
     const struct kp_metadata_response_topic *found = NULL;
-    *o = (struct outbox){.topic = topic};
+    *o = (struct outbox){.topic = topic, .timeout_ms = caller_timeout_ms(c)};
     arena_init(&o->arena);
     int rc = caller_metadata(c, &name, 1, &m, why);
     if (rc == 0) rc = caller_topic_in(&m, name, &found, why);
@@ -31,9 +47,11 @@ int outbox_open(struct outbox *o, struct caller *c, const char *topic, struct st
     struct producer_conf conf = {.topic = name,
                                  .partitions_n = o->partitions_n,
                                  .node = PRODUCER_LEADER,
-                                 .delivery = PRODUCER_AT_MOST_ONCE,
+                                 .delivery = PRODUCER_IDEMPOTENT,
+                                 .caller_retries = true,
+                                 .requests_max = LEADERS_MAX,
                                  .acks = -1,
-                                 .broker_timeout_ms = TIMEOUT_MS,
+                                 .broker_timeout_ms = (int32_t)min_i64(TIMEOUT_MS, o->timeout_ms / 2),
                                  .batch_bytes = BATCH_BYTES,
                                  .oversize_codec = KP_CODEC_GZIP,
                                  .acknowledged = outbox_acknowledged};
@@ -44,8 +62,9 @@ int outbox_open(struct outbox *o, struct caller *c, const char *topic, struct st
 
 void outbox_close(struct outbox *o)
 {
-    arena_fini(&o->arena);
     producer_fini(&o->producer);
+    arena_fini(&o->arena);
+    arena_fini(&o->sending);
 }
 
 static void failure_describe(const struct outbox *o, struct strbuf *why)
@@ -62,14 +81,106 @@ static void failure_describe(const struct outbox *o, struct strbuf *why)
     if (!refused) strbuf_printf(why, ": %s", p->error ? kafka_error_text(p->error) : p->why);
 }
 
-int outbox_flush(struct outbox *o, struct strbuf *why)
+void outbox_add(struct outbox *o, const struct producer_record *record)
+{
+    struct outbox_entry *e = arena_alloc(&o->arena, sizeof *e);
+    size_t bytes = sizeof *e + record->key.n + record->value.n;
+    for (int32_t i = 0; i < record->headers_n; i++)
+        bytes += sizeof *record->headers + record->headers[i].name.n + record->headers[i].value.n;
+    *e = (struct outbox_entry){.record = *record};
+    *(o->first ? &o->last->next : &o->first) = e;
+    o->last = e;
+    o->bytes += bytes;
+
+    if (record->key.p || record->partition >= 0) {
+        o->spreads = true;
+        return;
+    }
+    e->record.partition =
+        (int32_t)((o->producer.sticky + o->keyless_bytes / SEND_BYTES) % (uint64_t)o->partitions_n);
+    o->keyless_bytes += min_size(bytes, SEND_BYTES);
+}
+
+/* The producer must be idle and empty. */
+static void outbox_send(struct outbox *o)
+{
+    for (const struct outbox_entry *e = o->first; e; e = e->next) producer_add(&o->producer, &e->record);
+    o->sending = o->arena;
+    arena_init(&o->arena);
+    o->first = NULL;
+    o->bytes = o->polled_bytes = 0;
+    o->spreads = false;
+    producer_poll(&o->producer);
+    producer_flush(&o->producer);
+}
+
+/* Whether an election or a restart may end this error. Too few replicas, or a deleted topic, need a person.
+ */
+static bool error_passes(int rc)
+{
+    return client_error_passes(rc) && rc != ERR_NOT_ENOUGH_REPLICAS && rc != ERR_CORRUPT_MESSAGE &&
+           rc != ERR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+/* Decides whether to repeat a flush that has been failing for so long, and backs off if so. */
+static bool retry_prepare(struct outbox *o, int64_t failing_ms)
 {
     struct producer *p = &o->producer;
-    int rc = producer_flush_wait(p);
-    if (rc) failure_describe(o, why);
-    producer_discard(p);
-    arena_fini(&o->arena);
-    arena_init(&o->arena);
-    p->sticky++;
+    if (o->interrupted && o->interrupted(o->arg, o->written)) return false;
+    /* An ID may need a right of its own, and it needs a controller, which a write does not. */
+    if (producer_lacks_id(p) &&
+        (!error_passes(p->rc) || (p->error && failing_ms >= min_i64(ID_WAIT_MS, o->timeout_ms)))) {
+        p->conf.delivery = PRODUCER_AT_MOST_ONCE;
+        return true;
+    }
+    if (!error_passes(p->rc) || failing_ms >= o->timeout_ms ||
+        (p->doubtful_partitions && p->conf.delivery != PRODUCER_IDEMPOTENT))
+        return false;
+    os_sleep_ms(RETRY_MS);
+    return true;
+}
+
+int outbox_settle(struct outbox *o, struct strbuf *why)
+{
+    struct producer *p = &o->producer;
+    if (!o->sending.total_bytes) return 0;
+    int rc = producer_wait(p);
+    for (int64_t since_ms = os_now_mono_ms(); rc && retry_prepare(o, os_now_mono_ms() - since_ms);) {
+        int64_t written = o->written;
+        rc = producer_flush_wait(p);
+        if (o->written > written) since_ms = os_now_mono_ms();
+    }
+    if (rc) {
+        failure_describe(o, why);
+        producer_discard(p);
+        o->first = NULL; /* they must not overtake the records that failed */
+    }
+    arena_fini(&o->sending);
     return rc;
+}
+
+int outbox_advance(struct outbox *o, struct strbuf *why)
+{
+    struct producer *p = &o->producer;
+    if (o->bytes < o->polled_bytes + POLL_BYTES) return 0;
+    o->polled_bytes = o->bytes;
+    if (producer_busy(p)) producer_poll(p);
+
+    /* The slower the brokers respond, the more each flush carries. */
+    size_t wanted = producer_busy(p) ? SEND_BYTES_MAX
+                    : o->spreads     ? max_size((size_t)o->partitions_n * PARTITION_BYTES, SEND_BYTES)
+                                     : SEND_BYTES;
+    if (o->bytes < min_size(wanted, SEND_BYTES_MAX)) return 0;
+    int rc = outbox_settle(o, why);
+    if (rc == 0) outbox_send(o);
+    return rc;
+}
+
+int outbox_flush(struct outbox *o, struct strbuf *why)
+{
+    int rc = outbox_settle(o, why);
+    if (rc || !o->first) return rc;
+    outbox_send(o);
+    o->producer.sticky++;
+    return outbox_settle(o, why);
 }

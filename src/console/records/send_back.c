@@ -172,7 +172,7 @@ static void letter_post(struct outbox *o, const struct scan_lane *lane, int64_t 
     const char *source =
         arena_printf(a, "%s:%d:%lld", lane->topic->name, lane->partition, (long long)letter_offset);
     copy.headers[copy.headers_n++] = (struct record_header){slice_cstr(SOURCE_HEADER), slice_cstr(source)};
-    producer_add(&o->producer, &copy);
+    outbox_add(o, &copy);
 }
 
 static int choice_cmp(const void *a, const void *b)

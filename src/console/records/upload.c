@@ -8,9 +8,6 @@
 
 #include <strings.h>
 
-#define FLUSH_BYTES (2 << 20)
-#define FLUSH_BYTES_MAX (16 << 20)
-#define PARTITION_BYTES (32 << 10) /* of a flush; the broker pays for each batch, however small */
 #define RECORDS_OR_VALUES "choose records (--upload-format records) or JSON values (--upload-format json)"
 #define AS_LINES "to send whole lines, upload them as values (--values)"
 
@@ -101,11 +98,10 @@ static int record_pass(struct pass *p, enum record_line_kind kind, struct slice 
     if (rc) rc = pass_fail(p, at, "%s", strbuf_cstr(&problem));
     else if (r.partition >= p->to->partitions_n)
         rc = pass_fail(p, at, "%s has no partition %d", p->to->topic, r.partition);
-    else if (p->writing) producer_add(&p->to->producer, &r);
-    int64_t spread = r.key.p || r.partition >= 0 ? p->to->partitions_n : 1;
-    if (rc == 0 && (int64_t)p->to->arena.total_bytes >
-                       min_i64(max_i64(spread * PARTITION_BYTES, FLUSH_BYTES), FLUSH_BYTES_MAX))
-        rc = outbox_flush(p->to, p->why);
+    else if (p->writing) {
+        outbox_add(p->to, &r);
+        rc = outbox_advance(p->to, p->why);
+    }
     if (u->count < UPLOAD_SAMPLES) sample_keep(&u->samples[u->count], kind, text);
     u->count++;
     strbuf_fini(&problem);
@@ -287,7 +283,7 @@ static int csv_pass(struct pass *p)
 /* ---- the whole ---- */
 static int file_pass(struct upload *u, bool writing, struct outbox *to, struct strbuf *why)
 {
-    struct slice text = slice_of(strbuf_cstr(&u->text), u->text.n);
+    struct slice text = u->text;
     struct pass p = {.upload = u, .text = text, .to = to, .writing = writing, .why = why};
     bool csv = u->format == UPLOAD_CSV || (u->format == UPLOAD_AUTO && u->separator) ||
                (u->format == UPLOAD_AUTO && is_named_csv(u->file) && !json_text_is(java_trim(text), '{'));
@@ -339,7 +335,7 @@ static int upload_report(struct upload *u, struct strbuf *why)
 {
     struct slice array;
     bool csv = is_named_csv(u->file);
-    if (u->format == UPLOAD_LINES && (csv || text_is_array(strbuf_slice(&u->text), &array)))
+    if (u->format == UPLOAD_LINES && (csv || text_is_array(u->text, &array)))
         strbuf_printf(&u->warnings,
                       "Each line is a value, although the file is %s. To read its %s, have the format "
                       "detected (--upload-format auto).\n",
@@ -352,7 +348,7 @@ int upload_decode(struct upload *u, struct slice file, struct strbuf *why)
 {
     struct strbuf problem = {0};
     const char *encoding = u->encoding ? u->encoding : text_marked_encoding(file);
-    int rc = text_decode(file, u->encoding, &u->text, &problem);
+    int rc = text_decode_in_place(file, u->encoding, &u->converted, &u->text, &problem);
     if (rc) strbuf_printf(why, "line %s, or choose its encoding (--encoding)", strbuf_cstr(&problem));
     else if (u->file) strbuf_printf(&u->notes, "The file is read as %s.\n", encoding ? encoding : "UTF-8");
     strbuf_fini(&problem);
@@ -371,14 +367,21 @@ int upload_check(struct upload *u, struct outbox *to, struct strbuf *why)
 
 int upload_write(struct upload *u, struct outbox *to, struct strbuf *why)
 {
+    to->interrupted = u->interrupted;
+    to->arg = u->arg;
     int rc = file_pass(u, true, to, why);
-    return rc ? rc : outbox_flush(to, why);
+    if (rc == 0) return outbox_flush(to, why);
+
+    struct strbuf problem = {0};
+    if (outbox_settle(to, &problem)) strbuf_printf(why, "; %s", strbuf_cstr(&problem));
+    strbuf_fini(&problem);
+    return rc;
 }
 
 void upload_fini(struct upload *u)
 {
     for (size_t i = 0; i < UPLOAD_SAMPLES; i++) strbuf_fini(&u->samples[i]);
-    strbuf_fini(&u->text);
+    strbuf_fini(&u->converted);
     strbuf_fini(&u->rules.kept.results);
     strbuf_fini(&u->notes);
     strbuf_fini(&u->warnings);

@@ -31,13 +31,14 @@ struct upload {
     void *arg;
 
     int64_t count;
-    struct strbuf text;
+    struct slice text;             /* in the file, or in `converted` */
+    struct strbuf converted;       /* from another encoding */
     struct strbuf notes, warnings; /* sentences, one on each line */
     struct strbuf
         samples[UPLOAD_SAMPLES]; /* the beginnings of the first records, before a schema encodes them */
     struct arena arena;
 };
-/* Takes the file's text. The file is not needed afterwards. */
+/* Finds the file's text. The file is borrowed until upload_fini. */
 int upload_decode(struct upload *u, struct slice file, struct strbuf *why) MUST_USE;
 /* Checks all records of the text. */
 int upload_check(struct upload *u, struct outbox *to, struct strbuf *why) MUST_USE;

@@ -205,6 +205,11 @@ static int call_wait(struct caller *c, struct client_call *call, struct strbuf *
     return caller_result(call);
 }
 
+int64_t caller_timeout_ms(const struct caller *c)
+{
+    return c->timeout_ms > 0 ? c->timeout_ms : c->client->conf.timeout_ms;
+}
+
 int caller_open(struct caller *c, const struct client_conf *conf, struct strbuf *why)
 {
     struct client_conf mine = *conf;

@@ -21,6 +21,8 @@ struct caller {
 /* Connects to the first bootstrap server that answers. conf: impatient is set here. */
 int caller_open(struct caller *c, const struct client_conf *conf, struct strbuf *why) MUST_USE;
 void caller_close(struct caller *c);
+/* The time that a call may take. */
+int64_t caller_timeout_ms(const struct caller *c);
 /* Frees all responses so far, but not the arena. */
 void caller_forget(struct caller *c);
 /* Frees the responses and the arena. The next call may come from another thread. */

@@ -4,7 +4,8 @@
  *
  * Invariants:
  * 1. Only the first batch of a queue is ever encoded or sent, so a retry cannot reorder records.
- * 2. That batch keeps its bytes, and so its sequence number, until it is acknowledged or found too large. */
+ * 2. That batch keeps its bytes, and so its sequence number, until it is acknowledged or found too large.
+ * 3. A batch is in at most one request. */
 #include "client/producer.h"
 #include "client/client_int.h"
 
@@ -23,7 +24,17 @@ struct producer_queue {
     struct kp_writer batch;   /* the first `count` records, encoded; empty until they are due */
     int32_t count, count_max; /* count_max is 0 until a batch has been too large */
     int32_t sequence;
-    bool oversize; /* the first record alone was too large */
+    bool oversize;  /* the first record alone was too large */
+    bool requested; /* the batch is in a request */
+    bool doubtful;  /* the batch may or may not have been written */
+};
+struct producer_request {
+    struct producer *producer;
+    struct client_call call;
+    int32_t leader; /* of call.partition, when requests_start last checked */
+    struct kp_produce_request body;
+    struct kp_produce_request_topic_produce_data sent; /* its unacknowledged batches */
+    struct kp_produce_response response;
 };
 
 /* ---- batches ---- */
@@ -61,7 +72,7 @@ static void batch_acknowledge(struct producer *p, int32_t partition, int64_t bas
 {
     struct producer_queue *q = &p->queues[partition];
     kp_writer_fini(&q->batch);
-    q->oversize = false;
+    q->oversize = q->doubtful = q->requested = false;
     q->first = q->batch_last->next;
     q->sequence = (int32_t)(((int64_t)q->sequence + q->count) & INT32_MAX);
     /* The limit may have come from one refused record, which is gone. */
@@ -70,24 +81,25 @@ static void batch_acknowledge(struct producer *p, int32_t partition, int64_t bas
 }
 
 /* ---- responses ---- */
-static const struct kp_produce_response_partition_produce *result_of(const struct producer *p,
+static const struct kp_produce_response_partition_produce *result_of(const struct producer_request *r,
                                                                      int32_t partition)
 {
-    const struct kp_produce_response_topic_produce *t = p->response.responses;
-    for (int32_t i = 0; p->response.responses_n > 0 && i < t->partition_responses_n; i++)
+    const struct kp_produce_response_topic_produce *t = r->response.responses;
+    for (int32_t i = 0; r->response.responses_n > 0 && i < t->partition_responses_n; i++)
         if (t->partition_responses[i].index == partition) return &t->partition_responses[i];
     return NULL;
 }
 
 /* Returns true if the batch leaves the request, because it was written, dropped, or must be split or
  * compressed. */
-static bool batch_settle(struct producer *p, int32_t partition, int32_t place)
+static bool batch_settle(const struct producer_request *r, int32_t partition, int32_t place)
 {
-    const struct kp_produce_response_topic_produce *t = p->response.responses;
-    bool in_order = p->response.responses_n > 0 && place < t->partition_responses_n &&
+    struct producer *p = r->producer;
+    const struct kp_produce_response_topic_produce *t = r->response.responses;
+    bool in_order = r->response.responses_n > 0 && place < t->partition_responses_n &&
                     t->partition_responses[place].index == partition;
     const struct kp_produce_response_partition_produce *x =
-        in_order ? &t->partition_responses[place] : result_of(p, partition);
+        in_order ? &t->partition_responses[place] : result_of(r, partition);
     struct producer_queue *q = &p->queues[partition];
     if (!x) return false;
     if (!x->error_code || x->error_code == KERR_DUPLICATE_SEQUENCE_NUMBER) {
@@ -106,6 +118,7 @@ static bool batch_settle(struct producer *p, int32_t partition, int32_t place)
         q->oversize = false;
     } else return false;
     kp_writer_fini(&q->batch);
+    q->requested = false;
     return true;
 }
 
@@ -113,15 +126,15 @@ static bool batch_settle(struct producer *p, int32_t partition, int32_t place)
  * whether the client retries, and its leader receives the retry. */
 static int16_t request_settle(const struct client_call *call)
 {
-    struct producer *p = call->arg;
-    struct kp_produce_request_partition_produce_data *sent = p->sent.partition_data;
+    struct producer_request *r = call->arg;
+    struct kp_produce_request_partition_produce_data *sent = r->sent.partition_data;
     int32_t left = 0;
-    for (int32_t i = 0; i < p->sent.partition_data_n; i++)
-        if (!batch_settle(p, sent[i].index, i)) sent[left++] = sent[i];
-    p->sent.partition_data_n = left;
+    for (int32_t i = 0; i < r->sent.partition_data_n; i++)
+        if (!batch_settle(r, sent[i].index, i)) sent[left++] = sent[i];
+    r->sent.partition_data_n = left;
     if (!left) return 0;
-    p->call.partition = sent->index;
-    const struct kp_produce_response_partition_produce *x = result_of(p, sent->index);
+    r->call.partition = sent->index;
+    const struct kp_produce_response_partition_produce *x = result_of(r, sent->index);
     return x && call->to == CLIENT_LEADER && !call->once ? x->error_code : 0;
 }
 
@@ -132,55 +145,88 @@ static bool is_refused(const struct kp_produce_response_partition_produce *x)
            x->error_code != KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
 }
 
-static void flush_end(struct producer *p, int rc, int16_t error, struct slice why)
+/* The flush reports its first failure, and starts no further request. */
+static void flush_fail(struct producer *p, struct client_call *call, int rc, int16_t error, struct slice why)
 {
+    if (p->rc) return;
     p->rc = rc ? rc : err_of_kafka(error);
     p->error = error;
-    p->why = why.n ? arena_strndup(&p->call.arena, why.p, why.n) : kafka_error_text(error);
-    p->failed_partition = p->call.partition;
+    p->why = why.n ? arena_strndup(&call->arena, why.p, why.n) : kafka_error_text(error);
+    p->failed_partition = call->partition;
+}
+
+static void flush_end(struct producer *p)
+{
+    p->flushing = false;
     p->doubtful_partitions = 0;
     p->doubtful_records = 0;
-    for (int32_t i = 0; p->rc && i < p->sent.partition_data_n; i++) {
-        int32_t partition = p->sent.partition_data[i].index;
-        if (!rc && is_refused(result_of(p, partition))) continue;
-        if (!p->doubtful_partitions++) p->doubtful_first = partition;
-        p->doubtful_records += p->queues[partition].count;
+    for (int32_t i = 0; p->rc && i < p->conf.partitions_n; i++) {
+        if (!p->queues[i].doubtful) continue;
+        if (!p->doubtful_partitions++) p->doubtful_first = i;
+        p->doubtful_records += p->queues[i].count;
     }
     if (!p->rc) arena_reset(&p->arena);
     if (p->conf.done) p->conf.done(p);
 }
 
+static void requests_start(struct producer *p);
+
+static void flush_continue(struct producer *p)
+{
+    if (!p->rc) requests_start(p);
+    for (int32_t i = 0; i < p->requests_n; i++)
+        if (p->requests[i].call.client) return;
+    flush_end(p);
+}
+
+static void request_fail(struct producer_request *r, int rc)
+{
+    struct producer *p = r->producer;
+    struct client_call *call = &r->call;
+    const struct kp_produce_response_partition_produce *x = rc ? NULL : result_of(r, call->partition);
+    if (rc) flush_fail(p, call, rc, 0, strbuf_slice(&call->why));
+    else if (!x)
+        flush_fail(p, call, ERR_FORMAT, 0, slice_cstr("the broker's response is incomplete or throttled"));
+    else
+        flush_fail(p, call, 0, x->error_code,
+                   x->record_errors_n > 0 ? x->record_errors->batch_index_error_message : x->error_message);
+
+    p->queues[call->partition].requested = false; /* even if the request was never filled */
+    for (int32_t i = 0; i < r->sent.partition_data_n; i++) {
+        int32_t partition = r->sent.partition_data[i].index;
+        p->queues[partition].requested = false;
+        p->queues[partition].doubtful |= rc || !is_refused(result_of(r, partition));
+    }
+    route_forget(p->client, call); /* the next flush asks who leads now */
+}
+
 static void request_done(struct client_call *call, int rc)
 {
-    struct producer *p = call->arg;
-    while (rc == 0 && call->silent && p->sent.partition_data_n)
-        batch_acknowledge(p, p->sent.partition_data[--p->sent.partition_data_n].index, -1);
-    if (rc) flush_end(p, rc, 0, strbuf_slice(&call->why));
-    else if (p->sent.partition_data_n) {
-        const struct kp_produce_response_partition_produce *x = result_of(p, call->partition);
-        if (!x) flush_end(p, ERR_FORMAT, 0, slice_cstr("the broker's response is incomplete or throttled"));
-        else
-            flush_end(p, 0, x->error_code,
-                      x->record_errors_n > 0 ? x->record_errors->batch_index_error_message
-                                             : x->error_message);
-    } else if (!producer_flush(p)) flush_end(p, 0, 0, KP_EMPTY);
+    struct producer_request *r = call->arg;
+    while (rc == 0 && call->silent && r->sent.partition_data_n)
+        batch_acknowledge(r->producer, r->sent.partition_data[--r->sent.partition_data_n].index, -1);
+    if (rc || r->sent.partition_data_n) request_fail(r, rc);
+    flush_continue(r->producer);
 }
 
 /* ---- requests ---- */
 /* Takes the first batch of call.partition, and of the later partitions that have the same leader. While the
- * leaders are not known, it takes them all, and request_settle sends on those that the broker refuses. */
-static void request_fill(struct producer *p)
+ * leaders are not known, a call that may be repeated takes them all, and request_settle sends on those that
+ * the broker refuses. */
+static void request_fill(struct producer_request *r)
 {
-    int32_t leader = route_leader(p->client, p->conf.topic, p->call.partition);
+    struct producer *p = r->producer;
+    int32_t first = r->call.partition, leader = route_leader(p->client, p->conf.topic, first);
+    int32_t end =
+        leader < 0 && r->call.once && r->call.to == CLIENT_LEADER ? first + 1 : p->conf.partitions_n;
     size_t bytes = 0;
-    p->sent.name = p->conf.topic;
-    p->sent.topic_id = p->conf.topic_id;
-    p->sent.partition_data_n = 0;
-    for (int32_t i = p->call.partition; i < p->conf.partitions_n && bytes < REQUEST_BYTES; i++) {
+    for (int32_t i = first; i < end && bytes < REQUEST_BYTES; i++) {
         struct producer_queue *q = &p->queues[i];
-        if (!q->first || route_leader(p->client, p->conf.topic, i) != leader) continue;
+        if (i != first && (!q->first || q->requested || route_leader(p->client, p->conf.topic, i) != leader))
+            continue;
         if (!q->batch.n) batch_encode(p, q);
-        p->sent.partition_data[p->sent.partition_data_n++] =
+        q->requested = true;
+        r->sent.partition_data[r->sent.partition_data_n++] =
             (struct kp_produce_request_partition_produce_data){i, {.s = kp_writer_slice(&q->batch)}};
         bytes += q->batch.n;
     }
@@ -192,58 +238,106 @@ static void request_complete(struct client_call *call)
     request_fill(call->arg);
 }
 
-static void request_send(struct producer *p)
+static struct client_call *call_prepare(struct producer_request *r, int32_t partition)
 {
-    struct client_call *call = &p->call;
-    p->sent.partition_data_n = 0;
-    if (call->once) call->complete = request_complete;
-    else request_fill(p);
-    p->request = (struct kp_produce_request){.acks = p->conf.acks,
-                                             .timeout_ms = p->conf.broker_timeout_ms,
-                                             .topic_data = &p->sent,
-                                             .topic_data_n = 1};
+    const struct producer_conf *conf = &r->producer->conf;
+    r->call.partition = partition;
+    r->call.timeout_ms = conf->timeout_ms;
+    r->call.once = conf->delivery == PRODUCER_AT_MOST_ONCE || conf->caller_retries;
+    r->call.silent = conf->acks == 0;
+    r->call.complete = NULL;
+    return &r->call;
+}
+
+static void request_send(struct producer_request *r, int32_t partition)
+{
+    struct producer *p = r->producer;
+    struct client_call *call = call_prepare(r, partition);
+    if (!r->sent.partition_data)
+        r->sent.partition_data = xcalloc((size_t)p->conf.partitions_n, sizeof *r->sent.partition_data);
+    r->sent.name = p->conf.topic;
+    r->sent.topic_id = p->conf.topic_id;
+    r->sent.partition_data_n = 0;
+    r->body = (struct kp_produce_request){.acks = p->conf.acks,
+                                          .timeout_ms = p->conf.broker_timeout_ms,
+                                          .topic_data = &r->sent,
+                                          .topic_data_n = 1};
     call->to = p->conf.node == PRODUCER_LEADER ? CLIENT_LEADER : CLIENT_NODE;
     call->node = p->conf.node;
     call->name = p->conf.topic;
     call->key = KP_API_PRODUCE;
     call->version_max = uuid_is_zero(p->conf.topic_id) ? VERSION_WITH_NAMES : -1;
-    call->req = &p->request;
-    call->resp = &p->response;
+    call->req = &r->body;
+    call->resp = &r->response;
     call->code = request_settle;
     call->done = request_done;
+
+    p->queues[partition].requested = true;
+    if (call->once) call->complete = request_complete;
+    else request_fill(r);
     client_send(p->client, call);
+}
+
+/* Returns an unused request, or NULL if there is none or the leader has one. */
+static struct producer_request *request_for(const struct producer *p, int32_t leader)
+{
+    struct producer_request *unused = NULL;
+    for (struct producer_request *r = p->requests; r < p->requests + p->requests_n; r++) {
+        if (r->call.client && r->leader == leader) return NULL;
+        if (!r->call.client && !unused) unused = r;
+    }
+    return unused;
+}
+
+static void requests_start(struct producer *p)
+{
+    int32_t unused_n = 0;
+    for (struct producer_request *r = p->requests; r < p->requests + p->requests_n; r++) {
+        if (r->call.client) r->leader = route_leader(p->client, p->conf.topic, r->call.partition);
+        else unused_n++;
+    }
+    for (int32_t i = 0; i < p->conf.partitions_n && unused_n; i++) {
+        if (!p->queues[i].first || p->queues[i].requested) continue;
+        int32_t leader = route_leader(p->client, p->conf.topic, i);
+        struct producer_request *r = request_for(p, leader);
+        if (!r) continue;
+        r->leader = leader;
+        unused_n--;
+        request_send(r, i);
+    }
 }
 
 static int16_t id_request_code(const struct client_call *call)
 {
-    return ((const struct producer *)call->arg)->id_response.error_code;
+    const struct producer *p = ((const struct producer_request *)call->arg)->producer;
+    return call->once ? 0 : p->id_response.error_code;
 }
 
 static void id_request_done(struct client_call *call, int rc)
 {
-    struct producer *p = call->arg;
-    if (rc) flush_end(p, rc, 0, strbuf_slice(&call->why));
-    else if (p->id_response.error_code) flush_end(p, 0, p->id_response.error_code, KP_EMPTY);
+    struct producer *p = ((const struct producer_request *)call->arg)->producer;
+    if (rc) flush_fail(p, call, rc, 0, strbuf_slice(&call->why));
+    else if (p->id_response.error_code) flush_fail(p, call, 0, p->id_response.error_code, KP_EMPTY);
     else {
         p->id = p->id_response.producer_id;
         p->epoch = p->id_response.producer_epoch;
         for (int32_t i = 0; i < p->conf.partitions_n; i++) p->queues[i].sequence = 0;
-        request_send(p);
     }
+    flush_continue(p);
 }
 
-static void id_request_send(struct producer *p)
+static void id_request_send(struct producer *p, int32_t partition)
 {
-    p->sent.partition_data_n = 0;
+    struct client_call *call = call_prepare(p->requests, partition);
     p->id_request = (struct kp_init_producer_id_request){.producer_id = -1, .producer_epoch = -1};
-    p->call.to = CLIENT_ANY;
-    p->call.key = KP_API_INIT_PRODUCER_ID;
-    p->call.version_max = -1;
-    p->call.req = &p->id_request;
-    p->call.resp = &p->id_response;
-    p->call.code = id_request_code;
-    p->call.done = id_request_done;
-    client_send(p->client, &p->call);
+    call->to = CLIENT_ANY;
+    call->key = KP_API_INIT_PRODUCER_ID;
+    call->version_max = -1;
+    call->req = &p->id_request;
+    call->resp = &p->id_response;
+    call->code = id_request_code;
+    call->done = id_request_done;
+    client_send(p->client, call);
 }
 
 bool producer_flush(struct producer *p)
@@ -252,22 +346,29 @@ bool producer_flush(struct producer *p)
     ASSERT(!producer_busy(p));
     while (first < p->conf.partitions_n && !p->queues[first].first) first++;
     if (first == p->conf.partitions_n) return false;
-    p->call.partition = first;
-    p->call.timeout_ms = p->conf.timeout_ms;
-    p->call.once = p->conf.delivery == PRODUCER_AT_MOST_ONCE;
-    p->call.silent = p->conf.acks == 0;
-    p->call.complete = NULL;
-    if (p->conf.delivery == PRODUCER_IDEMPOTENT && p->id < 0) id_request_send(p);
-    else request_send(p);
+    p->flushing = true;
+    p->rc = p->error = 0;
+    p->why = kafka_error_text(0);
+    if (producer_lacks_id(p)) id_request_send(p, first);
+    else requests_start(p);
     return true;
+}
+
+void producer_poll(struct producer *p)
+{
+    shard_turn(p->client->shard, 0);
+}
+
+int producer_wait(struct producer *p)
+{
+    while (producer_busy(p)) shard_turn(p->client->shard, INT64_MAX);
+    return p->rc;
 }
 
 int producer_flush_wait(struct producer *p)
 {
-    shard_turn(p->client->shard, 0); /* an idle loop has a stale clock and closed connections */
-    if (!producer_flush(p)) return 0;
-    while (producer_busy(p)) shard_turn(p->client->shard, INT64_MAX);
-    return p->rc;
+    producer_poll(p); /* an idle loop has a stale clock and closed connections */
+    return producer_flush(p) ? producer_wait(p) : 0;
 }
 
 /* ---- queues ---- */
@@ -307,17 +408,25 @@ void producer_init(struct producer *p, struct client *client, const struct produ
 {
     *p = (struct producer){.conf = *conf, .client = client, .id = -1};
     p->queues = xcalloc((size_t)conf->partitions_n, sizeof *p->queues);
-    p->sent.partition_data = xcalloc((size_t)conf->partitions_n, sizeof *p->sent.partition_data);
+    p->requests_n = conf->requests_max > 1 ? conf->requests_max : 1;
+    p->requests = xcalloc((size_t)p->requests_n, sizeof *p->requests);
+    for (struct producer_request *r = p->requests; r < p->requests + p->requests_n; r++) {
+        r->producer = p;
+        client_call_init(&r->call);
+        r->call.arg = r;
+    }
     arena_init(&p->arena);
-    client_call_init(&p->call);
-    p->call.arg = p;
 }
 
 void producer_fini(struct producer *p)
 {
-    client_call_fini(&p->call);
+    for (int32_t i = 0; i < p->requests_n; i++) {
+        client_call_fini(&p->requests[i].call);
+        free(p->requests[i].sent.partition_data);
+    }
+    p->flushing = false;
     producer_discard(p);
     arena_fini(&p->arena);
-    free(p->sent.partition_data);
+    free(p->requests);
     free(p->queues);
 }

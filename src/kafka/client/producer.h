@@ -4,8 +4,8 @@
  * empty, or at the first batch that fails. The unacknowledged records then stay queued: flush again to retry
  * them, or call producer_discard.
  *
- * A producer has one request under way, which carries one batch for each partition of one leader. It belongs
- * to its client's shard, and must not move after producer_init. */
+ * A request carries one batch for each partition of one leader, and a leader has one request at a time. A
+ * producer belongs to its client's shard, and must not move after producer_init. */
 #ifndef MOLDAU_PRODUCER_H
 #define MOLDAU_PRODUCER_H
 
@@ -24,7 +24,7 @@ enum producer_delivery {
 
 struct producer;
 struct producer_record;
-/* The caller may change these settings, except partitions_n, while no records are queued. */
+/* The caller may change these settings, except partitions_n and requests_max, while no records are queued. */
 struct producer_conf {
     struct slice topic;   /* borrowed */
     struct uuid topic_id; /* if set, a topic that was deleted and recreated is an error */
@@ -33,6 +33,8 @@ struct producer_conf {
      * ID instead, all requests go to that broker, and any error code in a response ends the flush. */
     int32_t node;
     enum producer_delivery delivery;
+    bool caller_retries;       /* a batch is sent once in a flush, whatever its error */
+    int32_t requests_max;      /* how many leaders are written to at once; 0 means 1 */
     int16_t acks;              /* 0, 1, or -1 for all in-sync replicas */
     int32_t broker_timeout_ms; /* how long the leader waits for its followers */
     int64_t timeout_ms;        /* for one request with its retries; 0 means the client's timeout */
@@ -67,7 +69,7 @@ struct producer {
     int16_t error;   /* Kafka's code, or 0 if no response said what happened to the batch */
     const char *why; /* the broker's or the client's explanation, valid until the next flush */
     int32_t failed_partition;
-    /* ---- the batches of the last request that may or may not have been written ---- */
+    /* ---- the queued batches that may or may not have been written ---- */
     int32_t doubtful_partitions, doubtful_first;
     int64_t doubtful_records;
     /* ---- private ---- */
@@ -75,12 +77,11 @@ struct producer {
     struct arena arena;            /* holds the queues' entries */
     int64_t id;                    /* the producer ID, or -1 */
     int16_t epoch;
-    struct client_call call;
+    bool flushing;
+    struct producer_request *requests;
+    int32_t requests_n;
     struct kp_init_producer_id_request id_request;
     struct kp_init_producer_id_response id_response;
-    struct kp_produce_request request;
-    struct kp_produce_request_topic_produce_data sent; /* the request's unacknowledged batches */
-    struct kp_produce_response response;
     struct client *client;
 };
 
@@ -93,9 +94,18 @@ void producer_add(struct producer *p, const struct producer_record *record);
 bool producer_flush(struct producer *p);
 /* For a program that blocks, on the client of caller.h: flushes, waits for the end, and returns p->rc. */
 int producer_flush_wait(struct producer *p) MUST_USE;
+/* The same in parts, for a program that works meanwhile: producer_poll, producer_flush, producer_poll now and
+ * then, and producer_wait. */
+void producer_poll(struct producer *p);
+int producer_wait(struct producer *p) MUST_USE;
 static inline bool producer_busy(const struct producer *p)
 {
-    return p->call.client != NULL;
+    return p->flushing;
+}
+/* While this holds, no queued record has been sent, and conf.delivery may be changed between flushes. */
+static inline bool producer_lacks_id(const struct producer *p)
+{
+    return p->conf.delivery == PRODUCER_IDEMPOTENT && p->id < 0;
 }
 /* Drops all queued records, between flushes. An idempotent producer requests a new ID for its next flush,
  * since a dropped batch may have used its sequence numbers. */

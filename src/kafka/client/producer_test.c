@@ -94,6 +94,8 @@ static void done_count(struct producer *p)
     done_n++;
 }
 
+static int32_t requests_max;
+
 /* An impatient client does not retry after a broken connection. */
 static void setup(enum producer_delivery delivery, bool impatient)
 {
@@ -101,6 +103,7 @@ static void setup(enum producer_delivery delivery, bool impatient)
                                  .partitions_n = SERVERS,
                                  .node = PRODUCER_LEADER,
                                  .delivery = delivery,
+                                 .requests_max = requests_max,
                                  .acks = -1,
                                  .acknowledged = acknowledged_note,
                                  .done = done_count};
@@ -115,6 +118,7 @@ static void teardown(void)
 {
     producer_fini(&producer);
     strbuf_fini(&acknowledged);
+    requests_max = 0;
     stop();
 }
 
@@ -270,6 +274,41 @@ TEST(at_most_once_a_request_has_the_batches_of_its_leader_and_no_others)
     CHECK_INT(letters_write(0, "b"), ERR_EOF);
     CHECK(producer.doubtful_partitions == 2 && producer.doubtful_records == 3);
     CHECK_STR(cluster.logs[1].letters, "x");
+    teardown();
+}
+
+TEST(leaders_are_written_to_at_once_and_a_failed_flush_waits_for_all_of_them)
+{
+    requests_max = SERVERS;
+    setup(PRODUCER_IDEMPOTENT, false);
+    producer.conf.caller_retries = true;
+    for (int i = 0; i < SERVERS; i++) cluster.leaders[i] = cluster.named_leaders[i] = i;
+    CHECK_INT(letters_write(0, "a"), 0);
+    letters_add(1, "a");
+    letters_add(2, "a");
+    CHECK_INT(producer_flush_wait(&producer), 0);
+
+    cluster.responses_to_lose = SERVERS - 1;
+    for (int i = 0; i < SERVERS; i++) letters_add(i, "bc");
+    CHECK_INT(producer_flush_wait(&producer), ERR_EOF);
+    CHECK(cluster.requests_n == 2 * SERVERS && producer.doubtful_partitions == 2 && done_n == 3);
+    for (int i = 0; i < SERVERS; i++) letters_add(i, "d");
+    CHECK_INT(producer_flush_wait(&producer), 0);
+    CHECK_INT(producer.doubtful_partitions, 0);
+    for (int i = 0; i < SERVERS; i++) CHECK_STR(cluster.logs[i].letters, "abcd");
+    teardown();
+}
+
+TEST(a_batch_stays_doubtful_when_its_repetition_is_refused)
+{
+    setup(PRODUCER_IDEMPOTENT, false);
+    producer.conf.caller_retries = true;
+    cluster.responses_to_lose = 1;
+    CHECK_INT(letters_write(0, "ab"), ERR_EOF);
+    cluster.error = KERR_NOT_ENOUGH_REPLICAS;
+    CHECK_INT(letters_write(1, "x"), ERR_NOT_ENOUGH_REPLICAS);
+    CHECK(producer.doubtful_partitions == 1 && producer.doubtful_first == 0 &&
+          producer.doubtful_records == 2);
     teardown();
 }
 

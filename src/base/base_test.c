@@ -152,6 +152,27 @@ TEST(json_text_escapes_and_replaces)
     strbuf_fini(&b);
 }
 
+TEST(a_real_is_printed_with_the_fewest_digits_that_read_back)
+{
+    struct strbuf ours = {0};
+    uint64_t random = test_seed(1);
+    for (int i = 0; i < 10000; i++) {
+        char text[40];
+        bool single = i % 2;
+        random = hash_u64(random + 1);
+        snprintf(text, sizeof text, "%llue%d", (unsigned long long)(random >> (7 + i % 57)) + 1, i % 43 - 30);
+        double real = single ? strtof(text, NULL) : strtod(text, NULL);
+        for (int digits = 0; digits <= 16; digits++) {
+            snprintf(text, sizeof text, "%.*e", digits, real);
+            if ((single ? strtof(text, NULL) : strtod(text, NULL)) == real) break;
+        }
+        strbuf_reset(&ours);
+        strbuf_add_real(&ours, real, single);
+        CHECK(strtold(ours.s, NULL) == strtold(text, NULL));
+    }
+    strbuf_fini(&ours);
+}
+
 TEST(text_of_a_page_is_no_markup)
 {
     struct strbuf b;

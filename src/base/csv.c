@@ -25,16 +25,30 @@ static void skip_blanks(struct csv *c)
     while (peek(c) == ' ' || (peek(c) == '\t' && c->separator != '\t')) skip(c);
 }
 
+/* Skips to the next `stop` or the end of the line, and returns the number of bytes. */
+static size_t run_skip(struct csv *c, int stop)
+{
+    struct slice text = c->text;
+    size_t n = 0;
+    while (n < text.n && text.p[n] != stop && text.p[n] != '\n' && text.p[n] != '\r') n++;
+    c->text = slice_of(text.p + n, text.n - n);
+    return n;
+}
+
 static int quoted(struct csv *c, struct arena *a, struct slice *out)
 {
     const uint8_t *from = c->text.p + 1;
     size_t n = 0;
     for (skip(c); peek(c) >= 0; skip(c), n++) {
+        n += run_skip(c, '"');
+        if (peek(c) < 0) break;
         if (peek(c) != '"') continue;
         skip(c);
         if (peek(c) == '"') continue;
         uint8_t *text = arena_alloc(a, n + 1);
-        for (size_t i = 0; i < n; from += 1 + (*from == '"')) text[i++] = *from;
+        if (from + n + 1 == c->text.p) memcpy(text, from, n); /* no quote is doubled */
+        else
+            for (size_t i = 0; i < n; from += 1 + (*from == '"')) text[i++] = *from;
         *out = slice_of(text, n);
         return 0;
     }
@@ -49,8 +63,7 @@ static int field(struct csv *c, struct arena *a, struct slice *out)
         return at_line_end(c) || peek(c) == c->separator ? 0 : ERR_FORMAT;
     }
     const uint8_t *from = c->text.p;
-    while (!at_line_end(c) && peek(c) != c->separator) skip(c);
-    size_t n = (size_t)(c->text.p - from);
+    size_t n = run_skip(c, c->separator);
     while (n && (from[n - 1] == ' ' || from[n - 1] == '\t')) n--;
     *out = slice_of(from, n);
     return 0;

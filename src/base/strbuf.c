@@ -159,6 +159,43 @@ void strbuf_add_label(struct strbuf *b, struct slice s)
     }
 }
 
+#define FIGURES_MAX 24
+
+/* Most numbers were once written with few digits, and arithmetic finds those. Returns 0 for other numbers. */
+static int real_figures_short(double d, bool single, char figures[FIGURES_MAX], int *exponent)
+{
+    /* Within these bounds both operands of the division are exact, so it rounds as strtod or strtof would. */
+    const double least = single ? 1e5 : 1e14, scale_max = single ? 1e10 : 1e22;
+    int n = single ? FLT_DIG : DBL_DIG;
+    double scale = 1;
+    for (*exponent = n - 1; d * scale < least && scale < scale_max; --*exponent) scale *= 10;
+    double scaled = d * scale + 0.5;
+    if (FLT_EVAL_METHOD != 0 || scaled < least || scaled >= 10 * least) return 0;
+    int64_t whole = (int64_t)scaled;
+    if ((single ? (float)whole / (float)scale : (double)whole / scale) != d) return 0;
+    for (int i = n; i--; whole /= 10) figures[i] = (char)('0' + whole % 10);
+    return n;
+}
+
+/* The fewest digits that read back as the positive number, perhaps followed by zeros. Returns their count. */
+static int real_figures(double d, bool single, char figures[FIGURES_MAX], int *exponent)
+{
+    char s[40];
+    int n = real_figures_short(d, single, figures, exponent);
+    if (n) return n;
+
+    /* A normal number that needs at most 6 or 15 digits only gains zeros. */
+    int first = d < (single ? FLT_MIN : DBL_MIN) ? 0 : single ? FLT_DIG - 1 : DBL_DIG - 1;
+    for (int digits = first; digits <= 16; digits++) {
+        snprintf(s, sizeof s, "%.*e", digits, d);
+        if (single ? strtof(s, NULL) == (float)d : strtod(s, NULL) == d) break;
+    }
+    *exponent = (int)text_leading_i64(strchr(s, 'e') + 1, 0);
+    for (const char *p = s; *p != 'e'; p++)
+        if (*p != '.') figures[n++] = *p;
+    return n;
+}
+
 void strbuf_add_real(struct strbuf *out, double d, bool single)
 {
     if (isnan(d) || isinf(d)) {
@@ -169,19 +206,8 @@ void strbuf_add_real(struct strbuf *out, double d, bool single)
         strbuf_add_cstr(out, signbit(d) ? "-0.0" : "0.0");
         return;
     }
-    char s[40];
-    /* A normal number that needs at most 6 or 15 digits only gains zeros, which are dropped below. */
-    int first = fabs(d) < (single ? FLT_MIN : DBL_MIN) ? 0 : single ? FLT_DIG - 1 : DBL_DIG - 1;
-    for (int digits = first; digits <= 16; digits++) {
-        snprintf(s, sizeof s, "%.*e", digits, fabs(d));
-        if (single ? strtof(s, NULL) == (float)fabs(d)
-                   : strtod(s, NULL) >= fabs(d) && strtod(s, NULL) <= fabs(d))
-            break;
-    }
-    char figures[24];
-    int n = 0, e = (int)text_leading_i64(strchr(s, 'e') + 1, 0);
-    for (const char *p = s; *p != 'e'; p++)
-        if (*p != '.') figures[n++] = *p;
+    char figures[FIGURES_MAX];
+    int e, n = real_figures(fabs(d), single, figures, &e);
     while (n > 1 && figures[n - 1] == '0') n--;
     if (d < 0) strbuf_add_char(out, '-');
     if (e < -3 || e >= 7) {

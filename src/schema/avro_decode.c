@@ -121,7 +121,7 @@ static bool value_decode(struct decoding *d, const struct avro_type *type)
     case AVRO_LONG:
         if (!octets_zigzag(&d->in, &n) || (type->kind == AVRO_INT && n != (int32_t)n))
             return malformed(d, type->name);
-        if (!avro_show_time(d, type, n)) strbuf_printf(d->out, "%lld", (long long)n);
+        if (!avro_show_time(d, type, n)) strbuf_add_i64(d->out, n);
         return true;
     case AVRO_FLOAT:
     case AVRO_DOUBLE:

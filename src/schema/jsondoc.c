@@ -22,7 +22,7 @@ void jsondoc_key_add(struct strbuf *key, struct slice text)
 
 struct slice jsondoc_key_text(const char *key, struct strbuf *scratch)
 {
-    if (!strstr(key, JSONDOC_KEY_NUL)) return slice_cstr(key);
+    if (!strchr(key, JSONDOC_KEY_NUL[0])) return slice_cstr(key);
     strbuf_reset(scratch);
     for (const char *nul; (nul = strstr(key, JSONDOC_KEY_NUL)); key = nul + 2) {
         strbuf_add(scratch, key, (size_t)(nul - key));

@@ -18,10 +18,14 @@ static void scalar_print(struct decoding *d, const struct proto_node *field, uin
     else if (constant) {
         jsondoc_add_string(d->out, slice_cstr(constant->name));
         decoding_tag(d, start, SCHEMA_TAG_CONSTANT, &n);
-    } else if (field->type == PT_BOOL) strbuf_printf(d->out, "%s%s%s", quote, v ? "true" : "false", quote);
-    else if (!type->bits) decoding_add_real(d, v, field->type == PT_FLOAT);
-    else if (type->is_signed) strbuf_printf(d->out, "%s%lld%s", quote, (long long)n, quote);
-    else strbuf_printf(d->out, "%s%llu%s", quote, (unsigned long long)v, quote);
+    } else if (field->type != PT_BOOL && !type->bits) decoding_add_real(d, v, field->type == PT_FLOAT);
+    else {
+        strbuf_add_cstr(d->out, quote);
+        if (field->type == PT_BOOL) strbuf_add_cstr(d->out, v ? "true" : "false");
+        else if (type->is_signed) strbuf_add_i64(d->out, n);
+        else strbuf_printf(d->out, "%llu", (unsigned long long)v);
+        strbuf_add_cstr(d->out, quote);
+    }
 }
 
 static bool item_decode(struct decoding *d, const struct proto_node *field, const struct proto_item *item,

@@ -27,6 +27,8 @@ struct jsondoc {
 void jsondoc_fini(struct jsondoc *d);
 /* Returns NULL after reporting a failure. */
 json_t *jsondoc_read(struct jsondoc *d, struct slice text, bool comments, struct trail *t);
+/* Whether the text is JSON (RFC 8259) of at most 2,048 levels. It builds no tree. */
+bool jsondoc_is_valid(struct slice text);
 /* A number as it was written. NULL for other values, and for integers that fit 64 signed bits. */
 const char *jsondoc_spelling(const struct jsondoc *d, const json_t *v);
 

@@ -39,6 +39,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         ASSERT(json_error_code(&error) == json_error_numeric_overflow ||
                json_error_code(&error) == json_error_null_byte_in_key ||
                (comments && memchr(text.p, '/', text.n)));
+    if (!comments && doc.huge_numbers && !doc.unique_keys && !t.exhausted)
+        ASSERT(jsondoc_is_valid(plain) == (ours != NULL));
     json_decref(theirs);
     jsondoc_fini(&doc);
     strbuf_fini(&why);

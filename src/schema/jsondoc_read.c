@@ -10,10 +10,12 @@
 #include <math.h>
 
 #define CONTAINER_STEPS 8 /* Jansson needs some 200 bytes for an empty object */
+#define CHECKED_DEPTH_MAX 2048
 
 struct parser {
-    struct jsondoc *doc;
-    struct trail *trail;
+    struct jsondoc *doc; /* NULL: the text is only checked, and no value is allocated */
+    struct trail *trail; /* NULL without doc */
+    int depth;           /* only without doc */
     struct slice rest;
     bool comments;
     struct strbuf keys;    /* those of the open objects, each ended by a NUL */
@@ -91,8 +93,9 @@ static json_t *number_new(struct jsondoc *d, struct slice word)
     struct decimal number;
     int64_t integer;
     if (word.n > first + 1 && word.p[first] == '0' && isdigit(word.p[first + 1])) return NULL;
-    if (text_i64(word, &integer)) return json_integer(integer);
+    if (d && text_i64(word, &integer)) return json_integer(integer);
     if (!decimal_parse(word, &number)) return NULL;
+    if (!d) return json_null();
 
     const char *spelling = arena_strndup(&d->spellings.arena, word.p, word.n);
     double real = decimal_real(&number, spelling);
@@ -108,7 +111,7 @@ static json_t *scalar_parse(struct parser *p, int first)
     if (!text.p) return NULL;
     switch (first) {
     case '"':
-        return json_stringn_nocheck((const char *)text.p, text.n);
+        return p->doc ? json_stringn_nocheck((const char *)text.p, text.n) : json_null();
     case 't':
     case 'f':
         return json_boolean(first == 't');
@@ -127,6 +130,7 @@ static bool member_parse(struct parser *p, json_t *object)
     size_t key_at = p->keys.n, members_n = json_object_size(object);
     struct slice key = string_take(p);
     if (!key.p || !sign_take(p, ':')) return false;
+    if (!p->doc) return value_parse(p) != NULL;
     jsondoc_key_add(&p->keys, key);
     strbuf_add_char(&p->keys, 0);
     json_t *value = value_parse(p);
@@ -135,27 +139,48 @@ static bool member_parse(struct parser *p, json_t *object)
     return ok && (!p->doc->unique_keys || json_object_size(object) > members_n);
 }
 
-static bool contents_parse(struct parser *p, json_t *v)
+static bool element_parse(struct parser *p, json_t *array)
 {
-    char close = json_is_object(v) ? '}' : ']';
+    json_t *value = value_parse(p);
+    return value && (!p->doc || json_array_append_new(array, value) == 0);
+}
+
+/* The text begins with the opening sign. */
+static bool contents_parse(struct parser *p, bool object, json_t *v)
+{
+    char close = object ? '}' : ']';
+    parser_skip(p, 1);
     if (sign_take(p, close)) return true;
-    do {
-        if (json_is_object(v) ? !member_parse(p, v) : json_array_append_new(v, value_parse(p)) != 0)
-            return false;
-    } while (sign_take(p, ',') && trail_spend(p->trail, 1));
-    return !p->trail->exhausted && sign_take(p, close);
+    while (object ? member_parse(p, v) : element_parse(p, v)) {
+        if (!sign_take(p, ',')) return sign_take(p, close);
+        if (p->doc && !trail_spend(p->trail, 1)) break;
+    }
+    return false;
 }
 
 static json_t *value_parse(struct parser *p)
 {
     int first = parser_peek(p);
-    if (first != '{' && first != '[') return scalar_parse(p, first);
+    bool object = first == '{';
+    if (!object && first != '[') return scalar_parse(p, first);
+    if (!p->doc) {
+        bool valid = p->depth++ < CHECKED_DEPTH_MAX && contents_parse(p, object, NULL);
+        p->depth--;
+        return valid ? json_null() : NULL;
+    }
     if (!trail_spend(p->trail, CONTAINER_STEPS) || !trail_enter(p->trail, "")) return NULL;
-    json_t *v = first == '{' ? json_object() : json_array();
-    parser_skip(p, 1);
-    if (trail_leave(p->trail, contents_parse(p, v))) return v;
+    json_t *v = object ? json_object() : json_array();
+    if (trail_leave(p->trail, contents_parse(p, object, v))) return v;
     json_decref(v);
     return NULL;
+}
+
+bool jsondoc_is_valid(struct slice text)
+{
+    struct parser p = {.rest = text};
+    bool valid = value_parse(&p) && parser_peek(&p) < 0;
+    strbuf_fini(&p.content);
+    return valid;
 }
 
 /* ---- errors ---- */

@@ -49,6 +49,20 @@ TEST(a_zero_byte_after_a_number_is_refused)
     CHECK_STR(reread(slice_of("[\n1\0]", 5), (struct jsondoc){0}), "invalid JSON in line 2: invalid token");
 }
 
+TEST(a_text_is_checked_strictly_without_a_tree)
+{
+    static const char *const invalid[] = {"",         "[1,]",        "01",    "NaN",
+                                          "\"\t\"",   "\"\\x\"",     "{} 1",  "{\"a\"}",
+                                          "\"\xff\"", "\"\\ud800\"", "/**/1", "\xef\xbb\xbf{}"};
+    char deep[2 * 2049];
+    for (size_t i = 0; i < NELEMS(invalid); i++) CHECK(!jsondoc_is_valid(slice_cstr(invalid[i])));
+    CHECK(jsondoc_is_valid(slice_cstr(" {\"a\":[1.5e3,-0,true,null,\"\\u00e9\"],\"a\":{}}\n")));
+    memset(deep, '[', sizeof deep / 2);
+    memset(deep + sizeof deep / 2, ']', sizeof deep / 2);
+    CHECK(jsondoc_is_valid(slice_of(deep + 1, sizeof deep - 2)));
+    CHECK(!jsondoc_is_valid(slice_of(deep, sizeof deep)));
+}
+
 TEST(short_numbers_are_rounded_as_by_strtod)
 {
     uint64_t random = test_seed(1);

@@ -52,9 +52,7 @@ struct json {
 /* ---- a record as a line ---- */
 bool listen_is_utf8(const void *p, size_t n)
 {
-    json_t *s = n ? json_stringn(p, n) : NULL; /* NULL for what is none */
-    json_decref(s);
-    return s || !n;
+    return text_is_utf8(slice_of(p, n), NULL);
 }
 
 static void add_bytes(struct strbuf *b, const char *name, const void *p, size_t n)

@@ -15,8 +15,8 @@
 #include "os/blocking.h"
 #include "http/http.h"
 #include "base/version.h"
+#include "schema/jsondoc.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -59,12 +59,9 @@ static bool answer_keep(struct http_request *http, struct slice piece)
 static const char *content_type(const struct moldau_record *m)
 {
     if (!m->value) return "application/octet-stream";
-    json_t *v =
-        json_loadb(m->value, m->value_n, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
-    json_decref(v);
-    return v                                      ? "application/json"
-           : listen_is_utf8(m->value, m->value_n) ? "text/plain; charset=utf-8"
-                                                  : "application/octet-stream";
+    return jsondoc_is_valid(slice_of(m->value, m->value_n)) ? "application/json"
+           : listen_is_utf8(m->value, m->value_n)           ? "text/plain; charset=utf-8"
+                                                            : "application/octet-stream";
 }
 
 /* What a header cannot hold comes as %XX, and so does the percent sign. */

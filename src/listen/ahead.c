@@ -1,11 +1,14 @@
 #include "listen/ahead.h"
 #include "base/text.h"
 #include "os/blocking.h"
+#include "rk/properties.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define ANSWER_MS 200
 #define ASK_AGAIN_MS 2000
+#define DOUBTFUL_MAX 64    /* partitions, which is enough to reach each broker */
 #define LOOK_MESSAGES 1000 /* after so many it is seen whether librdkafka should fetch more */
 
 static int64_t setting(const rd_kafka_conf_t *conf, const char *name)
@@ -18,7 +21,17 @@ static int64_t setting(const rd_kafka_conf_t *conf, const char *name)
 void ahead_init(struct ahead *a, const rd_kafka_conf_t *conf)
 {
     *a = (struct ahead){.messages_max = setting(conf, "queued.min.messages"),
-                        .bytes_max = setting(conf, "queued.max.messages.kbytes") * 1024};
+                        .bytes_max = setting(conf, "queued.max.messages.kbytes") * 1024,
+                        .waits_briefly = setting(conf, "fetch.wait.max.ms") <= AHEAD_BRIEF_WAIT_MS};
+}
+
+void ahead_wait_briefly(struct properties *p)
+{
+    char text[8];
+    snprintf(text, sizeof text, "%d", AHEAD_BRIEF_WAIT_MS);
+    if (!properties_get(p, "fetch.max.wait.ms") && !properties_get(p, "fetch.wait.max.ms") &&
+        !properties_get(p, "fetch.min.bytes"))
+        properties_set(p, "fetch.max.wait.ms", text);
 }
 
 bool ahead_is_low(struct ahead *a, int64_t queued, int64_t polled_n, int64_t polled_bytes, int64_t now_ms)
@@ -35,12 +48,14 @@ bool ahead_is_low(struct ahead *a, int64_t queued, int64_t polled_n, int64_t pol
 void ahead_wake(struct ahead *a, rd_kafka_t *rk, rd_kafka_topic_partition_list_t *partitions, int64_t queued,
                 int64_t now_ms)
 {
-    int64_t low, high;
+    int64_t low, high, doubtful_n = 0;
     rd_kafka_position(rk, partitions);
     for (int i = partitions->cnt - 1; i >= 0; i--) {
         rd_kafka_topic_partition_t *p = &partitions->elems[i];
-        bool more = rd_kafka_get_watermark_offsets(rk, p->topic, p->partition, &low, &high) == 0 &&
-                    p->offset >= 0 && high > p->offset + queued;
+        bool known = rd_kafka_get_watermark_offsets(rk, p->topic, p->partition, &low, &high) == 0;
+        bool more = known && p->offset >= 0 && high > p->offset + queued;
+        if (!more && known && a->waits_briefly && high > max_i64(p->offset, low))
+            more = doubtful_n++ < DOUBTFUL_MAX;
         p->offset = RD_KAFKA_OFFSET_END;
         if (!more) rd_kafka_topic_partition_list_del_by_idx(partitions, i);
     }

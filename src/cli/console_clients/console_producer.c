@@ -14,6 +14,7 @@
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/number.h"
+#include "rk/topic_setting.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -23,6 +24,8 @@
 #define SERVE_MS 200
 #define METADATA_WAIT_MS_MAX 3200
 #define RECORD_OVERHEAD_BYTES 7
+#define BULK_BYTES (1 << 20) /* an input of this size is worth larger batches */
+#define BULK_BATCH_BYTES (256 << 10)
 #define PROPAGATION_MS_MAX (INT32_MAX / 1000) /* librdkafka converts it to microseconds in an int */
 
 struct reader {
@@ -37,10 +40,13 @@ struct console_producer {
     struct reader reader;
     struct remote *registry;
     struct serde_writer keys, values;
+    struct properties *props;
     rd_kafka_t *rk;
     rd_kafka_topic_t *handle; /* of the topic, from the first record on */
     const char *topic;
     bool sync, prompt;
+    bool may_enlarge; /* the batch size is still the default */
+    bool enlarged;
     int64_t lost, max_block_ms, queue_bytes;
     int64_t batch_bytes, keyless_bytes; /* the second begins at a random multiple of the first */
     /* librdkafka also calls a partition unavailable that its broker's thread has yet to take over. So the
@@ -253,7 +259,9 @@ static void send_record(struct console_producer *p, rd_kafka_headers_t *headers,
                                 RD_KAFKA_V_VALUE((void *)(uintptr_t)value.p, value.n),
                                 RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_OPAQUE((void *)turn), RD_KAFKA_V_END);
         if (err != RD_KAFKA_RESP_ERR__QUEUE_FULL || rk_signal) break;
-        rd_kafka_poll(p->rk, SERVE_MS);
+        /* With many partitions, the queue is full before any large batch is, and they would all linger. */
+        if (p->enlarged) rk_flush(p->rk, SERVE_MS);
+        else rd_kafka_poll(p->rk, SERVE_MS);
     }
     if (err) {
         if (headers) rd_kafka_headers_destroy(headers);
@@ -317,22 +325,9 @@ static void prompt(const struct console_producer *p)
     fflush(stdout);
 }
 
-static int send_all(struct console_producer *p)
-{
-    struct input in = {.producer = p->rk, .cr_ends_line = true};
-    int rc = 0;
-    prompt(p);
-    for (struct slice line; rc == 0 && !(p->sync && p->lost) && input_next(&in, &line);) {
-        rc = send_line(p, line);
-        if (rc == 0) prompt(p);
-    }
-    input_fini(&in);
-    return in.failed ? ERR_IO : rc;
-}
-
 /* Options first as the tool's defaults, then the user's file and properties, then the options that were
- * given: what the user said in so many words wins. */
-static void configure(struct properties *p, const struct cli_option *o)
+ * given: what the user said in so many words wins. Returns whether the user has chosen the batch size. */
+static bool configure(struct properties *p, const struct cli_option *o)
 {
     static const struct {
         const char *option, *property, *value;
@@ -364,8 +359,11 @@ static void configure(struct properties *p, const struct cli_option *o)
         const char *v = cli_value(o, map[i].option);
         if (cli_given(o, map[i].option)) properties_set(p, map[i].property, v ? v : "gzip");
     }
+    bool chosen = properties_get(&user, "batch.size") || cli_given(o, "batch-size") ||
+                  cli_given(o, "max-partition-memory-bytes");
     properties_free(&user);
     rk_plain_values(p); /* of the options */
+    return chosen;
 }
 
 /* What the user's settings leave open. */
@@ -416,15 +414,22 @@ static void partitioner_set(struct console_producer *p, const struct properties 
     rd_kafka_topic_conf_set_partitioner_cb(topic_conf, partition_cb);
 }
 
-static int run(struct console_producer *p, const struct properties *props)
+static void unknown_ignore_cb(void *arg, const char *name)
 {
-    struct strbuf why;
+    (void)arg;
+    (void)name;
+}
+
+/* Only the first client warns about unknown settings. */
+static int client_open(struct console_producer *p, bool first)
+{
+    struct strbuf why = {0};
     rd_kafka_conf_t *conf;
     char error[512];
-    strbuf_init(&why);
-    int rc = rk_tool_conf(props, true, &conf, &why);
+    int rc = first ? rk_tool_conf(p->props, true, &conf, &why)
+                   : rk_conf_new(p->props, true, unknown_ignore_cb, NULL, &conf, &why);
     if (rc == 0) {
-        partitioner_set(p, props, conf);
+        partitioner_set(p, p->props, conf);
         rd_kafka_conf_set_opaque(conf, p);
         rd_kafka_conf_set_dr_msg_cb(conf, delivered_cb);
         rd_kafka_conf_set_error_cb(conf, error_cb);
@@ -435,23 +440,75 @@ static int run(struct console_producer *p, const struct properties *props)
             rc = ERR_INVALID_CONFIG;
         }
     }
-    if (rc) {
-        fprintf(stderr, "org.apache.kafka.common.config.ConfigException: %s\n", why.s);
-        strbuf_fini(&why);
-        return 1;
-    }
-    p->queue_bytes = rk_queue_bytes(p->rk);
-    rk_catch_signals();
-    rc = send_all(p);
-    int signal_at_end = rk_signal;
-    rk_signal = 0; /* a second one ends the wait below */
-    await_deliveries(p);
-    if (rd_kafka_outq_len(p->rk) > 0) p->lost += rd_kafka_outq_len(p->rk);
+    if (rc) fprintf(stderr, "org.apache.kafka.common.config.ConfigException: %s\n", why.s);
+    else p->queue_bytes = rk_queue_bytes(p->rk);
+    strbuf_fini(&why);
+    return rc;
+}
+
+static void client_close(struct console_producer *p)
+{
     if (p->handle) rd_kafka_topic_destroy(p->handle);
     rk_client_free(p->rk);
     i64s_fini(&p->leaderless);
+    p->rk = NULL;
+    p->handle = NULL;
+    p->connected = p->has_delivered = false;
+}
+
+/* librdkafka sends one batch in a request, and does not split one that the topic refuses. So batches grow
+ * only if the topic's limit can be read. Their size is fixed when a client is made, which takes a new one. */
+static int batches_enlarge(struct console_producer *p)
+{
+    char text[24];
+    int64_t limit;
+    p->may_enlarge = false;
+    if (!p->connected || p->lost ||
+        !rk_topic_number(p->rk, p->topic, "max.message.bytes", METADATA_WAIT_MS_MAX, &limit))
+        return 0;
+    int64_t bytes = min_i64(limit / 2, BULK_BATCH_BYTES);
+    if (bytes <= p->batch_bytes) return 0;
+    await_deliveries(p);
+    if (rk_signal || p->lost) return 0;
+
+    snprintf(text, sizeof text, "%lld", (long long)bytes);
+    properties_set(p->props, "batch.size", text);
+    p->enlarged = true;
+    client_close(p);
+    return client_open(p, false);
+}
+
+static int send_all(struct console_producer *p)
+{
+    struct input in = {.producer = p->rk, .cr_ends_line = true};
+    int64_t bytes = 0;
+    int rc = 0;
+    prompt(p);
+    for (struct slice line; rc == 0 && !(p->sync && p->lost) && input_next(&in, &line);) {
+        rc = send_line(p, line);
+        if (rc == 0) prompt(p);
+        bytes += (int64_t)line.n + 1;
+        if (rc || bytes < BULK_BYTES || !p->may_enlarge) continue;
+        rc = batches_enlarge(p);
+        in.producer = p->rk;
+    }
+    input_fini(&in);
+    return in.failed ? ERR_IO : rc;
+}
+
+static int run(struct console_producer *p)
+{
+    if (client_open(p, true)) return 1;
+    rk_catch_signals();
+    int rc = send_all(p);
+    int signal_at_end = rk_signal;
+    rk_signal = 0; /* a second one ends the wait below */
+    if (p->rk) {
+        await_deliveries(p);
+        p->lost += rd_kafka_outq_len(p->rk);
+        client_close(p);
+    }
     pattern_free(p->reader.headers_pattern);
-    strbuf_fini(&why);
     return rc || p->lost ? 1 : signal_at_end ? 128 + signal_at_end : 0;
 }
 
@@ -484,7 +541,7 @@ int console_producer_main(int argc, char **argv)
         USAGE_FLAG("sync", "wait for each record's acknowledgement before the next is sent"),
         USAGE_VALUE("compression-codec", "none, gzip, snappy, lz4 or zstd; gzip if no value is given",
                     .if_bare = "gzip"),
-        USAGE_VALUE("batch-size", "batch size in bytes (default: 16384)",
+        USAGE_VALUE("batch-size", "batch size in bytes (default: 16384, and more for a long input)",
                     .yields_to = "max-partition-memory-bytes"),
         USAGE_VALUE("message-send-max-retries", "retries before a record fails (default: 3)"),
         USAGE_VALUE("retry-backoff-ms", "delay before a retry (default: 100)"),
@@ -524,13 +581,14 @@ int console_producer_main(int argc, char **argv)
         !serde_class(reader_class, "MessageReader", NULL))
         tool_usage_error("The line reader %s is a Java class; moldau reads lines only", reader_class);
     struct properties props = {0}, reader = {0};
-    configure(&props, o);
+    p.props = &props;
+    p.may_enlarge = !configure(&props, o) && !p.sync;
     properties_set(&props, "bootstrap.servers", cli_bootstrap(o));
     complete(&props);
     p.max_block_ms = rk_number_get(&props, "max.block.ms", 0);
     rk_properties(&reader, o, "Warning:", "reader-config", NULL, "reader-property", "property");
     reader_init(&p.reader, &reader);
-    int rc = schemas_choose(&p, o, &reader, &props) ? run(&p, &props) : 1;
+    int rc = schemas_choose(&p, o, &reader, &props) ? run(&p) : 1;
     serde_writer_fini(&p.keys);
     serde_writer_fini(&p.values);
     remote_free(p.registry);

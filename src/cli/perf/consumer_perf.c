@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+#define BATCH_RECORDS 1000
+
 /* Totals since the start, at one moment. */
 struct consumed {
     int64_t at_ms, records, bytes, join_ms;
@@ -15,6 +17,7 @@ struct consumer_perf {
     struct perf_plan plan;
     struct consumed now;
     int64_t joining_since_ms;
+    struct ahead ahead;
 };
 
 static void consumer_perf_rebalanced_cb(struct perf_client *c, bool assigned,
@@ -24,6 +27,36 @@ static void consumer_perf_rebalanced_cb(struct perf_client *c, bool assigned,
     (void)partitions;
     if (assigned && p->joining_since_ms) p->now.join_ms += os_now_mono_ms() - p->joining_since_ms;
     p->joining_since_ms = assigned ? 0 : os_now_mono_ms();
+}
+
+/* A rebalance makes librdkafka 2.0 drop the batch that it is collecting, although it commits those records.
+ * They are therefore counted as they join the batch, or the counts of a group's members would not add up. */
+static rd_kafka_resp_err_t consumer_perf_consumed_cb(rd_kafka_t *rk, rd_kafka_message_t *m, void *client)
+{
+    struct consumer_perf *p = CONTAINER_OF(client, struct consumer_perf, client);
+    (void)rk;
+    p->now.records++;
+    p->now.bytes += (int64_t)(m->len + m->key_len);
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+/* Waits for a record, and then takes those that are there. One at a time, each would cost two readings of the
+ * clock, and contend for the allocator with the thread that fetches. */
+static void consumer_perf_poll(struct consumer_perf *p)
+{
+    struct perf_client *c = &p->client;
+    rd_kafka_message_t *batch[BATCH_RECORDS];
+    if (!(batch[0] = perf_poll(c, PERF_POLL_MS))) return;
+    size_t wanted = (size_t)min_i64(p->plan.records_n - p->now.records, BATCH_RECORDS - 1);
+    rd_kafka_queue_t *queue = rd_kafka_queue_get_consumer(c->rk);
+    ssize_t n = 1 + max_i64(rd_kafka_consume_batch_queue(queue, 0, batch + 1, wanted), 0);
+    rd_kafka_queue_destroy(queue);
+
+    for (ssize_t i = 0; i < n; i++) {
+        if (batch[i]->err) perf_consumer_error(c, batch[i]);
+        else ahead_polled(&p->ahead, c->rk, batch[i]);
+        rd_kafka_message_destroy(batch[i]);
+    }
 }
 
 static void consumer_perf_print(const struct consumer_perf *p, const struct consumed *since)
@@ -46,21 +79,16 @@ static void consumer_perf_run(struct consumer_perf *p)
     struct perf_client *c = &p->client;
     struct consumed start = {.at_ms = os_now_mono_ms()}, reported = start;
     int64_t received_ms = start.at_ms;
-    struct ahead ahead;
-    ahead_init(&ahead, rd_kafka_conf(c->rk));
+    ahead_init(&p->ahead, rd_kafka_conf(c->rk));
     p->now = start;
     p->joining_since_ms = start.at_ms;
     while (perf_running(c) && p->now.records < p->plan.records_n &&
            p->now.at_ms - received_ms <= p->plan.timeout_ms) {
-        rd_kafka_message_t *m = perf_poll(c, 0); /* cheaper, since it reads no clock */
-        if (!m) m = perf_poll(c, PERF_POLL_MS);
+        int64_t records = p->now.records;
+        consumer_perf_poll(p);
         p->now.at_ms = os_now_mono_rough_ms();
-        if (!m) continue;
+        if (p->now.records == records) continue;
         received_ms = p->now.at_ms;
-        p->now.records++;
-        p->now.bytes += (int64_t)(m->len + m->key_len);
-        ahead_polled(&ahead, c->rk, m);
-        rd_kafka_message_destroy(m);
         if (p->now.at_ms - reported.at_ms < p->plan.report_ms) continue;
         if (p->plan.detailed) consumer_perf_print(p, &reported);
         reported = p->now;
@@ -91,6 +119,7 @@ static void consumer_perf_properties(struct perf_client *c, const struct cli_opt
     properties_set(&c->props, "max.partition.fetch.bytes", usage_value(o, "fetch-size", "1048576"));
     perf_default(c, "check.crcs", "false"); /* as Kafka's tool */
     properties_set(&c->props, "auto.offset.reset", cli_given(o, "from-latest") ? "latest" : "earliest");
+    ahead_wait_briefly(&c->props);
     perf_default(c, "client.id", "perf-consumer-client");
     if (cli_given(o, "include") && properties_flag(&c->props, "exclude.internal.topics", true))
         perf_default(c, "topic.blacklist",
@@ -114,7 +143,8 @@ int consumer_perf_main(int argc, char **argv)
         USAGE_VALUE("num-fetch-threads", "accepted but ignored, as in Kafka 3"),
         {0},
     };
-    struct consumer_perf p = {.client.rebalanced_cb = consumer_perf_rebalanced_cb};
+    struct consumer_perf p = {
+        .client = {.rebalanced_cb = consumer_perf_rebalanced_cb, .consumed_cb = consumer_perf_consumed_cb}};
     usage_parse(argc, argv, "moldau consumer-perf-test: measure a consumer's throughput", o, NULL, NULL);
     cli_ignore(o, "threads", "since Kafka 3");
     cli_ignore(o, "num-fetch-threads", "since Kafka 3");

@@ -91,6 +91,27 @@ static int perf_stats_cb(rd_kafka_t *rk, char *text, size_t n, void *client)
     return 0;
 }
 
+static rd_kafka_resp_err_t perf_created_cb(rd_kafka_t *rk, const rd_kafka_conf_t *conf, void *client,
+                                           char *error, size_t error_n)
+{
+    (void)conf;
+    (void)error;
+    (void)error_n;
+    return rd_kafka_interceptor_add_on_consume(rk, "perf", ((struct perf_client *)client)->consumed_cb,
+                                               client);
+}
+
+/* A copy of a configuration has no interceptors of its own accord, and rk_client_new may make one. */
+static rd_kafka_resp_err_t perf_intercept(rd_kafka_conf_t *conf, const rd_kafka_conf_t *original,
+                                          size_t filters_n, const char **filters, void *client)
+{
+    (void)original;
+    (void)filters_n;
+    (void)filters;
+    rd_kafka_conf_interceptor_add_on_conf_dup(conf, "perf", perf_intercept, client);
+    return rd_kafka_conf_interceptor_add_on_new(conf, "perf", perf_created_cb, client);
+}
+
 static void perf_producer_defaults(struct perf_client *c)
 {
     const char *acks = properties_get(&c->props, "acks");
@@ -134,6 +155,7 @@ void perf_open(struct perf_client *c, rd_kafka_type_t type)
     rd_kafka_conf_set_stats_cb(conf, perf_stats_cb);
     if (c->delivered_cb) rd_kafka_conf_set_dr_msg_cb(conf, c->delivered_cb);
     if (c->rebalanced_cb) rd_kafka_conf_set_rebalance_cb(conf, perf_rebalance_cb);
+    if (c->consumed_cb) perf_intercept(conf, NULL, 0, NULL, c);
     c->rk = rk_client_new(type, conf, error, sizeof error);
     if (!c->rk) cli_die("%s", error);
     c->queue_bytes = rk_queue_bytes(c->rk);
@@ -208,13 +230,18 @@ void perf_subscribe(struct perf_client *c, const char *name, const char *pattern
     strbuf_fini(&why);
 }
 
+void perf_consumer_error(struct perf_client *c, const rd_kafka_message_t *m)
+{
+    if (rk_is_corrupt(m) || rk_ends_consumer(m->err)) perf_fail(c, rd_kafka_message_errstr(m));
+    else perf_error_cb(c->rk, m->err, rd_kafka_message_errstr(m), c);
+}
+
 rd_kafka_message_t *perf_poll(struct perf_client *c, int wait_ms)
 {
     rd_kafka_message_t *m = rd_kafka_consumer_poll(c->rk, wait_ms);
     if (m && !m->err) return m;
     if (m) {
-        if (rk_is_corrupt(m) || rk_ends_consumer(m->err)) perf_fail(c, rd_kafka_message_errstr(m));
-        else perf_error_cb(c->rk, m->err, rd_kafka_message_errstr(m), c);
+        perf_consumer_error(c, m);
         rd_kafka_message_destroy(m);
     }
     rd_kafka_poll(c->rk, 0);

@@ -21,6 +21,7 @@ struct perf_client {
     void (*delivered_cb)(rd_kafka_t *rk, const rd_kafka_message_t *m, void *client);
     void (*rebalanced_cb)(struct perf_client *c, bool assigned,
                           const rd_kafka_topic_partition_list_t *partitions);
+    rd_kafka_interceptor_f_on_consume_t *consumed_cb;
     bool keeps_metrics;
     int64_t close_timeout_ms; /* how long a consumer may take to leave its group; 0: RK_CLOSE_MS */
 
@@ -59,6 +60,8 @@ bool perf_send_again(struct perf_client *c, rd_kafka_resp_err_t err, size_t byte
 
 /* Takes the arguments of subscription_set_one. */
 void perf_subscribe(struct perf_client *c, const char *name, const char *pattern);
+/* Handles a message that is an error. */
+void perf_consumer_error(struct perf_client *c, const rd_kafka_message_t *m);
 /* The next record, or NULL. Handles errors and rebalances. */
 rd_kafka_message_t *perf_poll(struct perf_client *c, int wait_ms);
 

@@ -1,9 +1,12 @@
 """The commands that handle records, each beside the program that people would use instead: kcat, or Python with fastavro."""
 # The helpers in tests/lib have no annotations.
 # mypy: disable-error-code="import-not-found, import-untyped, no-untyped-call"
+import http.server
 import json
 import os
+import statistics
 import subprocess
+import threading
 import time
 from pathlib import Path
 
@@ -14,7 +17,7 @@ from options import QUICK
 from system import Rows, System
 from web_console import Service
 
-CASE_NAMES = ["commands", "refetching"]
+CASE_NAMES = ["commands", "untuned", "refetching"]
 SCHEMA = json.dumps({"type": "record", "name": "Order", "fields": [
     {"name": name, "type": kind} for name, kind in [("id", "long"), ("customer", "string"), ("total", "double"), ("paid", "boolean"), ("note", "string")]]})
 FASTAVRO = """import fastavro, json, sys
@@ -67,6 +70,51 @@ def commands() -> None:
             "peer": spent([install.python("fastavro", ["fastavro==1.12.1"]), "-c", FASTAVRO, SCHEMA], lines)[1]}
     s.stop()
     rounds.table(f"{n:,} JSON records of 150 bytes", rows.items())
+
+
+class Sink(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.wfile.write(b"HTTP/1.1 204 No Content\r\n\r\n")
+
+
+def untuned() -> None:
+    """Other shapes of input: schemas, large records, and partitions that are mostly empty."""
+    n = 200000
+    s = System("moldau", group_initial_rebalance_delay_ms=0)
+    s.create({"avro": 8, "json": 8, "large": 4, "sparse": 8})
+    address, lines, large = f"127.0.0.1:{s.port}", Path(s.dir, "lines"), Path(s.dir, "large")
+    server = ["--bootstrap-server", address, "--topic"]
+    lines.write_text("".join(order(i) + "\n" for i in range(n)))
+    large.write_text(f'{{"orders": [{", ".join(map(order, range(4500)))}]}}\n' * 100)
+    rows: Rows = {}
+
+    with Service("registry", "--bootstrap-server", address) as registry:
+        for topic, schema in ("avro", {"schema": SCHEMA}), ("json", {"schemaType": "JSON", "schema": '{"type": "object"}'}):
+            assert registry.http("POST", f"/subjects/{topic}-value/versions", json.dumps(schema)).status == 200
+            tool = [MOLDAU, "records", "--registry", registry.url, *server, topic]
+            spent([*tool, "--upload", str(lines), "--upload-format", "json"])
+            rows[f"a search of {n:,} records with a schema, {topic} (CPU s)"] = {"moldau": spent([*tool, "--search", "value.total < 0"])[1]}
+
+    spent([MOLDAU, "records", *server, "large", "--upload", str(large), "--values"])
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sink) as sink:
+        threading.Thread(target=sink.serve_forever).start()
+        try:
+            rows["listen --post, 100 JSON records of 650 KB (CPU s)"] = {"moldau": spent(
+                [MOLDAU, "listen", *server, "large", "--group", "g", "--from-beginning", "--max-records", "100", "--post", f"http://127.0.0.1:{sink.server_port}/"])[1]}
+        finally:
+            sink.shutdown()
+
+    lines.write_text("x\n")
+    spent(["kcat", "-b", address, "-t", "sparse", "-P", "-p", "5"], lines)
+    readers = {"moldau": [MOLDAU, "console-consumer", *server, "sparse", "--from-beginning", "--max-messages", "1"],
+               "peer": ["kcat", "-b", address, "-t", "sparse", "-C", "-c", "1"]}
+    rows["console-consumer, one record in eight partitions, beside kcat (mean s)"] = {
+        name: statistics.mean(spent(command)[0] for _ in range(10)) for name, command in readers.items()}
+    s.stop()
+    rounds.table("commands on other inputs", rows.items())
 
 
 def read_mb(s: System) -> float:

@@ -1,5 +1,6 @@
 /* The table of settings as data, and finding a setting by its name. */
 #include "conf/conf_int.h"
+#include "base/spelling.h"
 
 #define ANY                                                                                                  \
     {                                                                                                        \
@@ -135,30 +136,12 @@ const struct conf_def *conf_def_prefixed(struct slice name)
     return NULL;
 }
 
-size_t conf_name_distance(struct slice a, struct slice b, size_t limit)
-{
-    size_t row[128], bn = b.n;
-    if (bn >= NELEMS(row) || (a.n > bn ? a.n - bn : bn - a.n) >= limit) return limit;
-    for (size_t j = 0; j <= bn; j++) row[j] = j;
-    for (size_t i = 0; i < a.n; i++) {
-        size_t diagonal = row[0], best = row[0] = i + 1;
-        for (size_t j = 0; j < bn; j++) {
-            size_t replace = diagonal + (a.p[i] != b.p[j]);
-            diagonal = row[j + 1];
-            row[j + 1] = min_size(replace, min_size(row[j], row[j + 1]) + 1);
-            best = min_size(best, row[j + 1]);
-        }
-        if (best >= limit) return limit;
-    }
-    return min_size(row[bn], limit);
-}
-
 const struct conf_def *conf_def_nearest(struct slice name)
 {
     const struct conf_def *nearest = NULL;
     size_t limit = name.n / 4 + 2;
     for (int i = 0; i < CONF_BROKER_COUNT; i++) {
-        size_t d = conf_name_distance(name, slice_of(defs[i].name, defs[i].name_n), limit);
+        size_t d = spelling_distance(name, slice_of(defs[i].name, defs[i].name_n), limit);
         if (d < limit) {
             limit = d;
             nearest = &defs[i];

@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "conf/conf_env.h"
 #include "conf/conf_int.h"
+#include "base/spelling.h"
 #include "conf/conf_listener.h"
 
 #include <ctype.h>
@@ -36,7 +37,7 @@ static bool is_guard(const char *setting)
 /* ---- names ---- */
 static bool is_near(const char *name, const char *setting)
 {
-    return conf_name_distance(slice_cstr(name), slice_cstr(setting), EDITS_MAX + 1) <= EDITS_MAX;
+    return spelling_distance(slice_cstr(name), slice_cstr(setting), EDITS_MAX + 1) <= EDITS_MAX;
 }
 
 /* Returns the guard within EDITS_MAX edits, or NULL. A topic's setting stands for the broker's. */
@@ -46,7 +47,7 @@ static const char *guard_nearest(const char *name)
     size_t limit = EDITS_MAX + 1;
     for (enum conf_id id = 0; id < CONF_TOPIC_END; id++) {
         const struct conf_def *d = conf_def(id);
-        size_t edits = conf_name_distance(slice_cstr(name), slice_of(d->name, d->name_n), limit);
+        size_t edits = spelling_distance(slice_cstr(name), slice_of(d->name, d->name_n), limit);
         if (edits == limit || !is_guard(d->name)) continue;
         limit = edits;
         nearest = id < CONF_BROKER_COUNT ? d : conf_def_synonym(d, 0, NULL);
@@ -104,8 +105,8 @@ static const char *guard_meant(const char *name)
 static const char *prefixed_guard_meant(const char *name)
 {
     const char *guard = NULL, *dot = strchr(name, '.');
-    if (!dot || conf_name_distance(slice_of(name, (size_t)(dot - name)), slice_cstr("listener"),
-                                   EDITS_MAX + 1) > EDITS_MAX)
+    if (!dot || spelling_distance(slice_of(name, (size_t)(dot - name)), slice_cstr("listener"),
+                                  EDITS_MAX + 1) > EDITS_MAX)
         return NULL;
     for (; dot && !guard; dot = strchr(dot + 1, '.')) guard = guard_meant(dot + 1);
     return guard;

@@ -60,17 +60,27 @@ static void read_logging(struct conf_reader *r)
                   "copytruncate");
 }
 
-static void read_general(struct conf_reader *r)
+static void check_section_name(struct conf_reader *r, const struct toml *t)
 {
     static const char *const known[] = {"general", "logging",   "zookeeper", "client-profile", "tls",
                                         "sasl",    "iam",       "cluster",   "consumer",       "httpserver",
                                         "storage", "evaluator", "notifier",  "metrics",        "history"};
-    for (const struct toml *t = r->file->u.in.first; t; t = t->next) {
-        size_t i = 0;
-        while (i < NELEMS(known) && strcmp(t->key, known[i]) != 0) i++;
-        struct conf_section s = {t->key, "", t};
-        if (i == NELEMS(known)) conf_note(r, &s, NULL, "there is no such section; it has no effect");
+    const struct conf_section s = {t->key, "", t};
+    const char *meant = NULL;
+    for (size_t i = 0; i < NELEMS(known); i++) {
+        if (strcmp(t->key, known[i]) != 0) {
+            if (!meant && conf_resembles(t->key, known[i])) meant = known[i];
+        } else if (t->type == TOML_TABLE || !conf_guard_resembled(t->key)) return;
     }
+    if (t->type != TOML_TABLE && conf_guard_resembled(t->key))
+        conf_refuse(r, &s, NULL, "this setting belongs in a section");
+    else if (meant) conf_refuse(r, &s, NULL, "there is no such section; did you mean %s?", meant);
+    else conf_note(r, &s, NULL, "there is no such section; it has no effect");
+}
+
+static void read_general(struct conf_reader *r)
+{
+    for (const struct toml *t = r->file->u.in.first; t; t = t->next) check_section_name(r, t);
     struct conf_section general = section_named(r, "general", "");
     struct conf_section zookeeper = section_named(r, "zookeeper", "");
     /* The prefix itself is the file's: with it begins what the environment may say. */
@@ -125,6 +135,17 @@ static void file_needed(struct conf_reader *r, const struct conf_section *s, con
     strbuf_fini(&why);
 }
 
+/* In Burrow, any name switches TLS on. A misspelled one would trust other authorities than were meant. */
+static void tls_absence_report(struct conf_reader *r, const struct conf_section *s)
+{
+    const struct toml *all = section_named(r, "tls", "").table, *t = all ? all->u.in.first : NULL;
+    while (t && !conf_resembles(s->name, t->key)) t = t->next;
+    if (t) conf_refuse(r, s, NULL, "there is no such section; did you mean %s?", t->key);
+    else
+        conf_note(r, s, NULL,
+                  "there is no such section; TLS is on, with the system's certificate authorities");
+}
+
 static struct lag_tls *read_tls(struct conf_reader *r, const char *name, bool server)
 {
     struct conf_section s = section_named(r, "tls", name);
@@ -142,9 +163,7 @@ static struct lag_tls *read_tls(struct conf_reader *r, const char *name, bool se
     } else if (*t->certfile || *t->keyfile) {
         conf_note(r, &s, NULL, "a client certificate requires cafile, certfile and keyfile");
     }
-    if (!s.table)
-        conf_note(r, &s, NULL,
-                  "there is no such section; TLS is on, with the system's certificate authorities");
+    if (!s.table && !*t->cafile) tls_absence_report(r, &s);
     return t;
 }
 

@@ -24,9 +24,13 @@ void *conf_refuse(struct conf_reader *r, const struct conf_section *s, const cha
 void conf_note(struct conf_reader *r, const struct conf_section *s, const char *setting, const char *fmt, ...)
     PRINTF_LIKE(4, 5);
 /* Fills into with the section's settings: from the environment, the file, or their defaults. Names that are
- * not in the table are noted. */
+ * not in the table are noted, or refused if they may be meant to protect something. */
 void conf_read(struct conf_reader *r, const struct conf_section *s, const struct form_field *settings,
                size_t n, void *into);
+/* Returns true if name may be a misspelling of known. */
+bool conf_resembles(const char *name, const char *known);
+/* Returns the setting for logins, TLS or filters that name is or resembles, or NULL. */
+const char *conf_guard_resembled(const char *name);
 /* Is it given, by the file or by the environment? */
 bool conf_given(const struct conf_reader *r, const struct conf_section *s, const char *setting);
 /* [of.a], [of.b], …: an array of so many elements, zeroed; *sections has their tables. */

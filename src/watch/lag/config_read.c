@@ -1,4 +1,5 @@
 #include "lag/config_int.h"
+#include "base/spelling.h"
 #include "base/url.h"
 #include "base/text.h"
 
@@ -6,6 +7,8 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+#define EDITS_MAX 2
 
 /* ---- sentences ---- */
 
@@ -39,6 +42,51 @@ void conf_note(struct conf_reader *r, const struct conf_section *s, const char *
     sentence(r, r->notes, s, setting, fmt, ap);
     va_end(ap);
     strbuf_add_char(r->notes, '\n');
+}
+
+/* ---- unknown names ---- */
+
+bool conf_resembles(const char *name, const char *known)
+{
+    return spelling_distance(slice_cstr(name), slice_cstr(known), EDITS_MAX + 1) <= EDITS_MAX;
+}
+
+const char *conf_guard_resembled(const char *name)
+{
+    static const char *const guards[] = {
+        "client-profile", "tls",       "sasl",     "iam",      "command-config",  "cafile",
+        "certfile",       "keyfile",   "username", "password", "token",           "credentials",
+        "allowed-hosts",  "auth-type", "extra-ca", "headers",  "group-allowlist", "group-denylist"};
+    const char *found = NULL;
+    for (size_t i = 0; i < NELEMS(guards); i++) {
+        if (strcmp(name, guards[i]) == 0) return guards[i];
+        /* Two edits turn almost any short word into another. */
+        bool comparable = strlen(guards[i]) > 3 || strlen(name) == 3;
+        if (!found && comparable && conf_resembles(name, guards[i])) found = guards[i];
+    }
+    return found;
+}
+
+static bool section_guards(const struct conf_section *s)
+{
+    static const char *const kinds[] = {"client-profile", "tls", "sasl", "iam", "httpserver"};
+    for (size_t i = 0; i < NELEMS(kinds); i++)
+        if (strcmp(s->of, kinds[i]) == 0) return true;
+    return false;
+}
+
+/* Burrow ignores unknown names, and its files may have some. One that may be meant as a guard is refused. */
+static void unknown_report(struct conf_reader *r, const struct conf_section *s, const char *name)
+{
+    const char *guard = conf_guard_resembled(name);
+    if (strcmp(name, "group-whitelist") == 0 || strcmp(name, "group-blacklist") == 0)
+        conf_refuse(r, s, name, "this setting was renamed to group-%slist",
+                    name[6] == 'w' ? "allow" : "deny");
+    else if (guard && strcmp(name, guard) == 0)
+        conf_refuse(r, s, name, "this setting belongs in another section");
+    else if (guard) conf_refuse(r, s, name, "there is no such setting; did you mean %s?", guard);
+    else if (section_guards(s)) conf_refuse(r, s, name, "there is no such setting; correct or remove it");
+    else conf_note(r, s, name, "there is no such setting; it has no effect");
 }
 
 /* ---- the environment ---- */
@@ -100,11 +148,7 @@ void conf_read(struct conf_reader *r, const struct conf_section *s, const struct
     for (const struct toml *t = s->table ? s->table->u.in.first : NULL; t; t = t->next) {
         size_t i = 0;
         while (i < n && strcmp(settings[i].name, t->key) != 0) i++;
-        if (i < n) continue;
-        if (strcmp(t->key, "group-whitelist") == 0 || strcmp(t->key, "group-blacklist") == 0)
-            conf_refuse(r, s, t->key, "this setting was renamed to group-%slist",
-                        t->key[6] == 'w' ? "allow" : "deny");
-        else conf_note(r, s, t->key, "there is no such setting; it has no effect");
+        if (i == n) unknown_report(r, s, t->key);
     }
     for (size_t i = 0; i < n; i++) set_one(r, s, &settings[i], into);
 }

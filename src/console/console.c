@@ -135,12 +135,6 @@ static int console_init(struct console *c, struct strbuf *why)
     c->upkeep.fire = upkeep;
     int rc = os_self_path(c->program, sizeof c->program);
     if (rc) strbuf_printf(why, "the program cannot find its own file: %s", os_why());
-    for (size_t i = 0; i < s->masks_n; i++)
-        if (s->masks[i].spaced)
-            logline(LOG_WARN, "console",
-                    "[mask.%s]: \"%s\" is read as one name; list several as [\"a\", \"b\"], or "
-                    "join the words of one with _",
-                    s->masks[i].name, s->masks[i].spaced);
     if (rc == 0) rc = audit_check(s, why);
     if (rc == 0 && s->history) rc = history_check(c->shard.os, s->history, why);
     if (rc == 0 && s->oidc.issuer) rc = http_load(why);

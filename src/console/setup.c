@@ -130,6 +130,9 @@ static const char *mask_field_fault(const char *field)
         n = text_space_bytes(slice_of(name.p + at, name.n - at));
         if (n && (!at || at + n == name.n || field + at == last)) return "begins or ends with a space";
     }
+    for (const char *p = field; *p; p++)
+        if (text_space_bytes(slice_cstr(p)))
+            return "has a space; list several names as [\"a\", \"b\"], or join the words of one with _";
     return NULL;
 }
 
@@ -154,9 +157,6 @@ static void mask_check(struct form *x, const struct toml *t, void *element)
         const char *fault = mask_field_fault(m->fields.v[i]);
         if (fault) form_fail(x, t, mask_quoted(x, m->fields.v[i]), fault);
     }
-    for (size_t i = 0; i < m->fields.n; i++)
-        for (const char *p = m->fields.v[i]; *p && !m->spaced; p++)
-            if (text_space_bytes(slice_cstr(p))) m->spaced = m->fields.v[i];
 }
 
 static void all_read(struct form *x, const struct toml *root)

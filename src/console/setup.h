@@ -33,7 +33,6 @@ struct setup_mask {
     const char *name;
     struct form_texts clusters, topics, fields;
     bool key;
-    const char *spaced; /* a field with a space, which may be meant as several; or NULL */
 };
 struct setup_oidc {
     const char *issuer; /* NULL: there is no provider */

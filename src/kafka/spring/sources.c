@@ -264,10 +264,21 @@ static bool prefix_take(const char **text, const char *prefix)
     return has;
 }
 
+#define OPTIONAL "optional:"
+#define OPTIONAL_HINT "; to do without it, write " OPTIONAL " before it"
+
+/* Only the second reading decides, since a profile's document may define what a location needs. */
+static bool import_is_required(const struct sources *s, const char *location)
+{
+    const char *action = lookup(s, "spring.config.on-not-found", strlen("spring.config.on-not-found"));
+    return s->profiles && !prefix_take(&location, OPTIONAL) && !(action && strcasecmp(action, "ignore") == 0);
+}
+
 /* The directory of --config stands in for the class path. */
 static int import_load(struct sources *s, const struct setting *t, const char *location)
 {
-    bool optional = prefix_take(&location, "optional:");
+    bool required = import_is_required(s, location);
+    prefix_take(&location, OPTIONAL);
     const char *beside = prefix_take(&location, "file:")        ? ""
                          : prefix_take(&location, "classpath:") ? s->from->file
                          : *location == '/'                     ? ""
@@ -279,24 +290,32 @@ static int import_load(struct sources *s, const struct setting *t, const char *l
         const char *what =
             arena_printf(&s->arena, ": %.*s is not read; only single files with an extension are",
                          (int)(location[scheme] == ':' ? scheme + 1 : strlen(location)), location);
+        if (required) return sources_refuse(s, t, "%s" OPTIONAL_HINT, what);
         if (s->profiles) sources_warn(s, t, what);
         return 0;
     }
     const char *file =
         arena_printf(&s->arena, "%.*s%s", slash ? (int)(slash + 1 - beside) : 0, beside, location);
     int rc = file_load(s, file);
-    if (rc == ERR_NOENT && !optional && s->profiles)
-        sources_warn(s, t, arena_printf(&s->arena, ": %s does not exist", file));
+    if (rc == ERR_NOENT && required) return sources_refuse(s, t, ": %s does not exist" OPTIONAL_HINT, file);
     return rc == 0 || rc == ERR_NOENT ? profile_files_load(s, file) : rc;
 }
 
+/* A placeholder may stand for several locations. One without a value must not hide the list's others. */
 static int imports_load(struct sources *s, const struct setting *t)
 {
-    struct strbuf list = {0};
+    struct strbuf list = {0}, expanded = {0};
     int rc = 0;
-    expand_or_warn(s, t, t->value, s->profiles != NULL, &list);
-    for (struct slice rest = strbuf_slice(&list), one; rc == 0 && text_take_name(&rest, &one);)
-        rc = import_load(s, t, arena_strndup(&s->arena, one.p, one.n));
+    expand_or_warn(s, t, t->value, false, &list);
+    for (struct slice rest = list.n ? strbuf_slice(&list) : slice_cstr(t->value), one;
+         rc == 0 && text_take_name(&rest, &one);) {
+        const char *location = arena_strndup(&s->arena, one.p, one.n);
+        strbuf_reset(&expanded);
+        if (import_is_required(s, location)) rc = sources_expand(s, t, location, &expanded);
+        else expand_or_warn(s, t, location, s->profiles != NULL, &expanded);
+        if (rc == 0 && expanded.n) rc = import_load(s, t, arena_strndup(&s->arena, expanded.s, expanded.n));
+    }
+    strbuf_fini(&expanded);
     strbuf_fini(&list);
     return rc;
 }
@@ -372,10 +391,13 @@ int sources_load(struct sources *s)
                                          "SPRING_CONFIG_LOCATION",  "SPRING_CONFIG_ADDITIONAL_LOCATION",
                                          "SPRING_CONFIG_NAME",      "SPRING_CONFIG_ADDITIONALLOCATION"};
     const char *file = s->from->file;
-    for (size_t i = 0; i < NELEMS(unread); i++)
-        if (env_value(s, unread[i], strlen(unread[i])))
-            sources_warn(s, &(struct setting){.name = arena_printf(&s->arena, "%s", unread[i])},
-                         " is not read; use --config, and spring.config.import in that file");
+    for (size_t i = 0; i < NELEMS(unread); i++) {
+        const char *value = env_value(s, unread[i], strlen(unread[i]));
+        if (value && *value)
+            return sources_refuse(
+                s, &(struct setting){.name = arena_printf(&s->arena, "%s", unread[i])},
+                " is not read; unset it, and use --config and spring.config.import in that file");
+    }
     if (!file) return 0;
     int rc = file_add(s, file, s->from->text);
     if (rc == 0) rc = profiles_find(s);

@@ -278,16 +278,43 @@ TEST(profiles_and_imports_add_files)
     read_fini(&r);
 }
 
-TEST(sources_that_are_not_read_are_named)
+TEST(a_required_source_that_is_not_read_is_refused)
 {
-    static char *const env[] = {"SPRING_APPLICATION_JSON={\"a\": \"secret\"}", NULL};
+    static char *const json[] = {"SPRING_APPLICATION_JSON={\"a\": \"secret\"}", NULL};
+    static char *const location[] = {"SPRING_CONFIG_LOCATION=other.yml", NULL};
+    static const struct {
+        const char *text;
+        char *const *env;
+        const char *why;
+    } cases[] = {
+        {"spring.config.import: absent.yml", NULL,
+         "conf/app.yml:1: spring.config.import: conf/absent.yml does not exist"},
+        {"spring.config.import: [optional:a.yml, absent.yml]", NULL, "conf/absent.yml does not exist"},
+        {"spring.config.import: 'configserver:http://u:secret@h'", NULL, "configserver: is not read"},
+        {"spring.config.import: more/", NULL, "more/ is not read"},
+        {"spring.config.import: ${STAGE}.yml", NULL, "${STAGE} has no value"},
+        {"", json, "SPRING_APPLICATION_JSON is not read"},
+        {"", location, "SPRING_CONFIG_LOCATION is not read"},
+    };
+    for (size_t i = 0; i < NELEMS(cases); i++) {
+        struct read r;
+        read_env(&r, "conf/app.yml", cases[i].text, cases[i].env);
+        CHECK(r.rc && strstr(r.why.s, cases[i].why) && !strstr(r.why.s, "secret"));
+        read_fini(&r);
+    }
+}
+
+TEST(an_optional_source_that_is_not_read_is_named)
+{
+    static char *const lenient[] = {"SPRING_CONFIG_ON_NOT_FOUND=ignore", "SPRING_CONFIG_IMPORT=", NULL};
     struct read r;
-    read_env(&r, "conf/app.yml", "spring.config.import: [absent.yml, 'configserver:http://u:secret@h']\n",
-             env);
+    read_text(&r, "conf/app.yml",
+              "spring.config.import: ['optional:configserver:http://u:secret@h', 'optional:${STAGE}.yml']\n");
     CHECK_INT(r.rc, 0);
-    CHECK(strstr(r.said.s, "SPRING_APPLICATION_JSON is not read") &&
-          strstr(r.said.s, "configserver: is not read"));
-    CHECK(strstr(r.said.s, "conf/absent.yml does not exist") && !strstr(r.said.s, "secret"));
+    CHECK(strstr(r.said.s, "configserver: is not read") && !strstr(r.said.s, "secret"));
+    read_fini(&r);
+    read_env(&r, "conf/app.yml", "spring.config.import: absent.yml\n", lenient);
+    CHECK_INT(r.rc, 0);
     read_fini(&r);
 }
 

@@ -5,6 +5,8 @@
  * A group whose offsets have expired looks the same as a new one, and its backlog must not be passed. So if
  * such a topic has records, the group begins only if the user has chosen the end.
  *
+ * The end of a partition without a leader is unknown, so the start waits for one.
+ *
  * The commits' stamps say what the group has subscribed to. If it exists without any, it may be new to a
  * topic, or have waited for it. Then not even that choice tells which records are owed, and the consumer
  * stops.
@@ -23,7 +25,7 @@
 
 #include <stdlib.h>
 
-#define LEADER_TRIES 10
+#define QUIET_TRIES 10 /* in which a new partition gets its leader */
 #define DOUBT_TRIES 16 /* in which a running consumer finds a new topic, joins and commits */
 
 struct entry {
@@ -258,18 +260,22 @@ static int ends_store(struct start *s, const struct survey_result *r)
 {
     struct tracker *t = s->t;
     struct survey_partition *v = arena_zalloc(&s->arena, (size_t)r->n + 1, sizeof *v);
-    int n = 0, offline_n = 0;
+    const struct survey_partition *offline = NULL;
+    int n = 0;
     for (int i = 0; i < r->n; i++) {
         if (!start_is_new(s, r->v[i].topic)) continue;
         if (r->v[i].answered) v[n++] = r->v[i];
-        else offline_n++;
+        else if (!offline) offline = &r->v[i];
     }
     int rc = ends_check(s, v, n);
     if (rc) return rc;
-    if (offline_n && ++t->start_tries < LEADER_TRIES) return ERR_LEADER_NOT_AVAILABLE;
-    if (offline_n)
-        tracker_log(t, "WARN", "%d of the partitions are offline, and will be read from their beginning",
-                    offline_n);
+    if (offline && ++t->start_tries >= QUIET_TRIES)
+        tracker_log_outage(
+            t, "WARN",
+            "%s-%d is offline, so group %s cannot begin at its end; waiting. To start without it and "
+            "handle all existing records, give --from-beginning (in the C library, from_beginning)",
+            offline->topic, offline->index, t->group);
+    if (offline) return ERR_BUSY;
     t->has_ends = true;
     if (!n) return s->committed.n || tracker_keep_group(t) ? 0 : ERR_COORDINATOR_NOT_AVAILABLE;
     /* If the commit fails, its attempt may have created the group, and these stand in for it. That also

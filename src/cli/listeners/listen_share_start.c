@@ -15,7 +15,7 @@
 #include "os/blocking.h"
 
 #define RETRY_MS 200
-#define LEADER_TRIES 10
+#define QUIET_TRIES 10 /* in which a new partition gets its leader */
 #define TRIES_MAX 25 /* while the group has members */
 #define DOUBT_TRIES 40 /* in which a running member is given a new topic, and fetches from it */
 #define ISOLATION_SETTING "share.isolation.level"
@@ -90,6 +90,18 @@ static int doubt_refuse(struct share_start *s, const char *topic)
     return ERR_INVALID_CONFIG;
 }
 
+/* The end of a partition without a leader is unknown, and the broker would later start it at 0. */
+static int leader_await(struct share_start *s, const struct survey_partition *p)
+{
+    if (++s->leader_tries == QUIET_TRIES)
+        rk_say("WARN",
+               "%s-%d is offline, so group %s cannot begin at its end; waiting. To start without it and "
+               "handle all "
+               "existing records, give --from-beginning",
+               p->topic, p->index, s->tool->conf.group);
+    return ERR_LEADER_NOT_AVAILABLE;
+}
+
 /* If the group has begun already, this only checks that --from-end has nothing to skip. */
 static int ends_store(struct share_start *s, const struct survey_result *r, bool has_begun)
 {
@@ -103,18 +115,20 @@ static int ends_store(struct share_start *s, const struct survey_result *r, bool
     struct kp_alter_share_group_offsets_response altered = {0};
     struct client_call call;
     const char *last = NULL;
-    int offline_n = 0;
+    const struct survey_partition *offline = NULL;
     client_call_init(&call);
     int rc = start_call(s, &call, KP_API_DESCRIBE_SHARE_GROUP_OFFSETS, &describe, &described);
     for (int i = 0; rc == 0 && i < r->n; i++) {
         const struct survey_partition *p = &r->v[i];
         if (has_start(described.groups, p)) continue;
-        if (has_begun) {
-            if (p->answered && p->stamp.high > p->low) rc = doubt_refuse(s, p->topic);
+        if (!p->answered) {
+            offline = p;
             continue;
         }
-        offline_n += !p->answered;
-        if (!p->answered) continue;
+        if (has_begun) {
+            if (p->stamp.high > p->low) rc = doubt_refuse(s, p->topic);
+            continue;
+        }
         if (p->stamp.high > p->low && !s->from_end) {
             strbuf_printf(&s->why,
                           "topic %s has records, but the group has no offset in it. Choose its start with "
@@ -129,11 +143,9 @@ static int ends_store(struct share_start *s, const struct survey_result *r, bool
         alter.topics[alter.topics_n - 1].partitions_n++;
         *next++ = (struct kp_alter_share_group_offsets_request_partition){p->index, p->stamp.high};
     }
-    if (rc == 0 && offline_n && ++s->leader_tries < LEADER_TRIES) rc = ERR_LEADER_NOT_AVAILABLE;
+    if (rc == 0 && offline) rc = leader_await(s, offline);
     if (rc == 0 && alter.topics_n)
         rc = start_call(s, &call, KP_API_ALTER_SHARE_GROUP_OFFSETS, &alter, &altered);
-    if (rc == 0 && offline_n)
-        rk_say("WARN", "%d of the partitions are offline, and will be read from their beginning", offline_n);
     client_call_fini(&call);
     return rc;
 }
@@ -227,7 +239,8 @@ void listen_share_start(struct share_tool *tool, const struct properties *p, con
             break;
         bool away = rc <= ERR_IO || kafka_error_retriable(err_kafka(rc));
         if (!away && (rc != ERR_NON_EMPTY_GROUP || ++tries == TRIES_MAX)) break;
-        if (away && !s.doubt_tries && (s.why.n || ++tries > TRIES_MAX) && !outages++)
+        if (away && !s.doubt_tries && rc != ERR_LEADER_NOT_AVAILABLE && (s.why.n || ++tries > TRIES_MAX) &&
+            !outages++)
             rk_say("WARN", "%s; retrying", s.why.n ? s.why.s : err_text(rc));
     }
     rd_kafka_topic_partition_list_destroy(topics);

@@ -55,7 +55,8 @@ static int trusted(struct tls_context *c, struct os *os, const struct tls_conf *
     if (text) strbuf_add_cstr(&b, text);
     else if (f->truststore) rc = read_store(os, f->truststore, &b, why);
     if (rc == 0 && (text || f->truststore)) {
-        rc = store_trust(c, strbuf_slice(&b), f->truststore_password, &what);
+        bool verifies = server ? f->client_auth != TLS_CLIENT_NONE : !f->any_server;
+        rc = store_trust(c, strbuf_slice(&b), f->truststore_password, verifies, &what);
         tell(text ? NULL : f->truststore, &what, why);
     } else if (rc == 0 && !server) c->o.SSL_CTX_set_default_verify_paths(c->ctx);
     strbuf_fini(&b);

@@ -19,7 +19,7 @@ struct tls_context {
     struct openssl o;
     SSL_CTX *ctx;
     BIO_METHOD *bio;
-    bool any_host, trusts_more_than_java;
+    bool any_host;
     atomic_int refs;
     uint64_t digest;                     /* of the stores and settings */
     uint64_t key_digest;                 /* of the key store alone */
@@ -39,7 +39,9 @@ BIO_METHOD *tls_bio_method(const struct openssl *o);
  * added to the context: as its own (key) or as trusted. */
 int store_use_key(struct tls_context *c, struct slice bytes, const char *store_password,
                   const char *key_password, struct strbuf *why) MUST_USE;
-int store_trust(struct tls_context *c, struct slice bytes, const char *password, struct strbuf *why) MUST_USE;
+/* If the context verifies its peers, a store with certificates that Java ignores is refused. */
+int store_trust(struct tls_context *c, struct slice bytes, const char *password, bool verifies,
+                struct strbuf *why) MUST_USE;
 /* Releases the keys and anchors. */
 void store_fini(struct tls_context *c);
 

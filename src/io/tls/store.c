@@ -72,7 +72,18 @@ static int64_t subjects_bytes(const struct openssl *o, const struct entries *e)
         bytes += 2 + o->i2d_X509_NAME(o->X509_get_subject_name(e->certs[i].x509), NULL);
     return bytes;
 }
-int store_trust(struct tls_context *c, struct slice bytes, const char *password, struct strbuf *why)
+/* OpenSSL would trust every certificate of the store, and so admit peers that Java refuses. */
+static int anchors_check(const struct entries *e, struct strbuf *why)
+{
+    if (entries_all_anchors(e)) return 0;
+    strbuf_add_cstr(why,
+                    "it has certificates that Apache Kafka ignores, such as the issuers of a key; set "
+                    "ssl.truststore.location to a file with only the certificates to trust, as PEM or from "
+                    "keytool -importcert");
+    return ERR_INVALID_CONFIG;
+}
+int store_trust(struct tls_context *c, struct slice bytes, const char *password, bool verifies,
+                struct strbuf *why)
 {
     const struct openssl *o = &c->o;
     struct entries e;
@@ -94,9 +105,9 @@ int store_trust(struct tls_context *c, struct slice bytes, const char *password,
             c->issuer_expiry_ms = max_i64(c->issuer_expiry_ms, cert_expiry_ms(o, e.certs[i].x509));
     }
     c->digest = hash_bytes(c->digest, bytes.p, bytes.n);
-    c->trusts_more_than_java = !entries_all_anchors(&e);
+    if (verifies) rc = anchors_check(&e, why);
     entries_fini(&e);
-    return 0;
+    return rc;
 }
 
 void store_fini(struct tls_context *c)
@@ -104,11 +115,6 @@ void store_fini(struct tls_context *c)
     keys_fini(c);
     for (int i = 0; i < c->anchors_n; i++) c->o.X509_free(c->anchors[i]);
     free(c->anchors);
-}
-
-bool store_trusts_more_than_java(const struct tls_context *c)
-{
-    return c->trusts_more_than_java;
 }
 
 /* ---- as PEM ---- */
@@ -145,7 +151,8 @@ static int store_convert(struct os *os, const char *path, const char *password, 
         strbuf_printf(why, "%s cannot be read: %s", path, os_why());
     if (rc == 0) rc = entries_read(&e, &o, strbuf_slice(&bytes), password, key_password, &what);
     if (rc == 0) {
-        rc = pem_write(&e, key, certs, &what);
+        if (!key) rc = anchors_check(&e, &what);
+        if (rc == 0) rc = pem_write(&e, key, certs, &what);
         entries_fini(&e);
     }
     if (what.n) strbuf_printf(why, "%s: %s", path, what.s);

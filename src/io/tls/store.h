@@ -4,8 +4,6 @@
 
 #include "tls/tls.h"
 
-/* Whether the context trusts certificates that Java ignores in its trust store, such as a key's issuers. */
-bool store_trusts_more_than_java(const struct tls_context *c);
 /* The unencrypted key and the chain in conf's key store, as PEM, for libraries that read nothing else.
  * Blocks. */
 int store_key_pem(struct os *os, const struct tls_conf *conf, struct strbuf *key, struct strbuf *chain,

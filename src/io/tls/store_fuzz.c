@@ -13,7 +13,7 @@ static void look(struct openssl *o, const uint8_t *p, size_t n)
     strbuf_init(&why);
     if (store_use_key(&c, slice_of(p, n), "secret", NULL, &why)) ASSERT(why.n);
     strbuf_reset(&why);
-    if (store_trust(&c, slice_of(p, n), "secret", &why)) ASSERT(why.n);
+    if (store_trust(&c, slice_of(p, n), "secret", true, &why)) ASSERT(why.n);
     strbuf_fini(&why);
     store_fini(&c);
     o->SSL_CTX_free(c.ctx);

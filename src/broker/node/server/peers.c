@@ -64,17 +64,6 @@ bool node_has_run(struct os *os, const struct conf *c)
     return has_run;
 }
 
-static int peer_trust_check(struct os *os, const struct peer *p, struct client_security *s,
-                            struct strbuf *why)
-{
-    struct tls_context *context = NULL;
-    if (!s || !client_security_has_tls(s)) return 0;
-    int rc = client_security_tls(s, os, 0, &context);
-    if (rc == 0) rc = secure_trust_check(p->c, p->listener, context, why);
-    tls_context_put(context);
-    return rc;
-}
-
 static int open_one(struct os *os, const struct conf *c, bool controller, enum peers_refusal refusal,
                     struct client_security **out, struct strbuf *why)
 {
@@ -95,10 +84,6 @@ static int open_one(struct os *os, const struct conf *c, bool controller, enum p
         logline(LOG_ERROR, "server", "cannot log in to other %s through listener %s for now: %s", others,
                 p.listener, strbuf_cstr(&fault));
         rc = 0;
-    }
-    if (rc == 0 && (controller || c->is_broker)) {
-        strbuf_reset(&fault);
-        rc = peer_trust_check(os, &p, *out, &fault);
     }
     if (rc)
         strbuf_printf(why, "cannot connect to other %s through listener %s: %s", others, p.listener,

@@ -10,7 +10,6 @@
 #include "server/listener_settings.h"
 #include "server/token_keys.h"
 #include "tls/ciphers.h"
-#include "tls/store.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -35,18 +34,6 @@ bool secure_is_unresolved(struct slice errors, const char *listener, const char 
 static bool given(const char *text)
 {
     return text && *text;
-}
-
-int secure_trust_check(const struct conf *c, const char *listener, const struct tls_context *context,
-                       struct strbuf *why)
-{
-    if (!store_trusts_more_than_java(context)) return 0;
-    strbuf_printf(why,
-                  "%s has certificates that Apache Kafka ignores, such as the issuers of a key; set "
-                  "ssl.truststore.location to a file with only the certificates to trust, as PEM or from "
-                  "keytool -importcert",
-                  conf_listener_str(c, listener, NULL, CONF_SSL_TRUSTSTORE_LOCATION));
-    return ERR_INVALID_CONFIG;
 }
 
 static void tls_settings_warn(const char *listener, const struct tls_conf *t)
@@ -106,7 +93,6 @@ int secure_tls(struct os *os, const struct conf *c, const char *l, const struct 
     struct tls_context *context = NULL;
     int rc = tls_settings_check(l, &t, why);
     if (rc == 0) rc = tls_context_new(os, &t, true, &context, why);
-    if (rc == 0 && t.client_auth != TLS_CLIENT_NONE) rc = secure_trust_check(c, l, context, why);
     if (rc == 0 && !key_from) tls_settings_warn(l, &t);
     if (rc) tls_context_put(context);
     else *out = context;

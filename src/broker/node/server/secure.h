@@ -26,10 +26,6 @@ void secure_close(struct os *os, const struct conf *c, const struct secure_damag
 /* The context alone, of the listener named l. key_from, unless NULL, replaces its key store. Blocks. */
 int secure_tls(struct os *os, const struct conf *c, const char *l, const struct tls_context *key_from,
                struct tls_context **out, struct strbuf *why) MUST_USE;
-/* Fails if a context with this listener's trust store trusts more than Java
- * would. Call it only for a context that verifies its peers. */
-int secure_trust_check(const struct conf *c, const char *listener, const struct tls_context *context,
-                       struct strbuf *why) MUST_USE;
 /* Who may log in at the listener l, held once for the caller. before: what held until now. Blocks. */
 int secure_sasl(struct os *os, const struct conf *c, const char *l, const struct sasl_rules *before,
                 struct sasl_rules **out, struct strbuf *why) MUST_USE;

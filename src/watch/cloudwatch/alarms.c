@@ -6,8 +6,8 @@
  * An action that is a URL gets each change to its state by POST, as Amazon SNS tells it. evaluate.c runs an
  * action that is a scaling policy's ARN. Other ARNs are only stored.
  *
- * The file is {"alarms": [...], "fileAlarms": {NAME: ...}}. A services file defines the second kind, so only
- * their states are read back. */
+ * The file is {"alarms": [...], "fileAlarms": {NAME: ...}, "notifications": [...]}. A services file defines
+ * the second kind, so only their states are read back. notices.c describes the notifications. */
 #include "base/grow.h"
 #include "base/logline.h"
 #include "base/text.h"
@@ -62,7 +62,7 @@ static int place_of(const struct cloudwatch *c, const char *name, bool *there)
     }
     return high;
 }
-static struct cloud_alarm *alarm_of(const struct cloudwatch *c, const char *name)
+struct cloud_alarm *cloud_alarm_find(const struct cloudwatch *c, const char *name)
 {
     bool there = false;
     int i = name ? place_of(c, name, &there) : 0;
@@ -70,25 +70,6 @@ static struct cloud_alarm *alarm_of(const struct cloudwatch *c, const char *name
 }
 
 /* ---- actions ---- */
-/* One for each alarm and URL, until the end: what an alarm has said gets there also when it is deleted. */
-static struct post *post_to(struct cloudwatch *c, const char *alarm, const char *url)
-{
-    struct strbuf why = {0};
-    for (int i = 0; i < c->notices_n; i++)
-        if (strcmp(c->notices[i].url, url) == 0 && strcmp(c->notices[i].alarm, alarm) == 0)
-            return c->notices[i].post;
-    if (!c->posts && post_setup(&why)) {
-        logline(LOG_ERROR, alarm, "cannot send notifications: %s", strbuf_cstr(&why));
-        strbuf_fini(&why);
-        return NULL;
-    }
-    c->posts = true;
-    c->notices = grown(c->notices, c->notices_n, &c->notices_cap, sizeof *c->notices);
-    struct notice *n = &c->notices[c->notices_n++];
-    *n = (struct notice){.alarm = xstrdup(alarm), .url = xstrdup(url)};
-    n->post = post_new(c->shard, n->url);
-    return n->post;
-}
 /* Amazon's keys are in lower case. docs/SERVICES.md also promises the capitals of the API. */
 static json_t *message_dimensions(const struct cloud_alarm *a)
 {
@@ -177,7 +158,8 @@ static void act(struct cloud_alarm *a, enum alarm_state from, enum alarm_state t
     json_t *one;
     if (!wire_flag(a->told, "ActionsEnabled", true)) return;
     a->failure_told = false;
-    if (a->from_file && a->rule) rule_act(a->rule, from, why);
+    if (a->from_file && a->rule) rule_run_command(a->rule);
+    if (a->from_file && a->rule && a->conf.url) notices_add(a, a->conf.url, rule_message(a->rule, from, why));
     if (a->from_file && partner) partner->alarm_changed(partner->arg, a->conf.name);
     json_array_foreach(json_object_get(a->told, actions[to]), i, one)
     {
@@ -189,8 +171,7 @@ static void act(struct cloud_alarm *a, enum alarm_state from, enum alarm_state t
                  json_pack("{s:s}", "actionState", "Failed"));
             continue;
         }
-        struct post *p = url_is_web(where) ? post_to(a->cloudwatch, a->conf.name, where) : NULL;
-        if (p) post_add(p, message(a, alarm_state_name(from)));
+        if (url_is_web(where)) notices_add(a, where, message(a, alarm_state_name(from)));
     }
 }
 
@@ -229,12 +210,13 @@ static void changed(void *arg, const char *name, enum alarm_state from, enum ala
     json_t *data = json_pack("{s:s, s:{s:s, s:O*}, s:{s:s, s:s}}", "version", "1.0", "oldState", "stateValue",
                              alarm_state_name(from), "stateReason", json_object_get(a->told, "StateReason"),
                              "newState", "stateValue", alarm_state_name(to), "stateReason", why);
+    notices_resume(a->cloudwatch); /* It saves, and the new state must not be stored without its messages. */
     set_state(a, to, why);
     strbuf_printf(&text, "%s -> %s: %s", alarm_state_name(from), alarm_state_name(to), why);
     note(a, "StateUpdate", to == ALARM_ALARM ? LOG_WARN : LOG_INFO, text.s, data);
     strbuf_fini(&text);
-    alarms_save(a->cloudwatch, NULL);
     act(a, from, to, why);
+    alarms_save(a->cloudwatch, NULL);
 }
 
 /* ---- what an alarm is ---- */
@@ -449,7 +431,7 @@ static const char *alarm_define(struct cloudwatch *c, const json_t *in, const ch
     const char *code = "ValidationError";
     a->cloudwatch = c;
     a->told = told_of(c, in);
-    const struct cloud_alarm *was = read_alarm(a, why) ? alarm_of(c, a->conf.name) : NULL;
+    const struct cloud_alarm *was = read_alarm(a, why) ? cloud_alarm_find(c, a->conf.name) : NULL;
     if (!why->n && a->metric.cluster < 0) {
         strbuf_printf(why, "There is no cluster %s. This monitor knows", a->metric.cluster_name);
         for (int i = 0; i < c->monitor->store.clusters_n; i++)
@@ -504,7 +486,7 @@ int cloudwatch_add_file_alarm(struct cloudwatch *c, const struct rule_conf *conf
 {
     const struct alarm_conf *x = &conf->alarm;
     const char *cluster = c->monitor->store.clusters[0].name, *region = getenv("AWS_REGION");
-    if (alarm_of(c, conf->name)) {
+    if (cloud_alarm_find(c, conf->name)) {
         strbuf_printf(
             why, "[alarm.%s] has the name of an alarm that was created through the API; rename the section",
             conf->name);
@@ -568,7 +550,7 @@ void cloudwatch_remove_action(struct cloudwatch *c, const char *action)
 }
 const struct rule *cloudwatch_rule(const struct cloudwatch *c, const char *name)
 {
-    const struct cloud_alarm *a = alarm_of(c, name);
+    const struct cloud_alarm *a = cloud_alarm_find(c, name);
     return a ? a->rule : NULL;
 }
 
@@ -581,6 +563,12 @@ static bool in_list(const json_t *all, const char *text)
     {
         if (json_is_string(one) && strcmp(json_string_value(one), text) == 0) return true;
     }
+    return false;
+}
+bool cloud_alarm_has_action(const struct cloud_alarm *a, const char *action)
+{
+    for (size_t k = 0; k < NELEMS(actions); k++)
+        if (in_list(json_object_get(a->told, actions[k]), action)) return true;
     return false;
 }
 static bool acts(const struct cloud_alarm *a, const char *prefix)
@@ -781,7 +769,7 @@ void delete_alarms(struct call *k)
     json_t *one;
     json_array_foreach(names, i, one)
     {
-        const struct cloud_alarm *a = alarm_of(c, json_string_value(one));
+        const struct cloud_alarm *a = cloud_alarm_find(c, json_string_value(one));
         if (!a) missing = json_is_string(one) ? json_string_value(one) : "without a name";
         else if (a->from_file) {
             cloudwatch_refuse(k, INVALID, DEFINED_IN_FILE, a->conf.name);
@@ -798,14 +786,14 @@ static void set_actions(struct call *k, bool enabled)
     json_t *one;
     json_array_foreach(json_object_get(k->wire.in, "AlarmNames"), i, one)
     {
-        const struct cloud_alarm *a = alarm_of(k->cloudwatch, json_string_value(one));
+        const struct cloud_alarm *a = cloud_alarm_find(k->cloudwatch, json_string_value(one));
         if (enabled || !a || !a->from_file) continue;
         cloudwatch_refuse(k, INVALID, DEFINED_IN_FILE, a->conf.name);
         return;
     }
     json_array_foreach(json_object_get(k->wire.in, "AlarmNames"), i, one)
     {
-        struct cloud_alarm *a = alarm_of(k->cloudwatch, json_string_value(one));
+        struct cloud_alarm *a = cloud_alarm_find(k->cloudwatch, json_string_value(one));
         if (a) json_object_set_new(a->told, "ActionsEnabled", json_boolean(enabled));
     }
     alarms_save(k->cloudwatch, k);
@@ -823,7 +811,7 @@ void set_alarm_state(struct call *k)
     const char *name = wire_text(k->wire.in, "AlarmName"), *why = wire_text(k->wire.in, "StateReason"),
                *data = wire_text(k->wire.in, "StateReasonData");
     json_t *read = data ? json_loads(data, JSON_DECODE_ANY, NULL) : NULL;
-    struct cloud_alarm *a = alarm_of(k->cloudwatch, name);
+    struct cloud_alarm *a = cloud_alarm_find(k->cloudwatch, name);
     int to = state_of(wire_text(k->wire.in, "StateValue"));
     if (!a)
         cloudwatch_refuse(k, 404, "ResourceNotFound", "There is no alarm %s.",
@@ -870,7 +858,8 @@ static int load_one(struct cloudwatch *c, json_t *told, struct strbuf *why)
 static json_t *alarms_document(struct cloud_file *f)
 {
     struct cloudwatch *c = CONTAINER_OF(f, struct cloudwatch, file);
-    json_t *all = json_array(), *states = json_object(), *root = json_pack("{s:o}", "alarms", all);
+    json_t *all = json_array(), *states = json_object(),
+           *root = json_pack("{s:o, s:o*}", "alarms", all, "notifications", notices_document(c));
     for (int i = 0; i < c->alarms_n; i++)
         if (c->alarms[i]->from_file) json_object_set(states, c->alarms[i]->conf.name, c->alarms[i]->told);
         else json_array_append(all, c->alarms[i]->told);
@@ -895,6 +884,7 @@ int alarms_load(struct cloudwatch *c, struct strbuf *why)
     else {
         root = json_loadb(strbuf_cstr(&text), text.n, 0, NULL);
         c->file_states = json_incref(json_object_get(root, "fileAlarms"));
+        c->stored_notices = json_incref(json_object_get(root, "notifications"));
         if (!json_is_array(json_object_get(root, "alarms"))) rc = ERR_INVALID_CONFIG;
         json_array_foreach(json_object_get(root, "alarms"), i, one)
         {
@@ -911,19 +901,14 @@ int alarms_load(struct cloudwatch *c, struct strbuf *why)
 }
 void alarms_begin(struct cloudwatch *c)
 {
+    notices_resume(c);
     for (int i = 0; i < c->alarms_n; i++) alarm_begin(c->alarms[i]);
 }
 void alarms_free(struct cloudwatch *c)
 {
     cloud_file_flush(&c->file);
     for (; c->alarms_n; c->alarms_n--) alarm_free(c->alarms[c->alarms_n - 1]);
-    for (int i = 0; i < c->notices_n; i++) post_free(c->notices[i].post);
-    while (c->posts && post_under_way()) shard_turn(c->shard, os_mono_ns(c->shard->os) + 1000000);
-    for (int i = 0; i < c->notices_n; i++) {
-        free(c->notices[i].alarm);
-        free(c->notices[i].url);
-    }
-    free(c->notices);
+    notices_free(c);
     free(c->alarms);
     json_decref(c->file_states);
     cloud_file_fini(&c->file);

@@ -15,10 +15,6 @@ bool metric_is_period(int64_t seconds);
 /* [{"Name", "Value"}, ...] */
 json_t *metric_dimensions(const char *cluster, struct slice group, struct slice topic);
 
-struct notice { /* the newest word of an alarm to a URL, until it has got there; then ready for the next */
-    char *alarm, *url;
-    struct post *post;
-};
 struct alarm_run {
     enum { BASIS_NONE, BASIS_DATA, BASIS_HAND } basis; /* of the state; without one, no policy runs */
     struct alarm_evidence evidence;
@@ -48,6 +44,7 @@ struct cloudwatch {
     int alarms_n, alarms_cap;
     struct notice *notices;
     int notices_n, notices_cap;
+    json_t *stored_notices;    /* from the file, until notices_resume */
     bool posts;                /* post_setup was there */
     struct log_pace keys_told; /* that the file of keys cannot be read */
     const char *targets;       /* see cloudwatch_limit_targets */
@@ -66,7 +63,19 @@ void evaluation_begin(struct cloud_alarm *a);
 void evaluation_override(struct cloud_alarm *a, const json_t *data);
 void alarms_evaluate(struct cloudwatch *c);
 
+/* notices.c */
+/* Queues a message for the URL, after notices_resume. The caller then saves the alarms. */
+void notices_add(const struct cloud_alarm *a, const char *url, char *json_take);
+/* Queues the stored messages, once all alarms are defined. Later calls do nothing. */
+void notices_resume(struct cloudwatch *c);
+/* Returns what the alarms' file must hold, or NULL if nothing waits. */
+json_t *notices_document(const struct cloudwatch *c);
+void notices_free(struct cloudwatch *c);
+
 /* alarms.c */
+struct cloud_alarm *cloud_alarm_find(const struct cloudwatch *c, const char *name);
+/* In any state. */
+bool cloud_alarm_has_action(const struct cloud_alarm *a, const char *action);
 enum alarm_state cloud_alarm_state(const struct cloud_alarm *a);
 /* Those of its state; NULL if actions are disabled. */
 const json_t *cloud_alarm_actions(const struct cloud_alarm *a);

@@ -25,6 +25,8 @@ struct post {
     int queue_n;
     struct timer again;
     int64_t rest_ms;
+    void (*ended)(void *arg); /* or NULL */
+    void *arg;
 };
 
 int post_setup(struct strbuf *why)
@@ -69,10 +71,12 @@ static void post_done(struct http_request *q)
         return;
     }
     under_way_n--;
+    int before_n = p->queue_n;
     bool refused = backoff_status_is_final(status);
     if (!well && !p->replaced && refused && p->queue_n > 1) post_drop(p, 0, "the server refuses it");
     else if (well || p->replaced) post_drop(p, 0, NULL);
     p->replaced = false;
+    if (p->ended && p->queue_n < before_n) p->ended(p->arg);
     if (well) {
         p->rest_ms = 0;
         if (p->queue_n) send_next(p);
@@ -122,6 +126,15 @@ void post_add(struct post *p, char *json_take)
     if (p->queue_n == QUEUE_MAX) post_drop(p, p->busy, "too many are queued");
     p->queue[p->queue_n++] = json_take;
     if (!p->busy && !timer_armed(&p->again)) send_next(p);
+}
+void post_watch(struct post *p, void (*ended)(void *arg), void *arg)
+{
+    p->ended = ended;
+    p->arg = arg;
+}
+const char *post_waiting(const struct post *p, int i)
+{
+    return i < p->queue_n ? p->queue[i] : NULL;
 }
 void post_set(struct post *p, char *json_take)
 {

@@ -14,6 +14,10 @@ void post_set(struct post *p, char *json_take);
 /* For an event: the message is queued. One is dropped, with a log line, only if the queue is full, or if the
  * server refuses it for good while others wait. */
 void post_add(struct post *p, char *json_take);
+/* ended is called on the loop when a response has removed a message from the queue, until post_free. */
+void post_watch(struct post *p, void (*ended)(void *arg), void *arg);
+/* Returns the i-th message that has not been delivered, or NULL. */
+const char *post_waiting(const struct post *p, int i);
 /* What is under way ends by itself, on the loop: post_under_way says whether there is any. */
 void post_free(struct post *p);
 bool post_under_way(void);

@@ -66,15 +66,17 @@ static char *variable(const char *name, const char *value)
     strbuf_printf(&b, "%s=%s", name, value);
     return b.s;
 }
-void rule_act(struct rule *r, enum alarm_state was, const char *why)
+void rule_run_command(struct rule *r)
 {
     const struct rule_conf *c = r->conf;
     const char *command = c->on[r->alarm.state];
-    if (!r->shard) return;
-    if (command)
+    if (r->shard && command)
         target_order(r->shard, &r->last_order, command, variable("MOLDAU_ALARM", c->name),
                      variable("MOLDAU_STATE", alarm_state_name(r->alarm.state)));
-    if (!r->post) return;
+}
+char *rule_message(const struct rule *r, enum alarm_state was, const char *why)
+{
+    const struct rule_conf *c = r->conf;
     struct strbuf b;
     strbuf_init(&b);
     strbuf_add_cstr(&b, "{\"alarm\":");
@@ -87,7 +89,7 @@ void rule_act(struct rule *r, enum alarm_state was, const char *why)
     strbuf_add_cstr(&b, ",\"why\":");
     strbuf_add_json(&b, slice_cstr(why));
     strbuf_add_char(&b, '}');
-    post_add(r->post, b.s);
+    return b.s;
 }
 void rule_reason(const struct rule *r, struct strbuf *out)
 {
@@ -111,7 +113,8 @@ static void rule_report(struct rule *r, enum alarm_state was, int64_t now_ms)
     if (r->alarm.state == was) return;
     rule_reason(r, &why);
     r->told(r->arg, r->conf->name, was, r->alarm.state, why.s);
-    if (!r->owner_acts) rule_act(r, was, why.s);
+    if (!r->owner_acts) rule_run_command(r);
+    if (!r->owner_acts && r->post) post_add(r->post, rule_message(r, was, why.s));
     strbuf_fini(&why);
 }
 bool rule_evaluate(struct rule *r, const struct alarm_period *range, int unobserved, int64_t now_ms)

@@ -45,9 +45,12 @@ void rule_reason(const struct rule *r, struct strbuf *out);
 int32_t rule_omission(const struct rule *r);
 /* Returns true if its state may be due to a failed observation, so that it must not cause a scale-in. */
 bool rule_is_blind(const struct rule *r, int64_t now_ms);
-/* From now on, the command runs and the URL is notified only when the owner calls rule_act. */
+/* From now on, the owner runs the command and notifies the URL. */
 void rule_leave_actions(struct rule *r);
-void rule_act(struct rule *r, enum alarm_state was, const char *why);
+/* Runs the command of the present state, if there is one. */
+void rule_run_command(struct rule *r);
+/* Returns the JSON that reports the present state to the URL. The caller frees it. */
+char *rule_message(const struct rule *r, enum alarm_state was, const char *why);
 /* Judges what is over, then takes a sample. To be called each rule_every_ms. */
 void rule_at(struct rule *r, int64_t now_ms);
 int64_t rule_every_ms(const struct rule_conf *c);

@@ -3,6 +3,12 @@
 set -eu
 base=$(readlink -f "$0")
 base=${base%/*/*}
+# The samples of Apache Kafka and of earlier archives keep their positions in /tmp.
+for file; do
+    if [ -f "$file" ] && [ -e /tmp/connect.offsets ] && [ ! -e connect.offsets ] && grep -qx offset.storage.file.filename=connect.offsets <"$file"; then
+        echo "moldau: the positions in /tmp/connect.offsets are not used, so sources begin anew. To keep them, move that file here" >&2
+    fi
+done
 [ "${1-}" = -daemon ] || exec "$base/bin/moldau" connect-standalone "$@"
 shift
 logs=${LOG_DIR:-$base/logs}

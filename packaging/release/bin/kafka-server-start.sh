@@ -12,6 +12,13 @@ if [ $# = 0 ]; then
     echo "USAGE: $0 [-daemon] server.properties [--override property=value]*" >&2
     exit 1
 fi
+# The samples of Apache Kafka and of earlier archives keep their data in /tmp.
+name=
+[ ! -f "$1" ] || name=$(sed -n 's|^log.dirs=data/\(kraft-[a-z]*-logs\)$|\1|p' <"$1")
+if [ -n "$name" ] && [ -e "/tmp/$name/meta.properties" ]; then
+    echo "moldau: /tmp/$name has a node's data, but $1 uses data/$name. To go on with that data, stop its node and" \
+        "move it there, or set log.dirs to it" >&2
+fi
 set -- "$base/bin/moldau" server --kafka-log-lines "$@"
 $daemon || exec "$@"
 logs=${LOG_DIR:-$base/logs}

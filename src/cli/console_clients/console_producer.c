@@ -186,8 +186,9 @@ static void delivered_cb(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaq
 
 static void error_cb(rd_kafka_t *rk, int err, const char *reason, void *opaque)
 {
+    struct console_producer *p = opaque;
     (void)rk;
-    (void)opaque;
+    p->lost += err == RD_KAFKA_RESP_ERR__FATAL; /* which may concern a record that was acknowledged */
     if (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return; /* said before, broker by broker */
     rk_say(err == RD_KAFKA_RESP_ERR__FATAL ? "ERROR" : "WARN", "%s", reason);
 }

@@ -13,6 +13,7 @@
 #include "rk/login.h"
 #include "rk/number.h"
 #include "rk/renew.h"
+#include "rk/takeover.h"
 #include "tls/ciphers.h"
 #include "tls/pem.h"
 #include "tls/store.h"
@@ -363,7 +364,9 @@ rd_kafka_t *rk_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, char *err
 {
     /* If rd_kafka_new fails, it may have freed the interceptors of the configuration, which then cannot be
      * destroyed. So it gets a copy, which is abandoned in that case. */
-    rd_kafka_conf_t *given = rk_renew_applies(conf) ? rd_kafka_conf_dup(conf) : conf;
+    rd_kafka_conf_t *given =
+        type == RD_KAFKA_PRODUCER || rk_renew_applies(conf) ? rd_kafka_conf_dup(conf) : conf;
+    if (type == RD_KAFKA_PRODUCER) rk_takeover_watch(given);
 #ifdef __SANITIZE_ADDRESS__
     /* librdkafka 2.0 leaks an empty key and certificate when it reads a key store. */
     size_t path_n = 0;

@@ -13,7 +13,7 @@
 int rk_conf_new(const struct properties *p, bool producer, void (*unknown)(void *arg, const char *name),
                 void *arg, rd_kafka_conf_t **out, struct strbuf *why) MUST_USE;
 /* rd_kafka_new for such a configuration: a login that needs a new token now and then gets it without anybody
- * polling the client. */
+ * polling the client. A producer fails if another cluster takes over its address. */
 rd_kafka_t *rk_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, char *error, size_t error_n);
 /* For error callbacks: the code to act on. librdkafka reports a connection that breaks during the SASL
  * handshake, as it does when a broker restarts, as a refused login. */

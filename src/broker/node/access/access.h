@@ -6,10 +6,6 @@
  * 1. It does not start if its own copy of the metadata has an ACL (server/guarded.c).
  * 2. If it learns of one later, it denies every request (api/rights.c), and stops once it has caught up.
  * 3. So that one command cannot stop it, the active controller adds no ACL while it hears from such a node.
- *
- * Before the first ACL, the active controller registers no starting broker without an authorizer while it
- * hears from a node that denies by default (api/nodes.c). Running brokers go on, or the first restart of a
- * rolling change would stop all the others.
  */
 #ifndef MOLDAU_ACCESS_H
 #define MOLDAU_ACCESS_H
@@ -41,10 +37,6 @@ void access_note_stored(struct access *a, const struct image *im, struct slice r
 void access_forget_stored(struct access *a);
 /* The list that decides. */
 const struct acls *access_list(const struct access *a);
-static inline bool access_denies_by_default(const struct access *a)
-{
-    return a->on && !a->acls.allow_unlisted;
-}
 /* Whether the cluster is guarded, and this node has no authorizer. */
 static inline bool access_is_unenforced(const struct access *a)
 {

@@ -2,7 +2,6 @@
  * ctl/brokers.c. Nobody but them may. */
 #include "api/handlers.h"
 #include "controller/controller.h"
-#include "controller/kraft.h"
 #include "heal/healer.h"
 #include "ctl/brokers.h"
 #include "kp/allocate_producer_ids.h"
@@ -65,13 +64,9 @@ static void registration_build(struct ctl_op *op, struct broker *zero, struct ct
     struct strbuf why;
     int rc = ERR_INCONSISTENT_CLUSTER_ID;
     strbuf_init(&why);
-    int32_t denying = q->starts_open ? kraft_denying_node(zero) : -1;
-    if (!slice_eq_cstr(q->cluster_id, zero->node->cluster_id))
-        strbuf_printf(&why, "it does not belong to cluster %s", zero->node->cluster_id);
-    else if (denying >= 0) {
-        rc = ERR_SECURITY_DISABLED;
-        strbuf_printf(&why, "it has no authorizer, and node %d denies what no ACL allows", denying);
-    } else rc = ctl_broker_registration(&zero->image, now, q, rs, &x->number, &why);
+    if (slice_eq_cstr(q->cluster_id, zero->node->cluster_id))
+        rc = ctl_broker_registration(&zero->image, now, q, rs, &x->number, &why);
+    else strbuf_printf(&why, "it does not belong to cluster %s", zero->node->cluster_id);
     x->error = err_kafka(rc);
     if (rc && controller_tells(zero, q->broker_id))
         logline(LOG_WARN, "controller", "broker %d cannot register: %s", q->broker_id,

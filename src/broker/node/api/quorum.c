@@ -268,7 +268,7 @@ void api_fetch_metadata(struct req *r)
     q->from.dir = p->replica_directory_id;
     if (q->from.id >= 0) controller_node_seen(req_broker(r), r->conn, q->from.id);
     kraft_note_reload(req_broker(r), q->from.id, in.reload_fails);
-    kraft_note_authorizer(req_broker(r), q->from.id, in.lacks_authorizer, in.denies_by_default);
+    kraft_note_authorizer(req_broker(r), q->from.id, in.lacks_authorizer);
     q->fetch.at = (struct raft_point){p->fetch_offset, p->last_fetched_epoch};
     q->fetch.high_watermark = r->version >= 18 ? p->high_watermark : INT64_MAX;
     q->fetch.wait_ms = in.max_wait_ms < WAIT_MS_MAX ? in.max_wait_ms : WAIT_MS_MAX;

@@ -106,7 +106,7 @@ static bool is_open(struct req *r)
 bool api_needs_acl(struct req *r)
 {
     const struct access *a = &req_broker(r)->access;
-    return access_denies_by_default(a) && !acls_is_super(&a->acls, slice_cstr(req_principal(r))) &&
+    return a->on && !a->acls.allow_unlisted && !acls_is_super(&a->acls, slice_cstr(req_principal(r))) &&
            !(req_also(r) && acls_is_super(&a->acls, slice_cstr(req_also(r))));
 }
 

@@ -53,9 +53,7 @@ int32_t kraft_replicas(const struct broker *zero, struct arena *a, struct raft_r
 void kraft_note_reload(struct broker *zero, int32_t node, bool fails);
 bool kraft_reload_fails(const struct broker *zero, int32_t node);
 /* Likewise, each node's fetches tell the leader whether it has an authorizer. */
-void kraft_note_authorizer(struct broker *zero, int32_t node, bool lacks, bool denies_by_default);
-/* Returns a running node that denies what no ACL allows, or -1. */
-int32_t kraft_denying_node(const struct broker *zero);
+void kraft_note_authorizer(struct broker *zero, int32_t node, bool lacks);
 bool kraft_lacks_authorizer(const struct broker *zero, int32_t node);
 /* Returns why no ACL may be added now, in a's memory, or NULL (access/access.h). Also for a solo node. */
 const char *kraft_acl_obstacle(const struct broker *zero, struct arena *a);

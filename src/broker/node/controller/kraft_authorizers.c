@@ -1,9 +1,9 @@
-/* What the quorum's leader knows of the running nodes' authorizers. */
+/* What the quorum's leader knows of running nodes without an authorizer. */
 #include "controller/kraft_int.h"
 
 #define OPEN_NODE_MS 3000 /* several fetches long */
 
-void kraft_note_authorizer(struct broker *zero, int32_t node, bool lacks, bool denies_by_default)
+void kraft_note_authorizer(struct broker *zero, int32_t node, bool lacks)
 {
     struct kraft *k = zero->ctl->kraft;
     struct kraft_open_node *oldest = k->open_nodes;
@@ -14,17 +14,6 @@ void kraft_note_authorizer(struct broker *zero, int32_t node, bool lacks, bool d
     }
     if (lacks && node >= 0)
         *oldest = (struct kraft_open_node){node, os_mono_ms(zero->shard->os) + OPEN_NODE_MS};
-    if (denies_by_default && node >= 0) {
-        k->denying_id = node;
-        k->denying_until_ms = os_mono_ms(zero->shard->os) + OPEN_NODE_MS;
-    }
-}
-
-int32_t kraft_denying_node(const struct broker *zero)
-{
-    const struct kraft *k = zero->ctl->kraft;
-    if (access_denies_by_default(&zero->access)) return zero->node->id;
-    return k && k->denying_until_ms > os_mono_ms(zero->shard->os) ? k->denying_id : -1;
 }
 
 /* Returns a running node without an authorizer, or -1. With `wanted` other than -1, only that one counts. */

@@ -77,8 +77,6 @@ struct kraft {
         int32_t id;
         int64_t until_ms;
     } open_nodes[32];    /* have lately fetched without an authorizer; a new one replaces the oldest */
-    int32_t denying_id;  /* the last node that has fetched while it denies by default */
-    int64_t denying_until_ms;
     int fetch_halvings;  /* of the configured size of fetches, for a slow network */
     int64_t heard_ms;    /* when the leader last answered what it should */
     int64_t redial_ms;   /* no bootstrap server is dialed anew before */

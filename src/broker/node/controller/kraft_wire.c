@@ -124,7 +124,6 @@ static void *fetch(struct kraft *k, struct arena *a, const struct raft_request *
     o->session_epoch = -1;
     o->reload_fails = !k->c->zero->conf.is_broker && reload_fails(k->c->zero);
     o->lacks_authorizer = !k->c->zero->access.on;
-    o->denies_by_default = access_denies_by_default(&k->c->zero->access);
     p->current_leader_epoch = q->epoch;
     p->fetch_offset = q->fetch.at.offset;
     p->last_fetched_epoch = q->fetch.at.epoch;

@@ -120,15 +120,6 @@ static int16_t registered_code(const struct client_call *c)
     return code == KERR_NOT_CONTROLLER ? code : 0;
 }
 
-static const char *registration_error_text(int16_t code)
-{
-    if (code != KERR_SECURITY_DISABLED) return kafka_error_text(code);
-    return "it would admit the users whom other nodes deny. Add " ACCESS_AUTHORIZER_LINE
-           " and the cluster's super.users to its file. To switch authorization off, first restart the "
-           "others with "
-           "allow.everyone.if.no.acl.found=true";
-}
-
 static void registered(struct client_call *call, int rc)
 {
     struct lifecycle *l = call->arg;
@@ -136,7 +127,7 @@ static void registered(struct client_call *call, int rc)
     if (rc || code) { /* an earlier run of this broker may have to be given up first */
         if (is_news(l, rc, code))
             logline(LOG_WARN, "broker", "the controller has not registered this broker yet: %s; retrying",
-                    rc ? strbuf_cstr(&call->why) : registration_error_text(code));
+                    rc ? strbuf_cstr(&call->why) : kafka_error_text(code));
         timer_set_ms(l->b->shard, &l->timer, min_i64(interval_ms(l), 500));
         return;
     }
@@ -197,7 +188,6 @@ static void ask_registration(struct lifecycle *l)
     for (int i = 0; i < b->node->dirs_n; i++)
         if (b->node->dirs[i].online) q->log_dirs[q->log_dirs_n++] = b->node->dirs[i].id;
     q->all_dirs_online = q->log_dirs_n == b->node->dirs_n;
-    q->starts_open = !b->access.on && !l->serves;
     q->previous_broker_epoch = b->node->broker_epoch;
     l->state = REGISTERING;
     send(l, KP_API_BROKER_REGISTRATION, q, &l->registered, registered_code, registered);

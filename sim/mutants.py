@@ -181,7 +181,7 @@ REGRESSIONS = [
     ("claimed-after-a-cut", "src/broker/core/part/replicas.c", "    return p->cut_offset >= 0;\n", "    return false;\n", 16, "--scenario=synced-orphans"),
     ("deleted-counts-as-synced", "src/broker/core/log/recover.c", "max_i64(o->recovery_point, 0)", "max_i64(o->recovery_point, l->start_offset)", 24, "--scenario=deleted-unsynced", "--share"),
     ("recovery-cut-not-synced", "src/broker/core/log/recover.c", "log_seg_truncate(s, size)", "os_ftruncate(l->os, s->fd, size)", 8, "--scenario=torn-tails"),
-    ("compacted-gap-kept", "src/broker/core/log/recover.c", " && !(losses && base > o->gaps_up_to)", "", 8, "--scenario=compacted-gap"),
+    ("compacted-gap-kept", "src/broker/core/log/recover.c", " && !is_ours && !(o->gaps_are_losses && base > o->gaps_up_to)", "", 8, "--scenario=compacted-gap"),
     ("replaced-leader-reports-gap", "src/broker/core/part/append.c", "resigning || !part_confirmed(p)", "false", 16, "--scenario=stale-producers"),
     ("full-leader-reports-gap", "src/broker/core/part/append.c", "resigning || !part_confirmed(p)", "!part_confirmed(p)", 24, "--scenario=stale-producers"),
     ("walk-follows-poked-partition", "src/broker/node/tier/feed.c", """    list_splice(&left, due);

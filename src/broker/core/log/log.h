@@ -92,8 +92,8 @@ struct log_open_opts {
      * ERR_INVALID_CONFIG: with a raised start, the next leader would delete them from the store. */
     bool lacks_store;
     /* Whether a gap between the segments of a compacted log also counts as a loss, if it ends above
-     * gaps_up_to. Recovery removes what follows a loss. Unless is_sole, it also counts if the inventory lists
-     * synced segments, because the gaps that Apache Kafka's compaction leaves are then among those. */
+     * gaps_up_to. Recovery removes what follows a loss. It always counts if the inventory shows that no other
+     * program has left it. */
     bool gaps_are_losses;
     int64_t gaps_up_to;
     /* From log_txns_list; NULL: nothing is known. A transaction index that does not begin with those entries

@@ -404,8 +404,8 @@ static int create(struct log *l, int64_t base_offset)
  * offsets have no gaps. */
 static bool lost_before(const struct log *l, const struct log_open_opts *o, int64_t base, int64_t next)
 {
-    bool losses = o->gaps_are_losses || (!o->is_sole && l->inventory.end > l->inventory.first);
-    if (l->cfg.clean_compact && !(losses && base > o->gaps_up_to)) return false;
+    bool is_ours = l->has_inventory && base > l->inventory.adopted;
+    if (l->cfg.clean_compact && !is_ours && !(o->gaps_are_losses && base > o->gaps_up_to)) return false;
     return base > next && base > log_open_keeps_below(o);
 }
 

@@ -105,6 +105,14 @@ void kraft_blame(struct kraft *k, int32_t node, const char *what, const char *de
             name, what, detail ? ": " : "", detail ? detail : "");
 }
 
+/* While this node stood still, it could not hear the leader. */
+static void excuse_pause(struct kraft *k, int64_t now_ms)
+{
+    int64_t paused_ms = now_ms - k->step_due_ms;
+    if (paused_ms >= SILENT_MS && k->heard_ms < now_ms)
+        k->heard_ms = min_i64(k->heard_ms + paused_ms, now_ms - 1);
+}
+
 /* Elections pass without a word; longer silence does not. */
 static void listen_to(struct kraft *k, const struct kraft_call *x, int rc, const struct raft_answer *a)
 {
@@ -112,8 +120,7 @@ static void listen_to(struct kraft *k, const struct kraft_call *x, int rc, const
     struct raft_status st;
     char detail[300];
     raft_status(k->raft, &st);
-    if (now - k->step_due_ms >= SILENT_MS)
-        k->heard_ms = min_i64(k->heard_ms + (now - k->step_due_ms), now - 1); /* a pause */
+    excuse_pause(k, now);
     if (now - k->heard_ms >= LEADERLESS_MS && (rc || a->error) && st.role != RAFT_LEADER &&
         tells(k, "no quorum"))
         logline(LOG_WARN, "controller",
@@ -385,6 +392,7 @@ void kraft_run(struct kraft *k)
         k->at->ev.now_ms = os_mono_ms(k->c->zero->shard->os);
         k->at->ev.paused_ms = k->paused_ms + max_i64(k->at->ev.now_ms - k->step_due_ms, 0);
         k->paused_ms = 0;
+        excuse_pause(k, k->at->ev.now_ms);
         if (k->at->ev.type == RAFT_LOG_MOVED) k->at->ev.synced = k->synced; /* it may have been cut since */
         raft_effects_init(&k->effects);
         raft_step(k->raft, &k->at->ev, &k->effects);

@@ -21,7 +21,9 @@ static void bytes_print(struct strbuf *out, struct slice bytes)
 
 static bool bytes_decode(struct decoding *d, const struct avro_type *type, struct slice bytes)
 {
-    bool decimal = d->view && type->precision;
+    struct decimal spelled;
+    /* The encoder refuses bytes that look like a number in quotes. */
+    bool decimal = type->precision && (d->view || decimal_parse(bytes, &spelled));
     if (avro_show_uuid(d, type, bytes)) return true;
     if (!decimal || !decimal_print_stored(bytes, type->precision, type->scale, d->out))
         bytes_print(d->out, bytes);

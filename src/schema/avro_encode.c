@@ -46,13 +46,13 @@ static bool decimal_encode(struct encoding *e, const struct avro_type *type, jso
                             type->precision, type->scale);
 }
 
-/* Whether the text spells a number, and its bytes are too many to be meant as those of this decimal. */
-static bool is_quoted_decimal(const struct avro_type *type, struct slice text)
+/* Whether the text spells a number. A schema's default is bytes by the specification, if they fit. */
+static bool is_quoted_decimal(const struct encoding *e, const struct avro_type *type, struct slice text)
 {
     struct strbuf stored = {0};
     struct decimal number;
     bool quoted = type->precision && decimal_parse(text, &number) &&
-                  !decimal_print_stored(text, type->precision, type->scale, &stored);
+                  !(e->in_default && decimal_print_stored(text, type->precision, type->scale, &stored));
     strbuf_fini(&stored);
     return quoted;
 }
@@ -61,7 +61,7 @@ static bool bytes_encode(struct encoding *e, const struct avro_type *type, struc
 {
     size_t n = 0;
     if (!trail_spend_bytes(e->trail, text.n)) return false;
-    if (is_quoted_decimal(type, text))
+    if (is_quoted_decimal(e, type, text))
         return trail_fail(e->trail, "a string stands for a decimal's bytes; write the number without quotes");
     for (size_t i = 0; i < text.n; i += text.p[i] < 0x80 ? 1 : 2, n++)
         if (text.p[i] > 0xc3)

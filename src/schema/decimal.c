@@ -38,6 +38,12 @@ bool decimal_parse(struct slice text, struct decimal *out)
     return true;
 }
 
+bool decimal_is_whole(const struct decimal *d)
+{
+    struct slice digits = d->digits;
+    return !digits.n || (int64_t)digits.n - (memchr(digits.p, '.', digits.n) != NULL) <= d->exponent;
+}
+
 /* Returns 0 after the last digit. */
 static int digit_take(struct slice *digits)
 {

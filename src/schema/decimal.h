@@ -15,6 +15,7 @@ struct decimal {
 
 /* Reads a number such as 7, -007, .5 or 1.50E+3. */
 bool decimal_parse(struct slice text, struct decimal *out) MUST_USE;
+bool decimal_is_whole(const struct decimal *d);
 int decimal_cmp(const struct decimal *a, const struct decimal *b);
 /* As strtod of the zero-terminated text that d was read from, but faster for short numbers. */
 double decimal_real(const struct decimal *d, const char *text);

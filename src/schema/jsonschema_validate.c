@@ -3,6 +3,7 @@
 #include "schema/typed.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define NODE_STEPS 3 /* a node costs some twenty lookups */
@@ -91,14 +92,15 @@ static bool type_matches(const json_t *type, const json_t *v)
     return slice_eq_cstr(jsondoc_slice(type), names[json_typeof(v)]);
 }
 
-/* As doubles, 1.000 and 1e-400 are integers. */
-static bool typed_integer_check(const struct check *c, const json_t *type)
+/* As doubles, 9007199254740993.5 and 1e-400 are integers. */
+static bool integer_check(const struct check *c, const json_t *type)
 {
     struct typed_number number;
     bool fractions = !type || slice_eq_cstr(jsondoc_slice(type), "number");
     for (size_t i = 0; i < json_array_size(type); i++)
         fractions |= slice_eq_cstr(jsondoc_slice(json_array_get(type, i)), "number");
-    return fractions || !json_is_real(c->value) || typed_whole(c->encoding, c->value, &number);
+    return fractions || !jsondoc_spelling(c->encoding->doc, c->value) ||
+           typed_whole(c->encoding, c->value, &number);
 }
 
 static bool set_check(const struct check *c, const char *name)
@@ -119,13 +121,31 @@ static long double exact(const json_t *v)
     return json_is_integer(v) ? (long double)json_integer_value(v) : json_real_value(v);
 }
 
+static bool spelling_parse(const struct check *c, const struct jsondoc *doc, const json_t *v,
+                           struct typed_number *out)
+{
+    const char *text = json_is_integer(v) ? out->digits : jsondoc_spelling(doc, v);
+    if (json_is_integer(v)) snprintf(out->digits, sizeof out->digits, "%lld", json_integer_value(v));
+    return text && trail_spend_bytes(c->trail, strlen(text)) && decimal_parse(slice_cstr(text), &out->value);
+}
+
+/* Orders the value and a bound. Where they are the same double, their digits decide. */
+static int bound_cmp(const struct check *c, const json_t *bound)
+{
+    struct typed_number a, b;
+    if (json_number_value(c->value) == json_number_value(bound) &&
+        spelling_parse(c, &c->schema->doc, bound, &b) && spelling_parse(c, c->encoding->doc, c->value, &a))
+        return decimal_cmp(&a.value, &b.value);
+    return (exact(c->value) > exact(bound)) - (exact(c->value) < exact(bound));
+}
+
 /* sign is 1 for upper bounds. In draft 4, the exclusive keyword is a flag on the inclusive one. */
 static bool bound_check(const struct check *c, const char *inclusive, const char *exclusive, int sign)
 {
     const json_t *closed = keyword(c, inclusive), *open = keyword(c, exclusive);
     if (json_is_true(open)) open = closed;
-    if (closed && sign * exact(c->value) > sign * exact(closed)) return violates(c, inclusive);
-    return !json_is_number(open) || sign * exact(c->value) < sign * exact(open) || violates(c, exclusive);
+    if (closed && sign * bound_cmp(c, closed) > 0) return violates(c, inclusive);
+    return !json_is_number(open) || sign * bound_cmp(c, open) < 0 || violates(c, exclusive);
 }
 
 static bool number_check(const struct check *c)
@@ -262,7 +282,7 @@ static bool keywords_check(const struct check *c)
     if (!same_apply(c, target) || !trail_spend(c->trail, json_array_size(type))) return false;
     if (target && c->schema->json->draft <= 7) return true;
     if (type && !type_matches(type, c->value)) return violates(c, "type");
-    if (encoding_is_typed(c->encoding) && !typed_integer_check(c, type)) return false;
+    if (!integer_check(c, type)) return false;
     if (!set_check(c, "enum") || !set_check(c, "const") || !logic_check(c)) return false;
     if (json_is_object(c->value)) return object_check(c);
     if (json_is_array(c->value)) return array_check(c);

@@ -28,6 +28,7 @@ static bool integer_of(const struct encoding *e, const struct proto_type_info *t
                        uint64_t *out)
 {
     const char *text = json_is_string(v) ? json_string_value(v) : jsondoc_spelling(e->doc, v);
+    struct decimal number;
     uint64_t magnitude;
     double real;
     if (!real_of(v, &real)) return false;
@@ -35,7 +36,9 @@ static bool integer_of(const struct encoding *e, const struct proto_type_info *t
     errno = 0;
     if (!text) magnitude = negative ? -(uint64_t)json_integer_value(v) : (uint64_t)json_integer_value(v);
     else if (!text[strspn(text, "-0123456789")]) magnitude = strtoull(text + negative, NULL, 10);
-    else if (fabs(real) < EXACT_DOUBLE_MAX && real == trunc(real)) magnitude = (uint64_t)fabs(real);
+    else if (fabs(real) < EXACT_DOUBLE_MAX && decimal_parse(slice_cstr(text), &number) &&
+             decimal_is_whole(&number))
+        magnitude = (uint64_t)fabs(real);
     else return false;
     *out = negative ? -magnitude : magnitude;
     return !errno && (type->is_signed || !negative) &&

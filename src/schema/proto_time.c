@@ -43,7 +43,8 @@ static bool timestamp_parse(const char *p, int64_t *seconds, int32_t *nanos)
     if (!date_parse(slice_cstr(p), &d)) return false;
     *seconds = d.seconds;
     *nanos = d.nanos;
-    return d.parts == DATE_INSTANT && d.has_seconds && !d.compact && !d.odd_fraction && strchr(p, 'T');
+    return d.parts == DATE_INSTANT && d.has_seconds && !d.compact && !d.irregular && !d.odd_fraction &&
+           strchr(p, 'T');
 }
 
 static bool duration_parse(const char *p, int64_t *seconds, int32_t *nanos)

@@ -114,11 +114,44 @@ TEST(avro_decimals_are_numbers_in_a_view)
     CHECK(strstr(round_trip(NULL, "{'a':1e20,'f':0}"), "at most 22 digits"));
     parse(SCHEMA_AVRO, "{'type':'bytes','logicalType':'decimal','precision':10,'scale':2}");
     CHECK(strstr(round_trip(NULL, "'40.58'"), "write the number without quotes"));
-    CHECK_STR(round_trip(NULL, "'1'"), "0.49");
+    CHECK(strstr(round_trip(NULL, "'9.99'"), "write the number without quotes"));
+    CHECK(strstr(round_trip(NULL, "'1'"), "write the number without quotes"));
     parse(SCHEMA_AVRO, "[{'type':'bytes'," DECIMAL "},'int']");
     CHECK_STR(round_trip(NULL, "1"), "{'int':1}");
     CHECK_STR(round_trip(NULL, "1.5"), "{'bytes':1.50}");
     view = NULL;
+}
+
+TEST(avro_decimals_whose_bytes_spell_a_number_are_printed_as_numbers)
+{
+    parse(SCHEMA_AVRO, RECORD("{'name':'a','type':{'type':'bytes'," DECIMAL "},'default':'1'}"));
+    CHECK_STR(round_trip(NULL, "{'a':0.49}"), "{'a':0.49}");
+    CHECK(slice_eq(strbuf_slice(&payload), BYTES("\0021")));
+    CHECK_STR(round_trip(NULL, "{}"), "{'a':0.49}");
+    CHECK_STR(round_trip(NULL, "{'a':0.65}"), "{'a':'A'}");
+    CHECK_STR(round_trip(NULL, "{'a':'A'}"), "{'a':'A'}");
+}
+
+TEST(numbers_are_checked_by_their_digits)
+{
+    parse(SCHEMA_JSON, "{'type':'integer','maximum':18446744073709551615}");
+    CHECK(strstr(round_trip(NULL, "9007199254740993.5"), "is not a whole number"));
+    CHECK(strstr(round_trip(NULL, "18446744073709551616"), "does not satisfy"));
+    CHECK_STR(round_trip(NULL, "18446744073709551615"), "18446744073709551615");
+    CHECK_STR(round_trip(NULL, "1.000"), "1.000");
+    parse(SCHEMA_JSON, "{'exclusiveMaximum':18446744073709551616}");
+    CHECK_STR(round_trip(NULL, "18446744073709551615"), "18446744073709551615");
+    parse(SCHEMA_PROTOBUF, PROTO3 "message M { int64 a = 1; }");
+    CHECK(strstr(round_trip(NULL, "{'a':4503599627370497.5}"), "expected a value of type int64"));
+    CHECK_STR(round_trip(NULL, "{'a':'1.000'}"), "{'a':'1'}");
+}
+
+TEST(a_protobuf_timestamp_has_a_year_of_four_digits)
+{
+    parse(SCHEMA_PROTOBUF,
+          PROTO3 "import 'google/protobuf/timestamp.proto'; message M { google.protobuf.Timestamp t = 1; }");
+    CHECK_STR(round_trip(NULL, "{'t':'0030-01-31T01:02:03Z'}"), "{'t':'0030-01-31T01:02:03Z'}");
+    CHECK(strncmp(round_trip(NULL, "{'t':'30-1-31T1:2:3Z'}"), "/t: ", 4) == 0);
 }
 
 TEST(avro_bytes_at_the_top_have_no_length)

@@ -47,10 +47,7 @@ bool typed_number(struct encoding *e, json_t *v, int scale, struct typed_number 
 bool typed_whole(struct encoding *e, json_t *v, struct typed_number *out)
 {
     if (!typed_number(e, v, 0, out)) return false;
-    struct slice digits = out->value.digits;
-    return !digits.n ||
-           (int64_t)digits.n - (memchr(digits.p, '.', digits.n) != NULL) <= out->value.exponent ||
-           typed_refuse(e, v, "is not a whole number");
+    return decimal_is_whole(&out->value) || typed_refuse(e, v, "is not a whole number");
 }
 
 bool typed_integer(struct encoding *e, json_t *v, int bits, int64_t *out)

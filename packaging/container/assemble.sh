@@ -64,7 +64,7 @@ printf '%s\n' root:x:0:0::/:/bin/bash appuser:x:1000:0::/home/appuser:/bin/bash 
 echo root:x:0: >etc/group
 
 install -t etc/confluent/docker "$here"/{run,configure,configureDefaults,ensure,launch,bash-config,bitnami,storage,setup,entrypoint}
-# /opt/kafka is read-only, so the samples get Apache's paths, for which configure looks.
+# The samples' relative paths lie outside the volume, so they get Apache's paths, for which configure looks.
 sed -i -E -e '/^# Relative to/d' -e 's/ The path is relative to.*//' -e 's,^(log.dirs=)data/,\1/tmp/,' \
     -e 's,^(offset.storage.file.filename=),\1/tmp/,' opt/kafka/config/*.properties
 install -m 644 opt/kafka/config/server.properties etc/confluent/docker/sample

@@ -3,11 +3,21 @@
 set -eu
 base=$(readlink -f "$0")
 base=${base%/*/*}
-# The samples of Apache Kafka and of earlier archives keep their positions in /tmp.
 for file; do
-    if [ -f "$file" ] && [ -e /tmp/connect.offsets ] && [ ! -e connect.offsets ] && grep -qx offset.storage.file.filename=connect.offsets <"$file"; then
-        echo "moldau: the positions in /tmp/connect.offsets are not used, so sources begin anew. To keep them, move that file here" >&2
+    [ -f "$file" ] || continue
+    [ "$(grep '^offset.storage.file.filename' <"$file" | tail -n 1)" = offset.storage.file.filename=connect.offsets ] || continue
+    dir=$PWD
+    if [ "$(readlink -f "$file")" = "$(readlink -f "$base/config/connect-standalone.properties")" ]; then
+        dir=$base
+        export MOLDAU_CONNECT_OFFSETS_DIR="$base"
     fi
+    # The samples of Apache Kafka and of earlier archives keep their positions in /tmp.
+    for earlier in /tmp/connect.offsets "$PWD/connect.offsets"; do
+        if [ -e "$earlier" ] && [ ! -e "$dir/connect.offsets" ]; then
+            echo "moldau: the positions in $earlier would not be used. Move that file to $dir, or remove it so that sources begin anew" >&2
+            exit 1
+        fi
+    done
 done
 [ "${1-}" = -daemon ] || exec "$base/bin/moldau" connect-standalone "$@"
 shift

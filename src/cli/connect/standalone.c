@@ -244,6 +244,16 @@ static void metrics_start(struct tracking_page *page, const struct properties *w
     tracking_page_start(page, name, (uint16_t)port, tracking_answer, skips);
 }
 
+/* The archive's script names the directory for its sample, so that the place of the start does not matter. */
+static const char *offsets_path(const struct properties *worker, const char *file, struct strbuf *path)
+{
+    const char *name = setting_required(worker, file, "offset.storage.file.filename");
+    const char *dir = getenv("MOLDAU_CONNECT_OFFSETS_DIR");
+    if (!dir || !*dir || *name == '/') return name;
+    strbuf_printf(path, "%s/%s", dir, name);
+    return path->s;
+}
+
 int connect_standalone_main(int argc, char **argv)
 {
     struct cli_option options[] = {{0}};
@@ -251,6 +261,7 @@ int connect_standalone_main(int argc, char **argv)
     struct connect_offsets offsets = {0};
     struct skips skips = {0};
     struct tracking_page page = {0};
+    struct strbuf path = {0};
     char **files;
     int files_n;
     cli_parse(argc, argv,
@@ -268,8 +279,7 @@ int connect_standalone_main(int argc, char **argv)
         for (int k = 0; k < i; k++)
             if (strcmp(all[k].name, all[i].name) == 0) cli_die("Two connectors are named %s.", all[i].name);
         if (all[i].is_source && all[i].file && !offsets.path)
-            connect_offsets_init(&offsets,
-                                 setting_required(&worker, files[0], "offset.storage.file.filename"));
+            connect_offsets_init(&offsets, offsets_path(&worker, files[0], &path));
         all[i].offsets = &offsets;
     }
     metrics_start(&page, &worker, &skips);
@@ -277,6 +287,7 @@ int connect_standalone_main(int argc, char **argv)
     int code = connectors_run(all, n);
     tracking_page_stop(&page);
     if (offsets.path) connect_offsets_fini(&offsets);
+    strbuf_fini(&path);
     properties_free(&worker);
     free(all);
     free(files);

@@ -88,12 +88,37 @@ static int login_configure(struct remote_http *h, struct settings s, struct strb
     return 0;
 }
 
+static bool has_https(const struct remote_http *h)
+{
+    for (size_t i = 0; i < h->urls_n; i++)
+        if (strncasecmp(h->urls[i], "https:", 6) == 0) return true;
+    return false;
+}
+
+static int trust_configure(struct remote_http *h, struct os *os, struct settings s, struct strbuf *why)
+{
+    const char *path = setting(s, "ssl.truststore.location");
+    struct strbuf fault = {0};
+    if (!path || !*path) return 0;
+    int rc = tls_trusted_pem(os, path, setting(s, "ssl.truststore.password"), &h->trusted, &fault);
+    if (rc && has_https(h))
+        strbuf_printf(why, "schema.registry.ssl.truststore.location: %s", strbuf_cstr(&fault));
+    else if (rc) { /* Only a redirect could need the store, and must not fall back to the system's
+                      authorities. */
+        strbuf_reset(&h->trusted);
+        strbuf_add_cstr(&h->trusted, "no certificate\n");
+        rc = 0;
+    }
+    strbuf_fini(&fault);
+    return rc;
+}
+
 static int tls_configure(struct remote_http *h, struct os *os, struct settings s, struct strbuf *why)
 {
-    const char *trust = setting(s, "ssl.truststore.location"), *type = setting(s, "ssl.keystore.type");
+    const char *type = setting(s, "ssl.keystore.type");
     const char *identification = setting(s, "ssl.endpoint.identification.algorithm");
     bool pem = type && strcasecmp(type, "PEM") == 0;
-    int rc = trust ? tls_trusted_pem(os, trust, setting(s, "ssl.truststore.password"), &h->trusted, why) : 0;
+    int rc = trust_configure(h, os, s, why);
     h->request.tls = (struct http_tls){
         .trust = strbuf_slice(&h->trusted),
         .any_name = identification && !*identification,

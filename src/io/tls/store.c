@@ -73,13 +73,13 @@ static int64_t subjects_bytes(const struct openssl *o, const struct entries *e)
     return bytes;
 }
 /* OpenSSL would trust every certificate of the store, and so admit peers that Java refuses. */
-static int anchors_check(const struct entries *e, struct strbuf *why)
+static int anchors_check(const struct entries *e, const char *setting, struct strbuf *why)
 {
     if (entries_all_anchors(e)) return 0;
-    strbuf_add_cstr(why,
-                    "it has certificates that Apache Kafka ignores, such as the issuers of a key; set "
-                    "ssl.truststore.location to a file with only the certificates to trust, as PEM or from "
-                    "keytool -importcert");
+    strbuf_printf(why,
+                  "it has certificates that Apache Kafka ignores, such as the issuers of a key; set %s to a "
+                  "file with only the certificates to trust, as PEM or from keytool -importcert",
+                  setting);
     return ERR_INVALID_CONFIG;
 }
 int store_trust(struct tls_context *c, struct slice bytes, const char *password, bool verifies,
@@ -105,7 +105,7 @@ int store_trust(struct tls_context *c, struct slice bytes, const char *password,
             c->issuer_expiry_ms = max_i64(c->issuer_expiry_ms, cert_expiry_ms(o, e.certs[i].x509));
     }
     c->digest = hash_bytes(c->digest, bytes.p, bytes.n);
-    if (verifies) rc = anchors_check(&e, why);
+    if (verifies) rc = anchors_check(&e, "ssl.truststore.location", why);
     entries_fini(&e);
     return rc;
 }
@@ -151,7 +151,7 @@ static int store_convert(struct os *os, const char *path, const char *password, 
         strbuf_printf(why, "%s cannot be read: %s", path, os_why());
     if (rc == 0) rc = entries_read(&e, &o, strbuf_slice(&bytes), password, key_password, &what);
     if (rc == 0) {
-        if (!key) rc = anchors_check(&e, &what);
+        if (!key) rc = anchors_check(&e, "the trust store", &what);
         if (rc == 0) rc = pem_write(&e, key, certs, &what);
         entries_fini(&e);
     }

@@ -138,12 +138,23 @@ static int set_assignors(struct rk_conf *c, const char *classes, struct strbuf *
     return rc;
 }
 
+static bool has_tls(const struct properties *p)
+{
+    const char *protocol = properties_get(p, "security.protocol");
+    return protocol && strcasestr(protocol, "SSL");
+}
+
+static bool verifies_servers(const struct properties *p)
+{
+    const char *verify = properties_get(p, "enable.ssl.certificate.verification");
+    return has_tls(p) && !(verify && strcasecmp(verify, "false") == 0);
+}
+
 /* False if TLS is off, or if the store cannot be read again for each connection, as with a pipe. */
 static bool keystore_is_renewable(const struct properties *p, const char *path)
 {
-    const char *protocol = properties_get(p, "security.protocol");
     struct os_stat st;
-    return protocol && strcasestr(protocol, "SSL") && os_stat(NULL, path, &st) == 0 && st.size > 0;
+    return has_tls(p) && os_stat(NULL, path, &st) == 0 && st.size > 0;
 }
 
 /* librdkafka reads no JKS and only some PKCS12. Older versions also drop the intermediate certificates, so
@@ -173,7 +184,7 @@ static int set_stores(struct rk_conf *c, const struct properties *p, struct strb
                *keys_type = properties_get(p, "ssl.keystore.type");
     const char *password = properties_get(p, "ssl.keystore.password");
     int rc = 0;
-    if (trust) {
+    if (trust && verifies_servers(p)) {
         struct strbuf pem;
         strbuf_init(&pem);
         rc = tls_trusted_pem(NULL, trust, properties_get(p, "ssl.truststore.password"), &pem, why);

@@ -30,6 +30,7 @@ struct restore_topic {
     struct uuid id;
     bool finished; /* by an earlier run */
     bool was_produced; /* an earlier run has produced some of its records */
+    bool has_all_records; /* so there is nothing to produce */
     struct restore_range {
         int64_t start, end;
     } * ranges; /* of each partition, once its records are written */

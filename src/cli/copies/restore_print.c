@@ -124,7 +124,7 @@ static void topic_warn(struct restore *r, const struct restore_topic *x)
                      "%.*s was the copy of a running mirror. If that lagged, its transactions may be split, "
                      "and groups past their output",
                      SLICE_ARGS(x->name));
-    if (r->produces && !x->last_setting.name.p &&
+    if (r->produces && !x->has_all_records && !x->last_setting.name.p &&
         slice_eq_cstr(state_setting(x->result.settings, x->result.settings_n, "message.timestamp.type"),
                       "LogAppendTime"))
         restore_warn(r,

@@ -157,9 +157,9 @@ static void record_take(struct producing *x, struct backup_part *part, const str
     positions_translate(p, r->offset);
     if (x->producers && p->count >= p->present) record_queue(x, part, r);
     if (!x->producers && p->count >= p->run_start) p->backup_crc = record_crc(p->backup_crc, r);
-    if (++p->count != p->present || x->producers) return;
-    p->matches = p->run_end == p->present && p->backup_crc == p->present_crc;
-    part->next = part->end; /* a check needs no more of this partition */
+    if (++p->count < p->present || x->producers) return;
+    if (p->count == p->present) p->matches = p->run_end == p->present && p->backup_crc == p->present_crc;
+    else part->next = part->end; /* a check needs only the first record that the cluster lacks */
 }
 
 static int codec_follow(struct producing *x, const struct backup_part *part, const struct batch_head *h,
@@ -270,13 +270,17 @@ static int produce_check(struct restore *r)
         }
     }
     int rc = n ? ends_read(r, &pull) : 0;
-    for (struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++)
+    for (struct restore_topic *t = r->topics; t < r->topics + r->topics_n; t++) {
+        t->has_all_records = t->existing_partitions > 0;
         for (int32_t i = 0; rc == 0 && i < t->existing_partitions; i++) {
-            const struct produced *p = t->from->parts[i].arg;
+            const struct backup_part *part = &t->from->parts[i];
+            const struct produced *p = part->arg;
+            t->has_all_records &= p->present ? p->count == p->present : part->start >= part->end;
             if (p->present && !p->matches) rc = topic_refuse(r, t, "other records");
             t->was_produced |= p->present > 0;
             r->was_produced |= t->was_produced;
         }
+    }
     return rc;
 }
 

@@ -12,6 +12,7 @@
 #include "rk/close.h"
 #include "rk/conf.h"
 #include "rk/number.h"
+#include "rk/takeover.h"
 
 #include <pthread.h>
 #include <stdarg.h>
@@ -423,7 +424,7 @@ static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
     char text[200];
     (void)reason;
     if (err != RD_KAFKA_RESP_ERR__FATAL) return; /* others pass, or are told by delivery reports */
-    if (rd_kafka_fatal_error(rk, text, sizeof text)) snprintf(t->fatal, sizeof t->fatal, "%s", text);
+    if (rk_fatal_error(rk, text, sizeof text)) snprintf(t->fatal, sizeof t->fatal, "%s", text);
 }
 
 static rd_kafka_conf_t *conf_of(const struct moldau_template_options *o, int64_t *max_block_ms,
@@ -585,7 +586,7 @@ int moldau_template_in_transaction(struct moldau_template *t, int (*f)(struct mo
         template_abort(t);
         strbuf_add_cstr(&text, "the transaction was aborted by its callback");
         char cause[300];
-        rd_kafka_resp_err_t fatal = rd_kafka_fatal_error(t->rk, cause, sizeof cause);
+        rd_kafka_resp_err_t fatal = rk_fatal_error(t->rk, cause, sizeof cause);
         if (fatal) strbuf_printf(&text, "; the producer has failed: %s (%s)", rd_kafka_err2str(fatal), cause);
         rc = -1;
     } else if (rc == 0) rc = template_commit(t, NULL, NULL, &text);

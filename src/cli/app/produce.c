@@ -15,6 +15,7 @@
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/number.h"
+#include "rk/takeover.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,7 +62,7 @@ static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
     struct produce *p = opaque;
     char why[512];
     err = rk_error_code(err, reason);
-    if (err == RD_KAFKA_RESP_ERR__FATAL) rd_kafka_fatal_error(rk, why, sizeof why);
+    if (err == RD_KAFKA_RESP_ERR__FATAL) rk_fatal_error(rk, why, sizeof why);
     if (err == RD_KAFKA_RESP_ERR__FATAL || err == RD_KAFKA_RESP_ERR__AUTHENTICATION ||
         (err == RD_KAFKA_RESP_ERR__SSL && !p->known)) {
         if (!p->fatal) p->fatal = xstrdup(err == RD_KAFKA_RESP_ERR__FATAL ? why : reason);

@@ -60,6 +60,7 @@ struct app {
     const char *name;
     int32_t messages_max;
     bool keys;
+    bool failed; /* the producer has had a fatal error */
     rd_kafka_t *rk;
     rd_kafka_topic_t *rkt; /* NULL until the topic is there */
     struct topic topic;
@@ -294,9 +295,11 @@ static void delivered(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
 
 static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
 {
+    struct app *a = opaque;
     (void)rk;
-    (void)opaque;
-    if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) rk_say("WARN", "%s", reason);
+    a->failed |= err == RD_KAFKA_RESP_ERR__FATAL;
+    if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)
+        rk_say(err == RD_KAFKA_RESP_ERR__FATAL ? "ERROR" : "WARN", "%s", reason);
 }
 
 /* ---- life ---- */
@@ -426,7 +429,7 @@ int producer_main(int argc, char **argv)
     topic_init(&a.topic, a.rk, a.name, parts, replication, a.event);
     struct web *web = site_start(o, &s, PORT, routes, NELEMS(routes));
     rk_settings_unused(&s, &(struct spring_program){SPRING_PRODUCER, NULL, NULL});
-    while (!rk_signal) {
+    while (!rk_signal && !a.failed) {
         app_step(&a);
         app_wait(&a);
     }
@@ -438,5 +441,5 @@ int producer_main(int argc, char **argv)
     chooser_fini(&a.chooser);
     spring_settings_free(&s);
     printf("Bye\n");
-    return 0;
+    return a.failed ? 1 : 0;
 }

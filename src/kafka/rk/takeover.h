@@ -7,8 +7,11 @@
 
 #include <librdkafka/rdkafka.h>
 
-/* The producer that is made from conf gets a fatal error once it has seen a second cluster ID. A copy of conf
- * is not watched. */
+/* The producer that is made from conf gets a fatal error once it has seen a second cluster ID. After a new
+ * connection, a delivery report waits until the IDs were compared, and fails if they differ or no broker
+ * answers. Set conf's callbacks first. A copy of conf must not be used. */
 void rk_takeover_watch(rd_kafka_conf_t *conf);
+/* rd_kafka_fatal_error, with a reason that is fit to print. */
+rd_kafka_resp_err_t rk_fatal_error(rd_kafka_t *rk, char *why, size_t why_n);
 
 #endif

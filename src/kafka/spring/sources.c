@@ -221,7 +221,12 @@ static int profiles_find(struct sources *s)
  *
  * They are read twice: first without anything that depends on a profile, to find the active profiles. Later
  * settings win, so a document is followed by its imports, and a file by the files of its profiles. */
-static int file_add(struct sources *s, const char *file, struct slice text);
+struct source_file {
+    const char *path;
+    const char *hint; /* the extension that a location gives in brackets, or NULL */
+};
+
+static int file_add(struct sources *s, struct source_file from, struct slice text);
 
 static bool file_is_yaml(const char *file)
 {
@@ -230,31 +235,41 @@ static bool file_is_yaml(const char *file)
 }
 
 /* ERR_NOENT, without a sentence, if there is no such file. */
-static int file_load(struct sources *s, const char *file)
+static int file_load(struct sources *s, struct source_file from)
 {
+    const char *file = from.path;
     struct strbuf text = {0};
     for (int i = 0; i < s->files_n; i++)
         if (strcmp(s->files[i], file) == 0) return 0;
     int rc = s->from->read ? s->from->read(s->from->arg, file, &text) : ERR_NOENT;
-    if (rc == 0) rc = file_add(s, file, strbuf_slice(&text)) ? ERR_INVALID_CONFIG : 0;
+    if (rc == 0) rc = file_add(s, from, strbuf_slice(&text)) ? ERR_INVALID_CONFIG : 0;
     else if (rc != ERR_NOENT) strbuf_printf(s->why, "cannot read %s: %s", file, err_text(rc));
     strbuf_fini(&text);
     return rc;
 }
 
-/* application-prod.yml for application.yml. */
-static int profile_files_load(struct sources *s, const char *file)
+/* application-prod.yml for application.yml, and .env-prod for .env[.properties]. */
+static int profile_load(struct sources *s, struct source_file of, struct slice profile)
 {
-    static const char *const endings[] = {"yaml", "yml", "properties"};
-    const char *dot = strrchr(file, '.');
-    if (!s->profiles || !s->application || !dot || strchr(dot, '/')) return 0;
-    for (struct slice rest = slice_cstr(s->profiles), name; text_take_name(&rest, &name);)
-        for (size_t i = 0; i < NELEMS(endings); i++) {
-            int rc = file_load(s, arena_printf(&s->arena, "%.*s-%.*s.%s", (int)(dot - file), file,
-                                               (int)name.n, (const char *)name.p, endings[i]));
-            if (rc && rc != ERR_NOENT) return rc;
-        }
+    static const char *const endings[] = {".yaml", ".yml", ".properties"};
+    const char *end = of.hint ? of.path + strlen(of.path) : strrchr(of.path, '.');
+    if (!end || strchr(end, '/')) return 0;
+    for (size_t i = 0; i < (of.hint ? 1 : NELEMS(endings)); i++) {
+        const char *path = arena_printf(&s->arena, "%.*s-%.*s%s", (int)(end - of.path), of.path,
+                                        (int)profile.n, (const char *)profile.p, of.hint ? "" : endings[i]);
+        int rc = file_load(s, (struct source_file){path, of.hint});
+        if (rc && rc != ERR_NOENT) return rc;
+    }
     return 0;
+}
+
+static int profile_files_load(struct sources *s, const struct source_file *v, int n)
+{
+    int rc = 0;
+    if (!s->profiles || !s->application) return 0;
+    for (struct slice rest = slice_cstr(s->profiles), name; rc == 0 && text_take_name(&rest, &name);)
+        for (int i = 0; rc == 0 && i < n; i++) rc = profile_load(s, v[i], name);
+    return rc;
 }
 
 static bool prefix_take(const char **text, const char *prefix)
@@ -274,31 +289,76 @@ static bool import_is_required(const struct sources *s, const char *location)
     return s->profiles && !prefix_take(&location, OPTIONAL) && !(action && strcasecmp(action, "ignore") == 0);
 }
 
-/* The directory of --config stands in for the class path. */
-static int import_load(struct sources *s, const struct setting *t, const char *location)
+/* Removes an extension in brackets from the end of path, and returns it if its format is known. */
+static const char *hint_take(char *path, bool *is_known)
 {
-    bool required = import_is_required(s, location);
+    char *bracket = strrchr(path, '['), *last = path + strlen(path) - 1;
+    *is_known = true;
+    if (!bracket || *last != ']') return NULL;
+    *bracket = *last = 0;
+    *is_known = file_is_yaml(bracket + 1) || strcasecmp(bracket + 1, ".properties") == 0;
+    return *is_known ? bracket + 1 : NULL;
+}
+
+/* Of a path with a wildcard, only the directory before that can be checked. */
+static bool path_is_absent(struct sources *s, const char *path)
+{
+    struct strbuf text = {0};
+    size_t n = strcspn(path, "*");
+    if (path[n])
+        while (n && path[n - 1] != '/') n--;
+    bool absent = n && (!s->from->read ||
+                        s->from->read(s->from->arg, arena_strndup(&s->arena, path, n), &text) == ERR_NOENT);
+    strbuf_fini(&text);
+    return absent;
+}
+
+#define NOT_READ                                                                                             \
+    " is not read; only single YAML or properties files are. Put its settings into one, and import that"
+
+/* Sets *out if the location names a file. The directory of --config stands in for the class path. */
+static int import_load(struct sources *s, const struct setting *t, const char *location,
+                       struct source_file *out)
+{
+    bool required = import_is_required(s, location), is_known;
     prefix_take(&location, OPTIONAL);
-    const char *beside = prefix_take(&location, "file:")        ? ""
-                         : prefix_take(&location, "classpath:") ? s->from->file
-                         : *location == '/'                     ? ""
-                                                                : t->file;
+    bool is_tree = prefix_take(&location, "configtree:");
+    const char *beside = is_tree || prefix_take(&location, "file:") ? ""
+                         : prefix_take(&location, "classpath:")     ? s->from->file
+                         : *location == '/'                         ? ""
+                                                                    : t->file;
     const char *slash = strrchr(beside, '/');
     size_t scheme = strcspn(location, ":/");
+    if (location[scheme] == ':')
+        return s->profiles ? sources_refuse(s, t, ": %.*s" NOT_READ, (int)scheme + 1, location) : 0;
     if (*beside) location += strspn(location, "/");
-    if (location[scheme] == ':' || !*location || strchr("/]", location[strlen(location) - 1])) {
-        const char *what =
-            arena_printf(&s->arena, ": %.*s is not read; only single files with an extension are",
-                         (int)(location[scheme] == ':' ? scheme + 1 : strlen(location)), location);
-        if (required) return sources_refuse(s, t, "%s" OPTIONAL_HINT, what);
-        if (s->profiles) sources_warn(s, t, what);
-        return 0;
+    if (!*location) return required ? sources_refuse(s, t, ": a location names no file") : 0;
+
+    char *path = arena_printf(&s->arena, "%.*s%s", slash ? (int)(slash + 1 - beside) : 0, beside, location);
+    const char *hint = hint_take(path, &is_known);
+    if (is_tree || !is_known || !*path || path[strlen(path) - 1] == '/' || strchr(path, '*')) {
+        if (!s->profiles || (!required && path_is_absent(s, path))) return 0;
+        return sources_refuse(s, t, ": %s" NOT_READ, location);
     }
-    const char *file =
-        arena_printf(&s->arena, "%.*s%s", slash ? (int)(slash + 1 - beside) : 0, beside, location);
-    int rc = file_load(s, file);
-    if (rc == ERR_NOENT && required) return sources_refuse(s, t, ": %s does not exist" OPTIONAL_HINT, file);
-    return rc == 0 || rc == ERR_NOENT ? profile_files_load(s, file) : rc;
+    *out = (struct source_file){path, hint};
+    int rc = file_load(s, *out);
+    if (rc == ERR_NOENT && required) return sources_refuse(s, t, ": %s does not exist" OPTIONAL_HINT, path);
+    return rc == ERR_NOENT ? 0 : rc;
+}
+
+/* Semicolons join locations into a group, whose profiles' files come after all its other files. */
+static int group_load(struct sources *s, const struct setting *t, const char *group)
+{
+    struct source_file v[FILES_MAX] = {0};
+    int n = 0, rc = 0;
+    while (rc == 0 && *(group += strspn(group, "; "))) {
+        size_t length = strcspn(group, ";");
+        if (n == FILES_MAX) return sources_refuse(s, t, " has more than %d locations", FILES_MAX);
+        rc = import_load(s, t, arena_strndup(&s->arena, group, length), &v[n]);
+        n += v[n].path != NULL;
+        group += length;
+    }
+    return rc ? rc : profile_files_load(s, v, n);
 }
 
 /* A placeholder may stand for several locations. One without a value must not hide the list's others. */
@@ -313,7 +373,7 @@ static int imports_load(struct sources *s, const struct setting *t)
         strbuf_reset(&expanded);
         if (import_is_required(s, location)) rc = sources_expand(s, t, location, &expanded);
         else expand_or_warn(s, t, location, s->profiles != NULL, &expanded);
-        if (rc == 0 && expanded.n) rc = import_load(s, t, arena_strndup(&s->arena, expanded.s, expanded.n));
+        if (rc == 0 && expanded.n) rc = group_load(s, t, arena_strndup(&s->arena, expanded.s, expanded.n));
     }
     strbuf_fini(&expanded);
     strbuf_fini(&list);
@@ -361,17 +421,18 @@ static int document_add(struct sources *s, const struct setting *v, int n)
     return rc;
 }
 
-static int file_add(struct sources *s, const char *file, struct slice text)
+static int file_add(struct sources *s, struct source_file from, struct slice text)
 {
+    const char *file = from.path;
+    bool is_yaml = file_is_yaml(from.hint ? from.hint : file);
     struct setting_list l = {0};
     if (s->files_n == FILES_MAX) {
         strbuf_printf(s->why, "%s: the configuration has more than %d files", file, FILES_MAX);
         return ERR_INVALID_CONFIG;
     }
     s->files[s->files_n++] = file;
-    s->application |= file_is_yaml(file);
-    int rc = file_is_yaml(file) ? yaml_settings(&l, file, text, s->why)
-                                : setting_properties(&l, file, text, s->why);
+    s->application |= is_yaml;
+    int rc = is_yaml ? yaml_settings(&l, file, text, s->why) : setting_properties(&l, file, text, s->why);
     lists_join(&l);
     for (struct setting *t = l.v; l.n && t < l.v + l.n; t++) {
         t->file = file;
@@ -390,7 +451,7 @@ int sources_load(struct sources *s)
     static const char *const unread[] = {"SPRING_APPLICATION_JSON", "SPRING_CONFIG_IMPORT",
                                          "SPRING_CONFIG_LOCATION",  "SPRING_CONFIG_ADDITIONAL_LOCATION",
                                          "SPRING_CONFIG_NAME",      "SPRING_CONFIG_ADDITIONALLOCATION"};
-    const char *file = s->from->file;
+    const struct source_file file = {s->from->file, NULL};
     for (size_t i = 0; i < NELEMS(unread); i++) {
         const char *value = env_value(s, unread[i], strlen(unread[i]));
         if (value && *value)
@@ -398,12 +459,12 @@ int sources_load(struct sources *s)
                 s, &(struct setting){.name = arena_printf(&s->arena, "%s", unread[i])},
                 " is not read; unset it, and use --config and spring.config.import in that file");
     }
-    if (!file) return 0;
+    if (!file.path) return 0;
     int rc = file_add(s, file, s->from->text);
     if (rc == 0) rc = profiles_find(s);
     setting_list_free(&s->list);
     s->files_n = 0;
     if (rc == 0) rc = file_add(s, file, s->from->text);
-    if (rc == 0) rc = profile_files_load(s, file);
+    if (rc == 0) rc = profile_files_load(s, &file, 1);
     return rc;
 }

@@ -27,6 +27,10 @@ static int read_other(void *arg, const char *file, struct strbuf *text)
         {"conf/app-broken.yml", "\nspring.kafka.listener.concurrency: many\n"},
         {"conf/more/kafka.yml", "spring.kafka.client-id: imported\nspring.config.import: kafka.yml\n"},
         {"conf/more/kafka-prod.yml", "spring.kafka.client-id: imported-prod\n"},
+        {".env", "spring.kafka.client-id=env\n"},
+        {".env-prod", "spring.kafka.client-id=env-prod\n"},
+        {"bare", "spring:\n  kafka.client-id: bare\n"},
+        {"tree/", ""},
         {"here.properties", "spring.profiles.active=eu\n"},
     };
     (void)arg;
@@ -251,6 +255,12 @@ TEST(profiles_and_imports_add_files)
         {"spring.config.import: more/kafka.yml", "default", "imported"},
         {"spring.config.import: classpath:/more/kafka.yml\nspring.profiles.active: prod", "prod",
          "imported-prod"},
+        {"spring.config.import: 'optional:file:.env[.properties]'", "default", "env"},
+        {"spring.config.import: 'file:.env[.properties]'\nspring.profiles.active: prod", "prod", "env-prod"},
+        {"spring.config.import: 'optional:absent.yml;file:bare[.yaml]'", "default", "bare"},
+        {"spring.config.import: 'file:.env[.properties];file:bare[.yml]'\nspring.profiles.active: prod",
+         "prod", "env-prod"},
+        {"spring.config.import: 'optional:absent/,optional:configtree:absent/*/'", "default", "base"},
         {"spring.config.import: [optional:absent.yml, file:here.properties]", "eu", "base"},
     };
     struct read r;
@@ -291,6 +301,12 @@ TEST(a_required_source_that_is_not_read_is_refused)
          "conf/app.yml:1: spring.config.import: conf/absent.yml does not exist"},
         {"spring.config.import: [optional:a.yml, absent.yml]", NULL, "conf/absent.yml does not exist"},
         {"spring.config.import: 'configserver:http://u:secret@h'", NULL, "configserver: is not read"},
+        {"spring.config.import: 'optional:configserver:http://u:secret@h'", NULL,
+         "configserver: is not read"},
+        {"spring.config.import: 'optional:file:tree/'", NULL, "tree/ is not read"},
+        {"spring.config.import: 'optional:configtree:tree/'", NULL, "tree/ is not read"},
+        {"spring.config.import: 'optional:file:tree/*/a.yml'", NULL, "a.yml is not read"},
+        {"spring.config.import: 'optional:file:bare[.xml]'", NULL, "bare[.xml] is not read"},
         {"spring.config.import: more/", NULL, "more/ is not read"},
         {"spring.config.import: ${STAGE}.yml", NULL, "${STAGE} has no value"},
         {"", json, "SPRING_APPLICATION_JSON is not read"},
@@ -308,10 +324,9 @@ TEST(an_optional_source_that_is_not_read_is_named)
 {
     static char *const lenient[] = {"SPRING_CONFIG_ON_NOT_FOUND=ignore", "SPRING_CONFIG_IMPORT=", NULL};
     struct read r;
-    read_text(&r, "conf/app.yml",
-              "spring.config.import: ['optional:configserver:http://u:secret@h', 'optional:${STAGE}.yml']\n");
+    read_text(&r, "conf/app.yml", "spring.config.import: ['optional:${STAGE}.yml']\n");
     CHECK_INT(r.rc, 0);
-    CHECK(strstr(r.said.s, "configserver: is not read") && !strstr(r.said.s, "secret"));
+    CHECK(strstr(r.said.s, "${STAGE} has no value"));
     read_fini(&r);
     read_env(&r, "conf/app.yml", "spring.config.import: absent.yml\n", lenient);
     CHECK_INT(r.rc, 0);

@@ -681,6 +681,7 @@ void tracker_free(struct tracker *t)
     map_fini(&t->partitions);
     if (t->topics) rd_kafka_topic_partition_list_destroy(t->topics);
     survey_free(t->survey);
+    first_ends_free(t->first_ends);
     strbuf_fini(&t->subscription);
     free(t->group);
     free(t->blacklist);

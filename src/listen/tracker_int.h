@@ -7,6 +7,7 @@
 #include "listen/outage.h"
 #include "listen/survey.h"
 #include "listen/tracker.h"
+#include "listen/first_ends.h"
 
 /* auto.offset.reset. Unset, it means the beginning, except for a new subscription (tracker_start.c). */
 enum reset_policy { RESET_UNSET, RESET_EARLIEST, RESET_LATEST, RESET_NONE };
@@ -66,6 +67,7 @@ struct tracker {
     bool subscribed, unstamped;
     bool started;    /* a partition without a commit is younger than the group's subscription */
     bool has_ends;   /* it has chosen the start, so a later try must not choose again */
+    struct first_ends *first_ends;
     int start_tries; /* that found a partition without a leader */
     int doubt_tries; /* that found a group whose subscription is unknown */
     struct map partitions;

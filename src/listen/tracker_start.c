@@ -264,7 +264,9 @@ static int ends_store(struct start *s, const struct survey_result *r)
     int n = 0;
     for (int i = 0; i < r->n; i++) {
         if (!start_is_new(s, r->v[i].topic)) continue;
-        if (r->v[i].answered) v[n++] = r->v[i];
+        v[n] = r->v[i];
+        first_ends_apply(&t->first_ends, &v[n]);
+        if (v[n].answered) n++;
         else if (!offline) offline = &r->v[i];
     }
     int rc = ends_check(s, v, n);

@@ -13,6 +13,7 @@
 #include "connections/admin.h"
 #include "listen/survey.h"
 #include "os/blocking.h"
+#include "listen/first_ends.h"
 
 #define RETRY_MS 200
 #define QUIET_TRIES 10 /* in which a new partition gets its leader */
@@ -23,6 +24,7 @@
 struct share_start {
     struct share_tool *tool;
     struct survey *survey;
+    struct first_ends *first_ends;
     struct arena arena;
     const char *reset, *isolation; /* what the user has stated, or NULL */
     bool from_end;
@@ -119,10 +121,11 @@ static int ends_store(struct share_start *s, const struct survey_result *r, bool
     client_call_init(&call);
     int rc = start_call(s, &call, KP_API_DESCRIBE_SHARE_GROUP_OFFSETS, &describe, &described);
     for (int i = 0; rc == 0 && i < r->n; i++) {
-        const struct survey_partition *p = &r->v[i];
+        struct survey_partition first = r->v[i], *p = &first;
         if (has_start(described.groups, p)) continue;
+        first_ends_apply(&s->first_ends, p);
         if (!p->answered) {
-            offline = p;
+            offline = &r->v[i];
             continue;
         }
         if (has_begun) {
@@ -245,6 +248,7 @@ void listen_share_start(struct share_tool *tool, const struct properties *p, con
     }
     rd_kafka_topic_partition_list_destroy(topics);
     survey_free(s.survey);
+    first_ends_free(s.first_ends);
     strbuf_fini(&s.value);
 
     if (rc == 0 && !rk_signal && !reset) r->say(r->arg, "INFO", "the share group has its starting offsets");

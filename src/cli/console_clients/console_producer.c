@@ -367,6 +367,18 @@ static bool configure(struct properties *p, const struct cli_option *o)
     return chosen;
 }
 
+/* librdkafka has several names for the setting. */
+static bool acks_are_awaited(const struct properties *p)
+{
+    static const char *const names[] = {"acks", "request.required.acks", "topic.acks",
+                                        "topic.request.required.acks"};
+    for (size_t i = 0; i < NELEMS(names); i++) {
+        const char *value = properties_get(p, names[i]);
+        if (value && strcasecmp(value, "all") != 0 && strtol(value, NULL, 0) == 0) return false;
+    }
+    return true;
+}
+
 /* What the user's settings leave open. */
 static void complete(struct properties *p)
 {
@@ -583,7 +595,8 @@ int console_producer_main(int argc, char **argv)
         tool_usage_error("The line reader %s is a Java class; moldau reads lines only", reader_class);
     struct properties props = {0}, reader = {0};
     p.props = &props;
-    p.may_enlarge = !configure(&props, o) && !p.sync;
+    /* Without acknowledgements, the second client's records could overtake the first's. */
+    p.may_enlarge = !configure(&props, o) && !p.sync && acks_are_awaited(&props);
     properties_set(&props, "bootstrap.servers", cli_bootstrap(o));
     complete(&props);
     p.max_block_ms = rk_number_get(&props, "max.block.ms", 0);

@@ -15,6 +15,7 @@
 #define POLL_BYTES (64 << 10)
 #define RETRY_MS 100
 #define ID_WAIT_MS 3000
+#define TOPIC_WAIT_MS 3000 /* in which a leader learns of a new topic */
 
 struct outbox_entry {
     struct outbox_entry *next;
@@ -133,7 +134,8 @@ static bool retry_prepare(struct outbox *o, int64_t failing_ms)
         p->conf.delivery = PRODUCER_AT_MOST_ONCE;
         return true;
     }
-    if (!error_passes(p->rc) || failing_ms >= o->timeout_ms ||
+    bool passes = p->rc == ERR_UNKNOWN_TOPIC_OR_PARTITION ? failing_ms < TOPIC_WAIT_MS : error_passes(p->rc);
+    if (!passes || failing_ms >= o->timeout_ms ||
         (p->doubtful_partitions && p->conf.delivery != PRODUCER_IDEMPOTENT))
         return false;
     os_sleep_ms(RETRY_MS);

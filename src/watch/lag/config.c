@@ -60,21 +60,41 @@ static void read_logging(struct conf_reader *r)
                   "copytruncate");
 }
 
+/* The first guard that is set in this table or in the tables up to `depth` levels below, or NULL. */
+static const char *guard_find(const struct toml *table, int depth)
+{
+    const char *found = NULL;
+    for (const struct toml *t = table->type == TOML_TABLE ? table->u.in.first : NULL; t && !found;
+         t = t->next) {
+        const char *guard = conf_guard_resembled(t->key);
+        if (t->type == TOML_TABLE) found = depth ? guard_find(t, depth - 1) : NULL;
+        else if (guard && strcmp(guard, t->key) == 0) found = guard;
+    }
+    return found;
+}
+
 static void check_section_name(struct conf_reader *r, const struct toml *t)
 {
     static const char *const known[] = {"general", "logging",   "zookeeper", "client-profile", "tls",
                                         "sasl",    "iam",       "cluster",   "consumer",       "httpserver",
                                         "storage", "evaluator", "notifier",  "metrics",        "history"};
     const struct conf_section s = {t->key, "", t};
-    const char *meant = NULL;
+    const char *meant = NULL, *guard = guard_find(t, 2);
     for (size_t i = 0; i < NELEMS(known); i++) {
         if (strcmp(t->key, known[i]) != 0) {
-            if (!meant && conf_resembles(t->key, known[i])) meant = known[i];
+            /* Two edits turn almost any short word into another. */
+            if (!meant && (guard || strlen(known[i]) > 3) && conf_resembles(t->key, known[i]))
+                meant = known[i];
+        } else if (strcmp(t->key, "tls") == 0 && guard_find(t, 0)) {
+            conf_refuse(r, &s, guard_find(t, 0), "this setting belongs in a section [tls.NAME]");
+            return;
         } else if (t->type == TOML_TABLE || !conf_guard_resembled(t->key)) return;
     }
     if (t->type != TOML_TABLE && conf_guard_resembled(t->key))
         conf_refuse(r, &s, NULL, "this setting belongs in a section");
     else if (meant) conf_refuse(r, &s, NULL, "there is no such section; did you mean %s?", meant);
+    else if (guard)
+        conf_refuse(r, &s, NULL, "there is no such section, so its %s would have no effect", guard);
     else conf_note(r, &s, NULL, "there is no such section; it has no effect");
 }
 
@@ -139,7 +159,7 @@ static void file_needed(struct conf_reader *r, const struct conf_section *s, con
 static void tls_absence_report(struct conf_reader *r, const struct conf_section *s)
 {
     const struct toml *all = section_named(r, "tls", "").table, *t = all ? all->u.in.first : NULL;
-    while (t && !conf_resembles(s->name, t->key)) t = t->next;
+    while (t && t->next && !conf_resembles(s->name, t->key)) t = t->next;
     if (t) conf_refuse(r, s, NULL, "there is no such section; did you mean %s?", t->key);
     else
         conf_note(r, s, NULL,

@@ -85,7 +85,9 @@ static void unknown_report(struct conf_reader *r, const struct conf_section *s, 
     else if (guard && strcmp(name, guard) == 0)
         conf_refuse(r, s, name, "this setting belongs in another section");
     else if (guard) conf_refuse(r, s, name, "there is no such setting; did you mean %s?", guard);
-    else if (section_guards(s)) conf_refuse(r, s, name, "there is no such setting; correct or remove it");
+    else if (section_guards(s) || strcmp(name, "profile") == 0 || strcmp(name, "allowlist") == 0 ||
+             strcmp(name, "denylist") == 0)
+        conf_refuse(r, s, name, "there is no such setting; correct or remove it");
     else conf_note(r, s, name, "there is no such setting; it has no effect");
 }
 

@@ -106,7 +106,7 @@ enum aws_lambda_body aws_lambda_body_read(struct slice body, bool is_from_aws, a
     else if (!root) {
         strbuf_add_cstr(why, "the function's response is not JSON");
         shown_add(why, body);
-    } else if (type || (message && !json_is_null(message))) {
+    } else if ((type && !json_is_null(type)) || (message && !json_is_null(message))) {
         kind = error_is_of_start(json_string_value(type)) ? AWS_LAMBDA_UNSTARTED : AWS_LAMBDA_ERROR;
         strbuf_add_cstr(why, kind == AWS_LAMBDA_ERROR ? "the function failed" : "the function cannot start");
         member_show(why, type);

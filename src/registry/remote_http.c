@@ -91,7 +91,7 @@ static int login_configure(struct remote_http *h, struct settings s, struct strb
 static bool has_https(const struct remote_http *h)
 {
     for (size_t i = 0; i < h->urls_n; i++)
-        if (strncasecmp(h->urls[i], "https:", 6) == 0) return true;
+        if (url_has_scheme(h->urls[i], "https")) return true;
     return false;
 }
 

@@ -431,10 +431,16 @@ int ctl_grow_topic(const struct image *im, struct ctl_now *now,
     return 0;
 }
 
-void ctl_producer_ids(const struct image *im, int32_t broker, int64_t broker_epoch, struct ctl_records *rs,
-                      int64_t *first)
+/* A producer that reaches another cluster at its old address keeps its ID. If that cluster had given the same
+ * ID away, it would drop the records as duplicates. So a cluster begins with one of these blocks, by chance.
+ */
+#define FIRST_BLOCKS 500000
+
+void ctl_producer_ids(const struct image *im, int32_t broker, int64_t broker_epoch, struct uuid chance,
+                      struct ctl_records *rs, int64_t *first)
 {
     *first = im->next_producer_id;
+    if (*first == 0) *first = (int64_t)(load_be64(chance.b + 8) % FIRST_BLOCKS) * CTL_PRODUCER_IDS;
     struct kp_producer_ids_record r = {
         .broker_id = broker, .broker_epoch = broker_epoch, .next_producer_id = *first + CTL_PRODUCER_IDS};
     ctl_put(rs, &kp_producer_ids_record_message, 0, &r);

@@ -110,10 +110,11 @@ int ctl_assign_dir(const struct image *im, struct ctl_now *now, struct uuid topi
                    struct uuid dir, struct ctl_records *rs) MUST_USE;
 /* Replicas that a request names: registered brokers, each once. */
 int ctl_check_replicas(const struct image *im, const int32_t *ids, int32_t n, struct strbuf *why) MUST_USE;
-/* A block of CTL_PRODUCER_IDS ids that starts at *first. */
+/* A block of CTL_PRODUCER_IDS ids that starts at *first. chance: any random UUID, which decides where a
+ * cluster's ids begin. */
 #define CTL_PRODUCER_IDS 1000
-void ctl_producer_ids(const struct image *im, int32_t broker, int64_t broker_epoch, struct ctl_records *rs,
-                      int64_t *first);
+void ctl_producer_ids(const struct image *im, int32_t broker, int64_t broker_epoch, struct uuid chance,
+                      struct ctl_records *rs, int64_t *first);
 
 struct kp_update_features_request;
 /* All of the features asked for; after an error the caller drops what was put. */

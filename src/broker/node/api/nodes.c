@@ -203,7 +203,9 @@ static void producer_ids_build(struct ctl_op *op, struct broker *zero, struct ct
     const struct kp_allocate_producer_ids_request *q = &x->in.producer_ids;
     (void)now;
     x->error = err_kafka(ctl_broker_epoch_check(&zero->image, q->broker_id, q->broker_epoch));
-    if (!x->error) ctl_producer_ids(&zero->image, q->broker_id, q->broker_epoch, rs, &x->number);
+    if (!x->error)
+        ctl_producer_ids(&zero->image, q->broker_id, q->broker_epoch, zero->node->incarnation, rs,
+                         &x->number);
 }
 
 static void producer_ids_done(struct ctl_op *op, struct shard *home)

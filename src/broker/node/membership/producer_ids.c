@@ -13,7 +13,7 @@ struct block {
 
 static void build(struct ctl_op *op, struct broker *zero, struct ctl_now *now, struct ctl_records *rs)
 {
-    ctl_producer_ids(&zero->image, now->node_id, zero->node->broker_epoch, rs,
+    ctl_producer_ids(&zero->image, now->node_id, zero->node->broker_epoch, zero->node->incarnation, rs,
                      &CONTAINER_OF(op, struct block, op)->first);
 }
 

@@ -26,6 +26,7 @@
 #include "listen/partition.h"
 #include "os/blocking.h"
 #include "rk/close.h"
+#include "rk/takeover.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -296,10 +297,11 @@ static void delivered(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
 static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
 {
     struct app *a = opaque;
-    (void)rk;
-    a->failed |= err == RD_KAFKA_RESP_ERR__FATAL;
-    if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)
-        rk_say(err == RD_KAFKA_RESP_ERR__FATAL ? "ERROR" : "WARN", "%s", reason);
+    char why[512];
+    if (err == RD_KAFKA_RESP_ERR__FATAL && rk_fatal_error(rk, why, sizeof why)) {
+        a->failed = true;
+        rk_say("ERROR", "%s", why);
+    } else if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) rk_say("WARN", "%s", reason);
 }
 
 /* ---- life ---- */

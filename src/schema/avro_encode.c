@@ -46,23 +46,28 @@ static bool decimal_encode(struct encoding *e, const struct avro_type *type, jso
                             type->precision, type->scale);
 }
 
-/* Whether the text spells a number. A schema's default is bytes by the specification, if they fit. */
-static bool is_quoted_decimal(const struct encoding *e, const struct avro_type *type, struct slice text)
+/* Refuses a decimal's text if it spells a number, which has two meanings. A schema's default is bytes by the
+ * specification, if they fit. */
+static bool quoted_decimal_check(struct encoding *e, const struct avro_type *type, struct slice text)
 {
     struct strbuf stored = {0};
     struct decimal number;
-    bool quoted = type->precision && decimal_parse(text, &number) &&
-                  !(e->in_default && decimal_print_stored(text, type->precision, type->scale, &stored));
+    if (!type->precision || !decimal_parse(text, &number)) return true;
+
+    bool fits = decimal_print_stored(text, type->precision, type->scale, &stored);
+    bool ok = fits && e->in_default;
+    if (!ok)
+        trail_fail(e->trail, "a string stands for a decimal's bytes; write the number without quotes%s%s",
+                   fits ? ", or if you mean those bytes, " : "", strbuf_cstr(&stored));
     strbuf_fini(&stored);
-    return quoted;
+    return ok;
 }
 
 static bool bytes_encode(struct encoding *e, const struct avro_type *type, struct slice text)
 {
     size_t n = 0;
     if (!trail_spend_bytes(e->trail, text.n)) return false;
-    if (is_quoted_decimal(e, type, text))
-        return trail_fail(e->trail, "a string stands for a decimal's bytes; write the number without quotes");
+    if (!quoted_decimal_check(e, type, text)) return false;
     for (size_t i = 0; i < text.n; i += text.p[i] < 0x80 ? 1 : 2, n++)
         if (text.p[i] > 0xc3)
             return trail_fail(e->trail, "bytes are written as characters from \\u0000 to \\u00ff");

@@ -115,7 +115,7 @@ TEST(avro_decimals_are_numbers_in_a_view)
     parse(SCHEMA_AVRO, "{'type':'bytes','logicalType':'decimal','precision':10,'scale':2}");
     CHECK(strstr(round_trip(NULL, "'40.58'"), "write the number without quotes"));
     CHECK(strstr(round_trip(NULL, "'9.99'"), "write the number without quotes"));
-    CHECK(strstr(round_trip(NULL, "'1'"), "write the number without quotes"));
+    CHECK(strstr(round_trip(NULL, "'1'"), "without quotes, or if you mean those bytes, 0.49"));
     parse(SCHEMA_AVRO, "[{'type':'bytes'," DECIMAL "},'int']");
     CHECK_STR(round_trip(NULL, "1"), "{'int':1}");
     CHECK_STR(round_trip(NULL, "1.5"), "{'bytes':1.50}");

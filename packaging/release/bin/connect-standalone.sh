@@ -6,14 +6,11 @@ base=${base%/*/*}
 for file; do
     [ -f "$file" ] || continue
     [ "$(grep '^offset.storage.file.filename' <"$file" | tail -n 1)" = offset.storage.file.filename=connect.offsets ] || continue
-    dir=$PWD
-    if [ "$(readlink -f "$file")" = "$(readlink -f "$base/config/connect-standalone.properties")" ]; then
-        dir=$base
-        export MOLDAU_CONNECT_OFFSETS_DIR="$base"
-    fi
+    dir=${MOLDAU_CONNECT_OFFSETS_DIR:-$base}
+    export MOLDAU_CONNECT_OFFSETS_DIR="$dir"
     # The samples of Apache Kafka and of earlier archives keep their positions in /tmp.
     for earlier in /tmp/connect.offsets "$PWD/connect.offsets"; do
-        if [ -e "$earlier" ] && [ ! -e "$dir/connect.offsets" ]; then
+        if [ -O "$earlier" ] && [ ! -e "$dir/connect.offsets" ]; then
             echo "moldau: the positions in $earlier would not be used. Move that file to $dir, or remove it so that sources begin anew" >&2
             exit 1
         fi

@@ -102,6 +102,11 @@ void outbox_add(struct outbox *o, const struct producer_record *record)
     o->keyless_bytes += min_size(bytes, SEND_BYTES);
 }
 
+bool outbox_has_unsent(const struct outbox *o)
+{
+    return o->first != NULL;
+}
+
 /* The producer must be idle and empty. */
 static void outbox_send(struct outbox *o)
 {

@@ -30,6 +30,8 @@ struct outbox {
 int outbox_open(struct outbox *o, struct caller *c, const char *topic, struct strbuf *why) MUST_USE;
 void outbox_close(struct outbox *o);
 void outbox_add(struct outbox *o, const struct producer_record *record);
+/* Whether records were added whose writing has not begun. */
+bool outbox_has_unsent(const struct outbox *o);
 /* Call it between records to write in the background. It may replace o->arena, and waits only if much is
  * unwritten. After an error, nothing is being written. */
 int outbox_advance(struct outbox *o, struct strbuf *why) MUST_USE;

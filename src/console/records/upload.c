@@ -18,6 +18,7 @@ struct pass {
     struct outbox *to;
     bool writing;
     struct arena checked; /* the last record, unless it is written */
+    const uint8_t *unsent_at; /* the place of the first record that waits in the outbox */
     struct strbuf *why;
 };
 
@@ -79,10 +80,21 @@ static void sample_keep(struct strbuf *sample, enum record_line_kind kind, struc
     else json_text_compact(sample, text);
 }
 
+/* Waits only for what is under way: a slow broker could take minutes for all that has been read. */
 static int pass_interrupt(struct pass *p, const uint8_t *at)
 {
-    int rc = outbox_flush(p->to, p->why);
+    int rc = outbox_settle(p->to, p->why);
+    if (outbox_has_unsent(p->to)) at = p->unsent_at;
     return rc ? rc : pass_fail(p, at, "interrupted; only the records before this one were written");
+}
+
+static int pass_finish(struct pass *p)
+{
+    struct upload *u = p->upload;
+    int rc = outbox_settle(p->to, p->why);
+    if (rc || !outbox_has_unsent(p->to)) return rc;
+    if (u->interrupted && u->interrupted(u->arg, p->to->written)) return pass_interrupt(p, p->unsent_at);
+    return outbox_flush(p->to, p->why);
 }
 
 /* at is the record's place in the file. */
@@ -99,6 +111,7 @@ static int record_pass(struct pass *p, enum record_line_kind kind, struct slice 
     else if (r.partition >= p->to->partitions_n)
         rc = pass_fail(p, at, "%s has no partition %d", p->to->topic, r.partition);
     else if (p->writing) {
+        if (!outbox_has_unsent(p->to)) p->unsent_at = at;
         outbox_add(p->to, &r);
         rc = outbox_advance(p->to, p->why);
     }
@@ -297,6 +310,7 @@ static int file_pass(struct upload *u, bool writing, struct outbox *to, struct s
              : u->format == UPLOAD_LINES ? lines_pass(&p)
              : csv                       ? csv_pass(&p)
                                          : json_pass(&p);
+    if (rc == 0 && writing) rc = pass_finish(&p);
     arena_fini(&p.checked);
     return rc;
 }
@@ -370,7 +384,7 @@ int upload_write(struct upload *u, struct outbox *to, struct strbuf *why)
     to->interrupted = u->interrupted;
     to->arg = u->arg;
     int rc = file_pass(u, true, to, why);
-    if (rc == 0) return outbox_flush(to, why);
+    if (rc == 0) return 0;
 
     struct strbuf problem = {0};
     if (outbox_settle(to, &problem)) strbuf_printf(why, "; %s", strbuf_cstr(&problem));

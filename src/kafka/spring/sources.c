@@ -300,7 +300,7 @@ static const char *hint_take(char *path, bool *is_known)
     return *is_known ? bracket + 1 : NULL;
 }
 
-/* Of a path with a wildcard, only the directory before that can be checked. */
+/* If the path has a wildcard, this checks only the directory before it. */
 static bool path_is_absent(struct sources *s, const char *path)
 {
     struct strbuf text = {0};

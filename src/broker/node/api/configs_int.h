@@ -1,4 +1,4 @@
-/* What the handlers that describe settings share with those that alter them. */
+/* Declarations that describe_configs.c and configs.c share. */
 #ifndef MOLDAU_API_CONFIGS_INT_H
 #define MOLDAU_API_CONFIGS_INT_H
 

@@ -131,19 +131,34 @@ static bool item_encode(struct encoding *e, const struct proto_node *field, json
     return true;
 }
 
+/* "1" and "01" are different keys in JSON, but one in the map, where a reader keeps only the last value. */
+static bool key_encode(struct encoding *e, const struct proto_node *field, const char *name,
+                       struct lookup *seen)
+{
+    json_t *key = jsondoc_key_string(name);
+    size_t start = e->out->n;
+    bool ok = item_encode(e, field, key, true);
+    json_decref(key);
+    if (!ok || field->type == PT_STRING || !e->doc->unique_keys) return ok;
+
+    const char *earlier = lookup_put(seen, field, slice_of(e->out->s + start, e->out->n - start), name);
+    return !earlier || trail_fail(e->trail, "the key repeats the key \"%s\"", earlier);
+}
+
 static bool map_encode(struct encoding *e, const struct proto_node *field, json_t *v)
 {
+    struct lookup seen = {0};
     bool ok = json_is_object(v) || trail_fail(e->trail, "expected an object");
     for (void *it = json_object_iter(v); ok && it; it = json_object_iter_next(v, it)) {
-        if (!trail_enter(e->trail, json_object_iter_key(it))) return false;
-        json_t *key = jsondoc_key_string(json_object_iter_key(it));
+        ok = trail_enter(e->trail, json_object_iter_key(it));
+        if (!ok) break;
         size_t start = proto_open(e->out, field->number);
         ok = trail_leave(e->trail,
-                         item_encode(e, field->target->fields[0], key, true) &&
+                         key_encode(e, field->target->fields[0], json_object_iter_key(it), &seen) &&
                              item_encode(e, field->target->fields[1], json_object_iter_value(it), true));
         proto_close(e->out, start);
-        json_decref(key);
     }
+    lookup_fini(&seen);
     return ok;
 }
 

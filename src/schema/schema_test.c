@@ -75,6 +75,14 @@ static const char *round_trip(const char *message, const char *json)
                : decode(strbuf_slice(&payload));
 }
 
+static const char *typed_trip(const char *json)
+{
+    return schema_encode_input(current, NULL, SCHEMA_INPUT_TYPED, quoted(json), fresh(&payload),
+                               fresh(&output))
+               ? result()
+               : decode(strbuf_slice(&payload));
+}
+
 static const char *evolve(enum schema_type type, const char *text)
 {
     parse(type, text);
@@ -416,6 +424,16 @@ TEST(shared_definitions_are_compared_once)
     strbuf_add_cstr(&built, "{}]}");
     parse(SCHEMA_JSON, built.s);
     CHECK_STR(evolve(SCHEMA_JSON, built.s), "ok");
+}
+
+TEST(a_typed_map_cannot_spell_a_key_twice)
+{
+    parse(SCHEMA_PROTOBUF,
+          PROTO3 "message M { map<int32, bool> n = 1; map<int32, bool> o = 2; map<string, bool> s = 3; }");
+    CHECK_STR(typed_trip("{'n':{'1':true,'2':true,'01':false}}"), "/n/01: the key repeats the key '1'");
+    CHECK_STR(typed_trip("{'n':{'0':true,'-0':false}}"), "/n/-0: the key repeats the key '0'");
+    CHECK_STR(typed_trip("{'n':{'1':true},'o':{'01':true},'s':{'1':true,'01':true}}"),
+              "{'n':{'1':true},'o':{'1':true},'s':{'1':true,'01':true}}");
 }
 
 TEST(pairs_of_equal_addresses_do_not_collide)

@@ -8,6 +8,7 @@
 void jsondoc_fini(struct jsondoc *d)
 {
     for (const struct jsondoc_root *root = d->roots; root; root = root->next) json_decref(root->value);
+    json_decref(d->minus_zero);
     lookup_fini(&d->spellings);
 }
 

@@ -20,6 +20,7 @@ struct jsondoc_root {
 struct jsondoc {
     struct jsondoc_root *roots;
     struct lookup spellings;
+    json_t *minus_zero; /* the one integer that stands for each -0, whose sign matters only as a real */
     bool huge_numbers; /* numbers beyond the range of a double are read as the largest one, not refused */
     bool unique_keys;  /* a repeated key is refused; otherwise the last one counts */
 };

@@ -93,7 +93,11 @@ static json_t *number_new(struct jsondoc *d, struct slice word)
     struct decimal number;
     int64_t integer;
     if (word.n > first + 1 && word.p[first] == '0' && isdigit(word.p[first + 1])) return NULL;
-    if (d && text_i64(word, &integer)) return json_integer(integer);
+    if (d && text_i64(word, &integer)) {
+        if (integer || !first) return json_integer(integer);
+        if (!d->minus_zero) d->minus_zero = json_integer(0);
+        return json_incref(d->minus_zero);
+    }
     if (!decimal_parse(word, &number)) return NULL;
     if (!d) return json_null();
 

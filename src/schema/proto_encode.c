@@ -14,11 +14,14 @@
 static bool message_encode(struct encoding *e, const struct proto_node *message, json_t *v);
 
 /* Numbers may also be written as strings. */
-static bool real_of(const json_t *v, double *out)
+static bool real_of(const struct encoding *e, const json_t *v, double *out)
 {
     const char *text = json_string_value(v);
     char *end;
-    if (jsondoc_real(v, out)) return true;
+    if (jsondoc_real(v, out)) {
+        if (encoding_is_typed(e) && v == e->doc->minus_zero) *out = -0.0;
+        return true;
+    }
     if (!text || !*text || strspn(text, "0123456789+-.eE") != json_string_length(v)) return false;
     *out = strtod(text, &end);
     return !*end && isfinite(*out);
@@ -31,7 +34,7 @@ static bool integer_of(const struct encoding *e, const struct proto_type_info *t
     struct decimal number;
     uint64_t magnitude;
     double real;
-    if (!real_of(v, &real)) return false;
+    if (!real_of(e, v, &real)) return false;
     bool negative = real < 0;
     errno = 0;
     if (!text) magnitude = negative ? -(uint64_t)json_integer_value(v) : (uint64_t)json_integer_value(v);
@@ -62,7 +65,7 @@ static bool scalar_write(struct encoding *e, const struct proto_node *field, con
         n = json_is_true(v) || slice_eq_cstr(text, "true");
         if (!n && !json_is_false(v) && !slice_eq_cstr(text, "false")) return false;
     } else if (!type->bits)
-        return real_of(v, &real) && octets_add_real(e->out, real, field->type == PT_FLOAT);
+        return real_of(e, v, &real) && octets_add_real(e->out, real, field->type == PT_FLOAT);
     else if (constant) n = (uint64_t)constant->number;
     else if (!(json_is_null(v) && field->target && field->target->known) && !integer_of(e, type, v, &n))
         return false;

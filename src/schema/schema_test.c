@@ -436,6 +436,16 @@ TEST(a_typed_map_cannot_spell_a_key_twice)
               "{'n':{'1':true},'o':{'1':true},'s':{'1':true,'01':true}}");
 }
 
+TEST(a_typed_minus_zero_keeps_its_sign_as_a_real)
+{
+    static const char *const zeros = "{'d':-0,'f':-0,'i':-0,'z':0}";
+    parse(SCHEMA_AVRO, RECORD("{'name':'d','type':'double'},{'name':'f','type':'float'},"
+                              "{'name':'i','type':'int'},{'name':'z','type':'double'}"));
+    CHECK_STR(typed_trip(zeros), "{'d':-0.0,'f':-0.0,'i':0,'z':0.0}");
+    parse(SCHEMA_PROTOBUF, PROTO3 "message M { double d = 1; float f = 2; uint32 i = 3; double z = 4; }");
+    CHECK_STR(typed_trip(zeros), "{'d':-0.0,'f':-0.0,'i':0,'z':0.0}");
+}
+
 TEST(pairs_of_equal_addresses_do_not_collide)
 {
     struct lookup t = {0};

@@ -25,7 +25,8 @@ bool typed_refuse(struct encoding *e, json_t *v, const char *problem)
 static bool number_parse(const struct encoding *e, const json_t *v, struct typed_number *out)
 {
     *out = (struct typed_number){.text = jsondoc_slice(v)};
-    if (json_is_integer(v)) {
+    if (v == e->doc->minus_zero) out->text = slice_cstr("-0");
+    else if (json_is_integer(v)) {
         snprintf(out->digits, sizeof out->digits, "%lld", json_integer_value(v));
         out->text = slice_cstr(out->digits);
     } else if (json_is_real(v)) out->text = slice_cstr(jsondoc_spelling(e->doc, v));

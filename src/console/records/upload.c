@@ -187,6 +187,16 @@ static const char *intruder_of(struct slice text)
     return NULL;
 }
 
+/* The text is an object or array that lacks its end. Returns the start of the record that is incomplete. */
+static const uint8_t *cut_record_start(struct slice text)
+{
+    struct slice rest = text, element;
+    if (!json_text_is(text, '[')) return text.p;
+    do rest = text_from(text, rest.p + 1);
+    while (json_text_take(&rest, &element) && json_text_is(rest, ','));
+    return rest.n ? rest.p : text.p;
+}
+
 static int json_refuse(struct pass *p, struct slice rest)
 {
     const uint8_t *end = memchr(rest.p, '\n', rest.n);
@@ -194,6 +204,11 @@ static int json_refuse(struct pass *p, struct slice rest)
     struct slice after = rest, value;
     if (json_text_is(rest, '{') || json_text_is(rest, '[')) {
         const uint8_t *at = json_text_take(&after, &value) ? after.p : rest.p + json_text_fault(rest);
+        if (!text_from(p->text, at).n) {
+            at = cut_record_start(rest);
+            return pass_fail(p, at, "the file ends within the JSON that begins at column %d",
+                             text_place(p->text, (size_t)(at - p->text.p)).column);
+        }
         const char *cause = intruder_of(text_from(p->text, at));
         return pass_fail(p, at, "the JSON is broken at column %d%s%s",
                          text_place(p->text, (size_t)(at - p->text.p)).column, cause ? " by " : "",

@@ -128,8 +128,9 @@ static bool error_passes(int rc)
            rc != ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/* Decides whether to repeat a flush that has been failing for so long, and backs off if so. */
-static bool retry_prepare(struct outbox *o, int64_t failing_ms)
+/* Decides whether to repeat a flush, and backs off if so. It has been failing for failing_ms, and with its
+ * present error for error_ms. */
+static bool retry_prepare(struct outbox *o, int64_t failing_ms, int64_t error_ms)
 {
     struct producer *p = &o->producer;
     if (o->interrupted && o->interrupted(o->arg, o->written)) return false;
@@ -139,7 +140,7 @@ static bool retry_prepare(struct outbox *o, int64_t failing_ms)
         p->conf.delivery = PRODUCER_AT_MOST_ONCE;
         return true;
     }
-    bool passes = p->rc == ERR_UNKNOWN_TOPIC_OR_PARTITION ? failing_ms < TOPIC_WAIT_MS : error_passes(p->rc);
+    bool passes = p->rc == ERR_UNKNOWN_TOPIC_OR_PARTITION ? error_ms < TOPIC_WAIT_MS : error_passes(p->rc);
     if (!passes || failing_ms >= o->timeout_ms ||
         (p->doubtful_partitions && p->conf.delivery != PRODUCER_IDEMPOTENT))
         return false;
@@ -152,10 +153,14 @@ int outbox_settle(struct outbox *o, struct strbuf *why)
     struct producer *p = &o->producer;
     if (!o->sending.total_bytes) return 0;
     int rc = producer_wait(p);
-    for (int64_t since_ms = os_now_mono_ms(); rc && retry_prepare(o, os_now_mono_ms() - since_ms);) {
+    int64_t now_ms = os_now_mono_ms(), failing_since_ms = now_ms, error_since_ms = now_ms;
+    while (rc && retry_prepare(o, now_ms - failing_since_ms, now_ms - error_since_ms)) {
         int64_t written = o->written;
+        int last_rc = rc;
         rc = producer_flush_wait(p);
-        if (o->written > written) since_ms = os_now_mono_ms();
+        now_ms = os_now_mono_ms();
+        if (o->written > written) failing_since_ms = now_ms;
+        if (o->written > written || rc != last_rc) error_since_ms = now_ms;
     }
     if (rc) {
         failure_describe(o, why);

@@ -54,6 +54,7 @@ struct looks {
     struct kp_describe_configs_request configs_req;
     struct kp_describe_configs_response configs_resp;
     struct arena configs_arena;
+    bool has_refusal; /* the settings of some topic could not be described */
     bool logged_refusal, logged_read_refusal;
 };
 
@@ -198,6 +199,26 @@ static int looks_order(struct look *looks, int n)
 }
 
 /* ---- for how long records are kept ---- */
+/* Warns once, and only about a topic that a watched group reads. */
+static void retention_refusal_report(struct looks *l)
+{
+    const struct watch *w = l->w;
+    if (!l->has_refusal || l->logged_refusal) return;
+    MAP_FOREACH(it, struct lag_group, g, &w->store->clusters[w->cluster].groups)
+    {
+        for (int i = 0; i < g->topics_n; i++) {
+            struct slice name = lag_name_slice(g->topics[i].name);
+            const struct lag_topic *t = lag_store_topic(w->store, w->cluster, name);
+            if (!t || t->retention_ms != LAG_RETENTION_REFUSED) continue;
+            logline(LOG_WARN, w->conf.name,
+                    "not authorized to describe the settings of topic %.*s; its unread records may expire "
+                    "without a warning",
+                    (int)name.n, (const char *)name.p);
+            l->logged_refusal = true;
+            return;
+        }
+    }
+}
 static void retention_told(struct client_call *call, int rc)
 {
     struct looks *l = call->arg;
@@ -218,12 +239,7 @@ static void retention_told(struct client_call *call, int rc)
         if (t)
             t->retention_due_ns = os_mono_ns(l->w->shard->os) +
                                   (!r->error_code || refused ? RETENTION_MS : SLOW_MS) * (int64_t)1000000;
-        if (refused && !l->logged_refusal)
-            logline(LOG_WARN, l->w->conf.name,
-                    "not authorized to describe the settings of topic %.*s; its unread records may expire "
-                    "without a warning",
-                    (int)r->resource_name.n, (const char *)r->resource_name.p);
-        l->logged_refusal |= refused;
+        l->has_refusal |= refused;
         if (!r->error_code || refused)
             lag_store_retention(l->w->store, l->w->cluster, r->resource_name,
                                 refused   ? LAG_RETENTION_REFUSED
@@ -231,6 +247,7 @@ static void retention_told(struct client_call *call, int rc)
                                           : -1,
                                 !refused && (!deletes || (ms < 0 && bytes < 0)), deletes && bytes >= 0);
     }
+    retention_refusal_report(l);
     client_call_forget(call);
 }
 static void retention_ask(struct looks *l)
@@ -289,6 +306,7 @@ static void looks_round(struct looks *l)
 void watch_looks_go(struct looks *l)
 {
     if (l->w->round.gap < LAG_GAP_STALE) retention_ask(l);
+    retention_refusal_report(l);
     if (!list_empty(&l->fetches)) return;
     l->rounds = ROUNDS;
     if (!l->w->conf.no_looks) looks_round(l);

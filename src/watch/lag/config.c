@@ -155,12 +155,21 @@ static void file_needed(struct conf_reader *r, const struct conf_section *s, con
     strbuf_fini(&why);
 }
 
+static bool either_abbreviates(const char *a, const char *b)
+{
+    return strncasecmp(a, b, min_size(strlen(a), strlen(b))) == 0;
+}
+
 /* In Burrow, any name switches TLS on. A misspelled one would trust other authorities than were meant. */
 static void tls_absence_report(struct conf_reader *r, const struct conf_section *s)
 {
     const struct toml *all = section_named(r, "tls", "").table, *t = all ? all->u.in.first : NULL;
-    while (t && t->next && !conf_resembles(s->name, t->key)) t = t->next;
+    while (t && !conf_resembles(s->name, t->key) && !either_abbreviates(s->name, t->key)) t = t->next;
     if (t) conf_refuse(r, s, NULL, "there is no such section; did you mean %s?", t->key);
+    else if (all && all->u.in.first)
+        conf_refuse(r, s, NULL,
+                    "there is no such section; name one that exists, or add it, empty for the system's "
+                    "certificate authorities");
     else
         conf_note(r, s, NULL,
                   "there is no such section; TLS is on, with the system's certificate authorities");

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/url.h"
 #include "auth/jaas.h"
+#include "client/security.h"
 #include "rk/iam.h"
 #include "rk/login.h"
 #include "rk/number.h"
@@ -146,7 +147,7 @@ static bool has_tls(const struct properties *p)
 
 static bool verifies_servers(const struct properties *p)
 {
-    const char *verify = properties_get(p, "enable.ssl.certificate.verification");
+    const char *verify = properties_get(p, CLIENT_SECURITY_VERIFY);
     return has_tls(p) && !(verify && strcasecmp(verify, "false") == 0);
 }
 

@@ -3,7 +3,7 @@ unit: $(UNIT)
 fuzz: $(FUZZ) $(patsubst %.c,$(B)/o/%.checked,$(filter $(UNFUZZED),$(filter-out $(TEST_C),$(ALL_C))))
 bench: all $(B)/tests/lib/cable $(patsubst benchmarks/%.c,$(B)/bench/%,$(wildcard benchmarks/*.c benchmarks/listeners/*.c)) $(B)/tests/lib/faulty.so
 # C programs that the tests under tests/ start, and what they preload into a broker
-PRELOADED := tests/lib/faulty.c
+PRELOADED := tests/lib/faulty.c tests/lib/deflates.c
 tests: $(patsubst %.c,$(B)/%,$(filter-out $(PRELOADED) tests/lib/reporter.c tests/project/replay.c,$(shell find tests -name '*.c' 2>/dev/null))) $(PRELOADED:%.c=$(B)/%.so)
 # Kafka's scripts run the program that lies beside them.
 ifneq ($(V),release)

@@ -1,6 +1,7 @@
 #include "ctl/feature.h"
 #include "ctl/copies.h"
 #include "ctl/brokers.h"
+#include "ctl/denial.h"
 #include "ctl/imports.h"
 
 #include <stdio.h>
@@ -104,11 +105,12 @@ int32_t features_offered(const struct conf *conf, struct feature out[FEATURES_OF
     size_t known_n;
     const struct feature *known = features_known(&known_n);
     int32_t n = 0;
-    ASSERT(known_n + 5 <= FEATURES_OFFERED_MAX);
+    ASSERT(known_n + 6 <= FEATURES_OFFERED_MAX);
     out[n++] = (struct feature){.name = "metadata.version", .min = MV_FIRST, .max = MV_LATEST};
     for (size_t i = 0; i < known_n; i++) out[n++] = known[i];
     out[n++] = (struct feature){.name = CTL_LOG_ENDS_FEATURE, .max = 1};
     out[n++] = (struct feature){.name = CTL_IMPORT_FEATURE, .max = CTL_IMPORT_LEVEL};
+    out[n++] = (struct feature){.name = DENIAL_FEATURE, .max = (int16_t)denial_in_file(conf)};
     if (conf->is_broker) out[n++] = (struct feature){.name = COPIES_BROKER_FEATURE, .max = 1};
     if (copies_in_file(conf) > 1)
         out[n++] = (struct feature){.name = COPIES_MINIMUM_FEATURE, .max = copies_in_file(conf)};

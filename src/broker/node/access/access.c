@@ -1,6 +1,7 @@
 #include "access/access.h"
 #include "auth/policy.h"
 #include "base/props.h"
+#include "ctl/denial.h"
 #include "kp/access_control_entry_record.h"
 #include "kp/remove_access_control_entry_record.h"
 
@@ -57,7 +58,7 @@ static void list_init_from(struct acls *list, const struct conf *c, uint64_t see
 void access_init(struct access *a, const struct conf *c, uint64_t seed)
 {
     a->on = *conf_str(c, CONF_AUTHORIZER_CLASS_NAME) != 0;
-    a->has_stored = false;
+    a->has_stored = a->must_deny = false;
     list_init_from(&a->acls, c, seed);
     list_init_from(&a->stored, c, seed);
 }
@@ -124,6 +125,11 @@ void access_forget_stored(struct access *a)
     a->has_stored = false;
     acls_fini(&a->stored);
     acls_init(&a->stored, 0);
+}
+
+void access_follow_nodes(struct access *a, const struct image *im, int32_t node_id, bool is_broker)
+{
+    a->must_deny = !a->on && denial_binds(im, node_id, is_broker);
 }
 
 const struct acls *access_list(const struct access *a)

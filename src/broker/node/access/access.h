@@ -1,11 +1,12 @@
 /* What a shard knows of who may do what: Kafka's access control lists as the metadata has them.
  *
- * A cluster is *guarded* while its metadata has an ACL. A node without an authorizer is never open in a
- * guarded cluster:
+ * A cluster is *guarded* while its metadata has an ACL, or its nodes have registered as denying by default
+ * (ctl/denial.h). A node without an authorizer is never open in a guarded cluster:
  *
- * 1. It does not start if its own copy of the metadata has an ACL (server/guarded.c).
- * 2. If it learns of one later, it denies every request (api/rights.c), and stops once it has caught up.
+ * 1. It does not start if its own copy of the metadata is guarded (server/guarded.c).
+ * 2. If it learns that later, it denies every request (api/rights.c), and stops once it has caught up.
  * 3. So that one command cannot stop it, the active controller adds no ACL while it hears from such a node.
+ * 4. It registers only once it has caught up, since its registration ends the default denial (server/life.c).
  */
 #ifndef MOLDAU_ACCESS_H
 #define MOLDAU_ACCESS_H
@@ -21,6 +22,7 @@ struct access {
     struct acls acls;
     struct acls stored; /* as the metadata log had them when the node started */
     bool has_stored;    /* these decide, since the image may lack every ACL until the node has a quorum */
+    bool must_deny;     /* it has no authorizer, although the cluster denies by default */
 };
 /* Returns moldau.iam.cluster.arn, or NULL if it is unset or empty. */
 const char *access_cluster_arn(const struct conf *c);
@@ -35,12 +37,14 @@ void access_changed(struct access *a, const struct image *im, struct slice id);
 void access_note_stored(struct access *a, const struct image *im, struct slice record);
 /* The image has caught up with a leader, so the stored records are either in it or were never committed. */
 void access_forget_stored(struct access *a);
+/* Sets must_deny from the registrations in im, for the node with this id and role. */
+void access_follow_nodes(struct access *a, const struct image *im, int32_t node_id, bool is_broker);
 /* The list that decides. */
 const struct acls *access_list(const struct access *a);
 /* Whether the cluster is guarded, and this node has no authorizer. */
 static inline bool access_is_unenforced(const struct access *a)
 {
-    return !a->on && access_list(a)->by_id.n;
+    return !a->on && (a->must_deny || access_list(a)->by_id.n);
 }
 
 /* An AccessControlEntry record, whose strings are a's memory. */

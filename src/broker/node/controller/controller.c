@@ -161,7 +161,10 @@ static void apply_here(struct os_msg *m, void *owner)
     if (apply_all(a, &x)) controller_die("cannot apply metadata", x.why);
     image_batch_end(x.im);
     x.im->kraft_version = a->kraft_version;
-    if (a->caught_up) access_forget_stored(&s->broker->access);
+    if (a->caught_up) {
+        access_forget_stored(&s->broker->access);
+        access_follow_nodes(&s->broker->access, x.im, s->broker->node->id, s->broker->conf.is_broker);
+    }
     a->removing = s->broker->removing;
     a->msg.run = applied;
     s->broker->follow_image(s->broker, &a->msg);

@@ -307,6 +307,7 @@ static void serve(void *arg)
 static void metadata_came(void *arg)
 {
     struct server *sv = arg;
+    if (sv->awaits_guard) return;
     if (sv->lifecycle) lifecycle_look(sv->lifecycle);
     if (sv->introduction) introduction_look(sv->introduction);
 }
@@ -356,6 +357,7 @@ static void join(struct server *sv)
     if (sv->conf.is_controller && !listeners_open(sv, true)) return;
     if (sv->conf.is_broker) sv->lifecycle = lifecycle_new(b, &host);
     if (sv->conf.is_controller) sv->introduction = introduction_new(b);
+    sv->awaits_guard = !b->access.on;
     b->on_metadata = metadata_came;
     b->on_metadata_arg = sv;
     kraft_start(b);
@@ -368,7 +370,11 @@ static void metadata_caught_up(void *arg)
 {
     struct server *sv = arg;
     struct strbuf why = {0};
-    if (sv->stop_asked || guarded_check(&sv->brokers[0].access, &why) == 0) return;
+    if (sv->stop_asked) return;
+    if (guarded_check(&sv->brokers[0].access, &why) == 0) {
+        sv->awaits_guard = false;
+        return;
+    }
     logline(LOG_ERROR, "server", "%s", why.s);
     strbuf_fini(&why);
     sv->failed = true;
@@ -432,6 +438,8 @@ static int start_brokers(struct server *sv, struct os **loops, struct storage *s
     last_run_note_stop(sv, loops[0]);
     int rc = controller_open(&sv->brokers[0], images, sv->shards_n, sv->node.meta_dir, why);
     if (rc == 0) rc = guarded_check(&sv->brokers[0].access, why);
+    /* The image of a node that joins has only the snapshot so far. */
+    if (rc == 0) rc = guarded_check_stored(loops[0], &sv->conf, &sv->node, why);
     if (rc) {
         storage_undo(sv->shards[0].os, st);
         free(images);

@@ -77,6 +77,7 @@ struct server {
     struct linger linger;
     struct timer handover; /* armed while a stopping node waits for its successor in the quorum */
     bool stop_asked, failed;
+    bool awaits_guard;      /* it has no authorizer, and does not know yet whether it needs one */
     atomic_bool recovering; /* the shards are opening their partitions, and may not respond for long */
     struct probes *probes;  /* NULL: there is no metrics listener */
     struct os_msg *stop_shards;

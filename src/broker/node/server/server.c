@@ -343,7 +343,7 @@ static void directories_inspect(const struct conf *c, const struct inspection *o
 {
     struct node n = {0};
     bool node_is_here = storage_inspect(NULL, c, &n, out);
-    if (node_is_here && guarded_check_stored(NULL, c, n.meta_dir, out->problems))
+    if (node_is_here && guarded_check_stored(NULL, c, &n, out->problems))
         strbuf_add_char(out->problems, '\n');
     tiers_inspect(NULL, c, &n, node_is_here, out);
     audit_inspect(c, node_is_here, out);

@@ -24,8 +24,10 @@
 #define SERVE_MS 200
 #define METADATA_WAIT_MS_MAX 3200
 #define RECORD_OVERHEAD_BYTES 7
-#define BULK_BYTES (1 << 20) /* an input of this size is worth larger batches */
-#define BULK_BATCH_BYTES (256 << 10)
+/* An idempotent librdkafka sends each partition one batch in a round trip, so batches must grow early. */
+#define BULK_BYTES (128 << 10)
+#define BULK_BATCH_BYTES (512 << 10)
+#define SPREAD_BYTES (1 << 20) /* so much input is spread over the partitions as if batches had not grown */
 #define PROPAGATION_MS_MAX (INT32_MAX / 1000) /* librdkafka converts it to microseconds in an int */
 
 struct reader {
@@ -48,7 +50,9 @@ struct console_producer {
     bool may_enlarge; /* the batch size is still the default */
     bool enlarged;
     int64_t lost, max_block_ms, queue_bytes;
-    int64_t batch_bytes, keyless_bytes; /* the second begins at a random multiple of the first */
+    int64_t input_bytes, first_batch_bytes, batch_bytes;
+    uintptr_t turn;     /* chooses the partition of records without keys; begins at random */
+    int64_t turn_bytes; /* that this turn has had */
     /* librdkafka also calls a partition unavailable that its broker's thread has yet to take over. So the
      * first metadata decides until a delivery is reported. */
     atomic_bool has_delivered;
@@ -229,6 +233,16 @@ static void await_deliveries(struct console_producer *p)
     while (rd_kafka_outq_len(p->rk) > 0 && !rk_signal) rk_flush(p->rk, SERVE_MS);
 }
 
+static uintptr_t turn_take(struct console_producer *p, struct slice value)
+{
+    if (p->turn_bytes >= (p->input_bytes < SPREAD_BYTES ? p->first_batch_bytes : p->batch_bytes)) {
+        p->turn++;
+        p->turn_bytes = 0;
+    }
+    p->turn_bytes += (int64_t)value.n + RECORD_OVERHEAD_BYTES;
+    return p->turn;
+}
+
 static void send_record(struct console_producer *p, rd_kafka_headers_t *headers, struct slice key,
                         struct slice value)
 {
@@ -252,8 +266,7 @@ static void send_record(struct console_producer *p, rd_kafka_headers_t *headers,
         report(p, key, value, text);
         return;
     }
-    uintptr_t turn = (uintptr_t)(p->keyless_bytes / p->batch_bytes);
-    if (!key.p) p->keyless_bytes += (int64_t)value.n + RECORD_OVERHEAD_BYTES;
+    uintptr_t turn = key.p ? 0 : turn_take(p, value);
     for (;;) {
         err = rd_kafka_producev(p->rk, RD_KAFKA_V_RKT(p->handle), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
                                 RD_KAFKA_V_KEY(key.p, key.n),
@@ -343,7 +356,7 @@ static bool configure(struct properties *p, const struct cli_option *o)
         {"batch-size", "batch.size", "16384"},
         {"max-partition-memory-bytes", "batch.size", NULL},
         {"timeout", "linger.ms", "1000"},
-        {"socket-buffer-size", "send.buffer.bytes", "102400"},
+        {"socket-buffer-size", "send.buffer.bytes", NULL}, /* a fixed size limits each round trip */
         {"compression-codec", "compression.type", "none"},
     };
     struct properties user = {0};
@@ -415,8 +428,10 @@ static int32_t partition_cb(const rd_kafka_topic_t *topic, const void *key, size
 static void partitioner_set(struct console_producer *p, const struct properties *props, rd_kafka_conf_t *conf)
 {
     p->batch_bytes = max_i64(rk_number_get(props, "batch.size", 1), 1);
-    p->keyless_bytes =
-        (int64_t)(hash_u64((uint64_t)os_now_wall_ms() + (uint64_t)getpid()) >> 48) * p->batch_bytes;
+    if (!p->enlarged) {
+        p->first_batch_bytes = p->batch_bytes;
+        p->turn = hash_u64((uint64_t)os_now_wall_ms() + (uint64_t)getpid()) >> 48;
+    }
     if (properties_get(props, "partitioner") || properties_get(props, "topic.partitioner") ||
         properties_get(props, "sticky.partitioning.linger.ms") ||
         properties_flag(props, "partitioner.ignore.keys", false))
@@ -494,14 +509,13 @@ static int batches_enlarge(struct console_producer *p)
 static int send_all(struct console_producer *p)
 {
     struct input in = {.producer = p->rk, .cr_ends_line = true};
-    int64_t bytes = 0;
     int rc = 0;
     prompt(p);
     for (struct slice line; rc == 0 && !(p->sync && p->lost) && input_next(&in, &line);) {
         rc = send_line(p, line);
         if (rc == 0) prompt(p);
-        bytes += (int64_t)line.n + 1;
-        if (rc || bytes < BULK_BYTES || !p->may_enlarge) continue;
+        p->input_bytes += (int64_t)line.n + 1;
+        if (rc || p->input_bytes < BULK_BYTES || !p->may_enlarge) continue;
         rc = batches_enlarge(p);
         in.producer = p->rk;
     }
@@ -565,7 +579,7 @@ int console_producer_main(int argc, char **argv)
         USAGE_VALUE("max-block-ms", "how long to wait for a topic's metadata (default: 60000)"),
         USAGE_VALUE("max-memory-bytes", "buffer memory for unsent records (default: 33554432)"),
         USAGE_VALUE("max-partition-memory-bytes", "deprecated: use --batch-size"),
-        USAGE_VALUE("socket-buffer-size", "the socket's send buffer (default: 102400)"),
+        USAGE_VALUE("socket-buffer-size", "the socket's send buffer (default: the kernel sizes it)"),
         USAGE_VALUE("line-reader",
                     "LineMessageReader, AvroMessageReader, ProtobufMessageReader or JsonSchemaMessageReader"),
         USAGE_VALUE("registry",

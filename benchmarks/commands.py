@@ -11,11 +11,14 @@ import time
 from pathlib import Path
 
 import install
+import netns
 import rounds
 from broker import MOLDAU, ROOT
+from cluster import Cluster
 from options import QUICK
 from system import Rows, System
 from web_console import Service
+from writing import create
 
 CASE_NAMES = ["commands", "untuned", "refetching"]
 SCHEMA = json.dumps({"type": "record", "name": "Order", "fields": [
@@ -80,8 +83,27 @@ class Sink(http.server.BaseHTTPRequestHandler):
         self.wfile.write(b"HTTP/1.1 204 No Content\r\n\r\n")
 
 
+def distant_rows() -> Rows:
+    """A round trip takes 60 ms. Without network namespaces, there are no rows."""
+    if netns.possible() or netns.no_delays():
+        return {}
+    with netns.Net(delays=True) as net, Cluster(brokers=1, net=net, group_initial_rebalance_delay_ms=0) as c:
+        create(c, "t", partitions=1, replicas=1)
+        lines, server = Path(c.dir, "lines"), ["--bootstrap-server", c.bootstrap, "--topic", "t"]
+        lines.write_text("".join(order(i) + "\n" for i in range(100000)))
+        net.delay(1, 30, 0)
+        peer = spent(["kcat", "-b", c.bootstrap, "-t", "t", "-P", "-X", "enable.idempotence=true"], lines)[0]
+        rows: Rows = {f"{name}, 15 MB to a partition 60 ms away, beside an idempotent kcat (s)": {"moldau": spent(command, lines)[0], "peer": peer}
+                      for name, command in (("console-producer", [MOLDAU, "console-producer", *server]),
+                                            ("an upload", [MOLDAU, "records", *server, "--upload", str(lines), "--values"]))}
+        listener = [MOLDAU, "listen", *server, "--from-beginning", "--max-records", "1500", "--workers", "json"]
+        rows["listen --share, 1,500 records of 2 ms from 60 ms away, beside listen (s)"] = {
+            name: spent([*listener, "--group", name, *options, "--", "python3", "-c", SLOW_WORKER])[0] for name, options in (("moldau", ["--share"]), ("peer", []))}
+        return rows
+
+
 def untuned() -> None:
-    """Other shapes of input: schemas, large records, and partitions that are mostly empty."""
+    """Other shapes of input: schemas, large records, partitions that are mostly empty, and a distant broker."""
     n = 200000
     s = System("moldau", group_initial_rebalance_delay_ms=0)
     s.create({"avro": 8, "json": 8, "large": 4, "sparse": 8})
@@ -114,7 +136,7 @@ def untuned() -> None:
     rows["console-consumer, one record in eight partitions, beside kcat (mean s)"] = {
         name: statistics.mean(spent(command)[0] for _ in range(10)) for name, command in readers.items()}
     s.stop()
-    rounds.table("commands on other inputs", rows.items())
+    rounds.table("commands on other inputs", (rows | distant_rows()).items())
 
 
 def read_mb(s: System) -> float:

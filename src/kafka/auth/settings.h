@@ -6,6 +6,9 @@
 
 #include <stdlib.h>
 
+/* librdkafka's name, Java has none: "false" accepts whatever certificate the server shows. */
+#define CLIENT_SECURITY_VERIFY "enable.ssl.certificate.verification"
+
 /* Returns the value of a setting, or NULL if it is not set. */
 typedef const char *settings_cb(const void *arg, const char *name);
 struct setting_source {

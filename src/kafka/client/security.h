@@ -13,9 +13,7 @@
 /* A refused handshake ends a call as a refused login does, but has these words in its reason. */
 #define CLIENT_TLS_FAILED "TLS failed: "
 
-/* librdkafka's name, Java has none: "false" accepts whatever certificate the server shows. */
-#define CLIENT_SECURITY_VERIFY "enable.ssl.certificate.verification"
-/* Also librdkafka's: a certificate and its key in PEM files of their own. */
+/* librdkafka's names: a certificate and its key in PEM files of their own. */
 #define CLIENT_SECURITY_CHAIN_FILE "ssl.certificate.location"
 #define CLIENT_SECURITY_KEY_FILE "ssl.key.location"
 

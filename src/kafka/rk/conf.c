@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "base/url.h"
 #include "auth/jaas.h"
-#include "client/security.h"
+#include "auth/settings.h"
 #include "rk/iam.h"
 #include "rk/login.h"
 #include "rk/number.h"

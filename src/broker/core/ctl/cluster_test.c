@@ -1,5 +1,6 @@
 /* Random lives of five brokers and one partition. Beside the controller runs what it is for: records that
  * enough replicas have acknowledged, and which broker has how many of them. */
+#include "ctl/recovery.h"
 #include "ctl/rig.h"
 #include "kp/alter_partition.h"
 
@@ -219,4 +220,24 @@ static void live(uint64_t seed)
 TEST(whatever_happens_to_brokers_no_acknowledged_record_is_lost)
 {
     for (uint64_t seed = 0; seed < 300 && !test_failures; seed++) live(test_seed(seed));
+}
+
+TEST(two_recoveries_from_one_copy_give_out_different_producer_ids)
+{
+    int64_t first[2];
+    for (int i = 0; i < 2; i++) {
+        struct image im;
+        struct ctl_records rs;
+        char why[IMAGE_WHY_BYTES];
+        image_init(&im);
+        ctl_records_init(&rs);
+        im.next_producer_id = 5000;
+        CHECK_INT(ctl_recover(&im, ids_of(NULL, 0), &rs), 0);
+        CHECK_INT(image_apply(&im, ctl_record(&rs, 0), 0, why), 0);
+        ctl_producer_ids(&im, 1, 1, (struct uuid){.b[15] = (uint8_t)i}, &rs, &first[i]);
+        CHECK(first[i] > (int64_t)1 << 32);
+        ctl_records_fini(&rs);
+        image_fini(&im);
+    }
+    CHECK(first[0] != first[1]);
 }

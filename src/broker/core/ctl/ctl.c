@@ -9,6 +9,7 @@
 #include "ctl/imports.h"
 #include "ctl/placement.h"
 #include "ctl/replicas.h"
+#include "kp/import.h"
 #include "kp/metadata_records.h"
 #include "tiered/event.h"
 
@@ -433,14 +434,16 @@ int ctl_grow_topic(const struct image *im, struct ctl_now *now,
 
 /* A producer that reaches another cluster at its old address keeps its ID. If that cluster had given the same
  * ID away, it would drop the records as duplicates. So a cluster begins with one of these blocks, by chance.
- */
-#define FIRST_BLOCKS 500000
+ * It does so again after an import or a recovery, which lead every copy of a cluster to the same multiple of
+ * IMPORT_PRODUCER_LEAP. */
+#define FIRST_BLOCKS (IMPORT_PRODUCER_LEAP / 2 / CTL_PRODUCER_IDS)
 
 void ctl_producer_ids(const struct image *im, int32_t broker, int64_t broker_epoch, struct uuid chance,
                       struct ctl_records *rs, int64_t *first)
 {
     *first = im->next_producer_id;
-    if (*first == 0) *first = (int64_t)(load_be64(chance.b + 8) % FIRST_BLOCKS) * CTL_PRODUCER_IDS;
+    if (*first % IMPORT_PRODUCER_LEAP == 0)
+        *first += (int64_t)(load_be64(chance.b + 8) % FIRST_BLOCKS) * CTL_PRODUCER_IDS;
     struct kp_producer_ids_record r = {
         .broker_id = broker, .broker_epoch = broker_epoch, .next_producer_id = *first + CTL_PRODUCER_IDS};
     ctl_put(rs, &kp_producer_ids_record_message, 0, &r);

@@ -1,5 +1,6 @@
 #include "ctl/recovery.h"
 #include "ctl/elect.h"
+#include "kp/import.h"
 #include "kp/metadata_records.h"
 
 #define PRODUCER_ID_LEAP ((int64_t)1 << 32)
@@ -66,8 +67,9 @@ int ctl_recover(const struct image *im, struct ids lost, struct ctl_records *rs)
         kp_abort_transaction_record_init(&r);
         ctl_put(rs, &kp_abort_transaction_record_message, 0, &r);
     }
-    ctl_put(rs, &kp_producer_ids_record_message, 0,
-            &(struct kp_producer_ids_record){-1, -1, im->next_producer_id + PRODUCER_ID_LEAP});
+    /* Above a floor, ctl_producer_ids begins at random, so two recoveries from one copy differ. */
+    int64_t floor = import_producer_floor(im->next_producer_id + PRODUCER_ID_LEAP);
+    ctl_put(rs, &kp_producer_ids_record_message, 0, &(struct kp_producer_ids_record){-1, -1, floor});
     for (int i = 0; i < im->brokers_n; i++) {
         struct kp_broker_registration_change_record r;
         kp_broker_registration_change_record_init(&r);

@@ -21,6 +21,14 @@ static int controller_default(const struct image_fact *f)
     return image_controller_range(f, slice_cstr(DENIAL_FEATURE)).max;
 }
 
+/* A controller that has become a plain broker keeps its old registration, which nothing renews. A node with
+ * both roles registers the same default for each. */
+static bool is_denying_broker(const struct image *im, const struct image_fact *controller)
+{
+    const struct image_broker *b = image_broker(im, (int32_t)load_be32(controller->bytes));
+    return b && broker_default(b) == DENIAL_DENIES;
+}
+
 bool denial_binds(const struct image *im, int32_t node_id, bool is_broker)
 {
     const struct image_broker *b = is_broker ? image_broker(im, node_id) : NULL;
@@ -38,7 +46,8 @@ bool denial_binds(const struct image *im, int32_t node_id, bool is_broker)
     struct image_fact **controllers = image_facts(im, IMAGE_CONTROLLER, &n);
     for (int i = 0; i < n; i++) {
         denies |= controller_default(controllers[i]) == DENIAL_DENIES;
-        admits |= controller_default(controllers[i]) == DENIAL_ADMITS;
+        admits |=
+            controller_default(controllers[i]) == DENIAL_ADMITS && !is_denying_broker(im, controllers[i]);
     }
     free(controllers);
     return denies && !admits;

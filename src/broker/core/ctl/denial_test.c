@@ -55,3 +55,22 @@ TEST(brokers_alone_bind_no_controller)
 {
     CHECK(!binds("dd", 9, false));
 }
+
+TEST(a_former_controller_counts_as_the_broker_that_it_is_now)
+{
+    struct image im;
+    struct ctl_records rs;
+    image_init(&im);
+    ctl_records_init(&rs);
+    node_put(DENIAL_ADMITS, 1, false, &rs);
+    node_put(DENIAL_DENIES, 1, true, &rs);
+    node_put(DENIAL_DENIES, 2, true, &rs);
+    node_put(DENIAL_DENIES, 2, false, &rs);
+    for (int i = 0; i < rs.n; i++) denial_note(&im, ctl_record(&rs, i));
+
+    CHECK(denial_binds(&im, 1, true) && denial_binds(&im, 2, true) && denial_binds(&im, 2, false));
+    CHECK(
+        !denial_binds(&im, 1, false)); /* it may as well be a former broker that now is an open controller */
+    ctl_records_fini(&rs);
+    image_fini(&im);
+}

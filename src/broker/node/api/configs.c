@@ -420,6 +420,38 @@ static const struct conf *prefix_judge_of(struct req *r, int64_t id, struct slic
     return NULL;
 }
 
+/* Refuses a number that the setting's type admits, but with which the broker could not do its work. Only new
+ * values are checked, so a stored one blocks nothing. */
+static int range_check(const struct conf *node, struct change c, struct strbuf *why)
+{
+    const struct conf_def *d = conf_def_of_resource(RESOURCE_BROKER, c.name);
+    int64_t n, least = 1, most = INT64_MAX;
+    if (!d || !text_i64(java_trim(c.value), &n)) return 0;
+    switch (d->id) {
+    case CONF_LOG_CLEANER_THREADS:
+    case CONF_MAX_CONNECTION_CREATION_RATE:
+        break;
+    case CONF_LOG_CLEANER_DEDUPE_BUFFER_SIZE:
+        least = 1 << 20;
+        break;
+#define INTERVAL(g)                                                                                          \
+    case CONF_GROUP_##g##_ASSIGNMENT_INTERVAL_MS:                                                            \
+        least = conf_i64(node, CONF_GROUP_##g##_MIN_ASSIGNMENT_INTERVAL_MS);                                 \
+        most = conf_i64(node, CONF_GROUP_##g##_MAX_ASSIGNMENT_INTERVAL_MS);                                  \
+        break
+        INTERVAL(CONSUMER);
+        INTERVAL(SHARE);
+        INTERVAL(STREAMS);
+#undef INTERVAL
+    default:
+        return 0;
+    }
+    if (n >= least && n <= most) return 0;
+    strbuf_printf(why, "%s must be at %s %lld.", d->name, n < least ? "least" : "most",
+                  (long long)(n < least ? least : most));
+    return ERR_INVALID_REQUEST;
+}
+
 /* An Apache Kafka controller stores a broker's settings unchecked, and protects no topic. Only the broker
  * itself knows the names of its log directories. */
 static int change_check_here(struct req *r, int8_t type, struct slice resource, struct change c,
@@ -430,6 +462,8 @@ static int change_check_here(struct req *r, int8_t type, struct slice resource, 
     int64_t id;
     if (!text_i64(resource, &id)) id = -1;
     if (guard_check(prefix_judge_of(r, id, c.name), c, why)) return ERR_INVALID_REQUEST;
+    /* The broker that forwards a request has checked it by its own bounds, which a controller may lack. */
+    if (!r->origin && c.value.p && range_check(&b->conf, c, why)) return ERR_INVALID_REQUEST;
     if (!conf_alone(&b->conf) && c.op == OP_SET && c.value.p) {
         const struct conf_override set = {c.name, c.value};
         int rc = conf_set_check(c.name, c.value, layer_of(resource), why);

@@ -3,6 +3,7 @@
 #include "app/site.h"
 #include "cli/tools.h"
 #include "options/usage.h"
+#include "web/foreign.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +30,7 @@ struct web *site_start(const struct cli_option *options, const struct spring_set
     struct web *web;
     struct strbuf why, names = {0};
     uint16_t got;
+    if (allowed && !foreign_names_are_valid(allowed)) usage_error("--allowed-hosts " FOREIGN_NAMES_RULE ".");
     os_host_name(NULL, own, sizeof own);
     strbuf_printf(&names, "%s,%s", own, allowed ? allowed : "");
     if (spring_use(s, server_port) >= 0) port = (uint16_t)s->server_port;

@@ -99,6 +99,8 @@ int registry_main(int argc, char **argv)
     if (!conf.default_level)
         usage_error(
             "--compatibility takes NONE, BACKWARD, FORWARD or FULL; the last three may end in _TRANSITIVE.");
+    if (conf.allowed_hosts && !foreign_names_are_valid(conf.allowed_hosts))
+        usage_error("--allowed-hosts " FOREIGN_NAMES_RULE ".");
     struct strbuf why = {0};
     if (topic_name_check(slice_cstr(conf.topic), &why)) usage_error("%s", strbuf_cstr(&why));
     struct strbuf certificate = {0}, key = {0}, text = {0};

@@ -51,10 +51,25 @@ bool foreign_host(const char *host, const char *names)
     if (*host == '[' || digits == name.n || is_local(name)) return false;
     for (const char *p = names; *p; p += *p == ',') {
         p += strspn(p, " ");
-        const struct slice one = slice_of(p, strcspn(p, ", "));
+        struct slice one = slice_of(p, strcspn(p, ", "));
+        if (one.n > 1 && p[one.n - 1] == '.' && *p != '*') one.n--;
         if (slice_eq_cstr(one, "*") || (one.n == name.n && strncasecmp(p, (const char *)name.p, one.n) == 0))
             return false;
         p += strcspn(p, ",");
+    }
+    return true;
+}
+
+bool foreign_names_are_valid(const char *names)
+{
+    for (const char *p = names; *p; p += *p == ',') {
+        p += strspn(p, " ");
+        size_t n = strcspn(p, ", ");
+        const char *colon = memchr(p, ':', n);
+        bool is_ipv6 = colon && memchr(colon + 1, ':', n - (size_t)(colon + 1 - p)) && !memchr(p, '/', n);
+        if (!is_ipv6 && !is(slice_of(p, n), "*") && (strcspn(p, ":/*@") < n || *p == '.')) return false;
+        p += n + strspn(p + n, " ");
+        if (*p && *p != ',') return false;
     }
     return true;
 }

@@ -18,6 +18,10 @@ bool foreign_write(const struct web_asked *q);
 /* It was sent to a name that this server does not have: not an address, not localhost, none that only a local
  * network knows, none of names, between which there are commas ("*" is all of them). */
 bool foreign_host(const char *host, const char *names);
+/* Whether each of these names could match a request. FOREIGN_NAMES_RULE follows the setting's name in the
+ * refusal. */
+bool foreign_names_are_valid(const char *names);
+#define FOREIGN_NAMES_RULE "takes whole host names without a scheme or port, or * alone for any name"
 /* Whether other machines may reach a listener on this host; "" stands for every address. */
 bool foreign_can_reach(const char *host);
 

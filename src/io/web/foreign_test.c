@@ -50,4 +50,14 @@ TEST(a_server_answers_to_its_own_names)
     CHECK(!foreign_host(NULL, own));
 }
 
+TEST(an_allowed_name_matches_or_is_refused)
+{
+    static const char *const good[] = {"", "*", "a.example, b.example.,", "10.1.2.3", "::1", "[::1]"};
+    static const char *const bad[] = {"a.example:8081",   "a.example,*.b.example", ".a.example",         "*.",
+                                      "http://a.example", "http://a.example:80",   "a.example b.example"};
+    for (size_t i = 0; i < NELEMS(good); i++) CHECK(foreign_names_are_valid(good[i]));
+    for (size_t i = 0; i < NELEMS(bad); i++) CHECK(!foreign_names_are_valid(bad[i]));
+    CHECK(!foreign_host("b.example:80", "a.example, b.example."));
+}
+
 TEST_MAIN

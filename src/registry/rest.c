@@ -110,7 +110,7 @@ const char *rest_follow_alias(struct rest *q, const char *name)
 {
     const struct subject *s = catalog_subject(q->catalog, name);
     const char *alias = s && s != s->context ? member_text(s->config, "alias") : NULL;
-    return alias ? rest_qualify(q, name, alias) : name;
+    return alias && *alias ? rest_qualify(q, name, alias) : name;
 }
 
 int32_t rest_version_number(struct rest *q)

@@ -6,10 +6,12 @@ static void check_unreferenced(struct rest *q, const struct version *only, bool 
 {
     const struct subject *scope = only ? NULL : q->subject;
     if (!rest_is_referenced(q, scope, only, permanent)) return;
-    const json_t *id = json_array_get(rest_referrers(q, scope, only, permanent), 0);
-    if (id)
-        rest_fail(q, REST_REFERENCED, "Schema %d has a reference to '%s' and must be deleted first.",
-                  (int)json_integer_value(id), q->name);
+    const struct version *v = rest_first_referrer(q, scope, only, permanent);
+    if (v)
+        rest_fail(
+            q, REST_REFERENCED,
+            "Schema %d, version %d of subject '%s', has a reference to '%s' and must be %sdeleted first.",
+            v->entry->id, v->number, v->subject->name, q->name, v->deleted ? "permanently " : "");
     else
         rest_fail(q, REST_REFERENCED,
                   "A schema that you may not read has a reference to '%s' and must be deleted first.",
@@ -44,7 +46,8 @@ json_t *rest_delete_version(struct rest *q)
     return json_integer(v->number);
 }
 
-void rest_purge(struct rest *q)
+/* Permanently deletes all versions of the request's subject, or as many as it may. */
+static void purge(struct rest *q)
 {
     check_unreferenced(q, NULL, true);
     for (size_t i = 0; i < q->catalog->subjects_n; i++) {
@@ -67,7 +70,7 @@ json_t *rest_delete_subject(struct rest *q)
     if (live && permanent)
         return rest_fail(q, REST_SUBJECT_NOT_DELETED, "Subject '%s' must be soft-deleted first.", q->name);
     if (permanent) {
-        rest_purge(q);
+        purge(q);
         if (!q->partial) delete_settings(q);
     } else {
         check_unreferenced(q, NULL, false);

@@ -94,12 +94,11 @@ const struct version *rest_referenced(struct rest *q, const char *subject, const
  * Soft-deleted ones count only with deleted. */
 bool rest_is_referenced(struct rest *q, const struct subject *scope, const struct version *only,
                         bool deleted);
+/* A version of the one with the lowest ID that the request may read, or NULL. */
+const struct version *rest_first_referrer(struct rest *q, const struct subject *scope,
+                                          const struct version *only, bool deleted);
 /* The sorted IDs of those schemas, as far as the request may read them. The request owns the array. */
 json_t *rest_referrers(struct rest *q, const struct subject *scope, const struct version *only, bool deleted);
-
-/* ---- rest_delete.c ---- */
-/* Permanently deletes all versions in the request's subject or context, or as many as it may. */
-void rest_purge(struct rest *q);
 
 /* ---- rest_settings.c ---- */
 /* The configuration and the mode in effect for the request's subject. The request owns them. */

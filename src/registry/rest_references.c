@@ -102,16 +102,17 @@ static bool refers_to(struct rest *q, const struct entry *e, const struct subjec
     return false;
 }
 
-static bool is_used_outside(const struct rest *q, const struct entry *e, const struct subject *scope,
-                            bool deleted, bool readable)
+/* One of the entry's versions outside scope, or NULL. */
+static const struct version *use_outside(const struct rest *q, const struct entry *e,
+                                         const struct subject *scope, bool deleted, bool readable)
 {
     LIST_FOREACH(it, &e->versions)
     {
         const struct version *v = LIST_ENTRY(it, struct version, in_entry);
         if (readable && !rest_has_right(q, RIGHT_READ, v->subject->name)) continue;
-        if ((deleted || !v->deleted) && !catalog_covers(scope, v->subject)) return true;
+        if ((deleted || !v->deleted) && !catalog_covers(scope, v->subject)) return v;
     }
-    return false;
+    return NULL;
 }
 
 static int id_cmp(const void *a, const void *b)
@@ -123,9 +124,22 @@ bool rest_is_referenced(struct rest *q, const struct subject *scope, const struc
 {
     MAP_FOREACH(it, const struct entry, e, &q->catalog->by_id)
     {
-        if (refers_to(q, e, scope, only) && is_used_outside(q, e, scope, deleted, false)) return true;
+        if (refers_to(q, e, scope, only) && use_outside(q, e, scope, deleted, false)) return true;
     }
     return false;
+}
+
+const struct version *rest_first_referrer(struct rest *q, const struct subject *scope,
+                                          const struct version *only, bool deleted)
+{
+    const struct version *first = NULL;
+    MAP_FOREACH(it, const struct entry, e, &q->catalog->by_id)
+    {
+        const struct version *v =
+            refers_to(q, e, scope, only) ? use_outside(q, e, scope, deleted, true) : NULL;
+        if (v && (!first || e->id < first->entry->id)) first = v;
+    }
+    return first;
 }
 
 json_t *rest_referrers(struct rest *q, const struct subject *scope, const struct version *only, bool deleted)
@@ -134,7 +148,7 @@ json_t *rest_referrers(struct rest *q, const struct subject *scope, const struct
     size_t n = 0;
     MAP_FOREACH(it, const struct entry, e, &q->catalog->by_id)
     {
-        if (refers_to(q, e, scope, only) && is_used_outside(q, e, scope, deleted, true)) ids[n++] = e->id;
+        if (refers_to(q, e, scope, only) && use_outside(q, e, scope, deleted, true)) ids[n++] = e->id;
     }
     qsort(ids, n, sizeof *ids, id_cmp);
     json_t *list = rest_keep(q, json_array());

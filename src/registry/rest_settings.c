@@ -5,6 +5,7 @@
 
 #define GLOBAL_CONTEXT ":.__GLOBAL:"
 #define DEFAULT_MODE "READWRITE"
+#define FROZEN_MODE "READONLY_OVERRIDE"
 #define LEVEL "compatibilityLevel"
 #define LEVEL_IN_UPDATES "compatibility"
 
@@ -88,7 +89,7 @@ json_t *rest_put_config(struct rest *q)
     if (!rest_check_name(q, true) || !rest_check_writable(q)) return NULL;
     /* An alias redirects other people's changes, too. */
     const char *alias = member_text(q->body, "alias");
-    if (alias && !rest_check_right(q, RIGHT_WRITE, rest_qualify(q, q->name, alias))) return NULL;
+    if (alias && *alias && !rest_check_right(q, RIGHT_WRITE, rest_qualify(q, q->name, alias))) return NULL;
     json_object_del(q->body, LEVEL);
     if (given) json_object_set_new(q->body, LEVEL, level ? json_string(level) : json_null());
     check_supported(q, rest_keep(q, content_config_new(q->body, &invalid)));
@@ -118,7 +119,10 @@ const char *rest_mode(const struct rest *q)
 {
     const struct scopes s = scopes_of(q);
     const char *mode = DEFAULT_MODE;
-    for (size_t i = NELEMS(s.v); i-- > 0 && strcmp(mode, "READONLY_OVERRIDE") != 0;)
+    /* Of the default context's modes, only this one reaches the other contexts. */
+    const struct subject *root = catalog_subject(q->catalog, "");
+    if (root && root->mode && strcmp(json_string_value(root->mode), FROZEN_MODE) == 0) return FROZEN_MODE;
+    for (size_t i = NELEMS(s.v); i-- > 0 && strcmp(mode, FROZEN_MODE) != 0;)
         if (s.v[i] && s.v[i]->mode) mode = json_string_value(s.v[i]->mode);
     return mode;
 }
@@ -143,9 +147,18 @@ json_t *rest_get_mode(struct rest *q)
                 : rest_fail(q, REST_NO_MODE, "Subject '%s' has no mode of its own.", q->name);
 }
 
+/* Whether the request's subject or context has versions. GLOBAL_CONTEXT stands for all contexts. */
+static bool has_versions(const struct rest *q, bool deleted)
+{
+    if (strcmp(q->name, GLOBAL_CONTEXT) != 0) return catalog_has_versions(q->catalog, q->subject, deleted);
+    for (size_t i = 0; i < q->catalog->subjects_n; i++)
+        if (catalog_version(q->catalog->subjects[i], VERSION_LATEST, deleted)) return true;
+    return false;
+}
+
 json_t *rest_put_mode(struct rest *q)
 {
-    static const char *const modes[] = {DEFAULT_MODE, "READONLY", "READONLY_OVERRIDE", "IMPORT", NULL};
+    static const char *const modes[] = {DEFAULT_MODE, "READONLY", FROZEN_MODE, "IMPORT", NULL};
     const char *mode = word_find(modes, member_text(q->body, "mode"));
     if (json_is_null(json_object_get(q->body, "mode"))) {
         if (q->subject && q->subject->mode) changes_set_mode(q->changes, q->name, NULL);
@@ -159,12 +172,15 @@ json_t *rest_put_mode(struct rest *q)
     if (strcmp(mode, "IMPORT") == 0 && !rest_check_right(q, RIGHT_WRITE, rest_qualify(q, q->name, "")))
         return NULL;
     if (strcmp(mode, "IMPORT") == 0 && strcmp(rest_mode(q), mode) != 0 && !rest_flag(q, "force")) {
-        if (catalog_has_versions(q->catalog, q->subject, false))
+        if (has_versions(q, false))
             return rest_fail(q, REST_NOT_PERMITTED,
                              "Schemas exist already; add force=true to import beside them.");
-        rest_purge(q);
+        if (has_versions(q, true))
+            return rest_fail(q, REST_NOT_PERMITTED,
+                             "Soft-deleted schemas exist, which old records may need; add force=true to "
+                             "import beside them, or delete them with permanent=true.");
     }
-    if (!q->partial) changes_set_mode(q->changes, q->name, mode);
+    changes_set_mode(q->changes, q->name, mode);
     return json_pack("{s:s}", "mode", mode);
 }
 

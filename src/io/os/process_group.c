@@ -1,7 +1,5 @@
 #include "os/process_group.h"
-#include "base/strbuf.h"
 #include "base/text.h"
-#include "os/os.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -9,47 +7,93 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#define SCRIPT_BYTES_MAX (1 << 20)
+#define LISTENER_PROGRAM "moldau-tools"
+#define ANCESTORS_MAX 100 /* ids that are reused during a walk could form a cycle */
 
-static bool path_is_shell(struct slice path)
-{
-    static const char *const shells[] = {"sh",  "ash",   "bash", "busybox", "dash", "fish",
-                                         "ksh", "ksh93", "mksh", "tcsh",    "zsh"};
-    size_t at = path.n;
-    while (at && path.p[at - 1] != '/') at--;
-    for (size_t i = 0; i < NELEMS(shells); i++)
-        if (slice_eq_cstr(slice_of(path.p + at, path.n - at), shells[i])) return true;
-    return false;
-}
-
-static bool process_is_shell(int pid)
+/* The file name of a process's program. Returns false, with errno, if it cannot be read. */
+static bool process_program(int pid, char name[NAME_MAX + 1])
 {
     char path[40], program[PATH_MAX] = "";
     snprintf(path, sizeof path, "/proc/%d/exe", pid);
     if (readlink(path, program, sizeof program - 1) <= 0) return false;
     char *deleted = strstr(program, " (deleted)"); /* after an upgrade */
     if (deleted) *deleted = 0;
-    return path_is_shell(slice_cstr(program));
+    const char *slash = strrchr(program, '/');
+    snprintf(name, NAME_MAX + 1, "%.*s", NAME_MAX, slash ? slash + 1 : program);
+    return true;
 }
 
-static bool process_is_zombie(int pid)
+struct process_status {
+    bool is_zombie;
+    int parent; /* 0: none, or the process is gone */
+};
+static struct process_status process_status(int pid)
 {
     char path[40], line[256] = "";
     snprintf(path, sizeof path, "/proc/%d/stat", pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return false;
-    const char *rest = read(fd, line, sizeof line - 1) > 0 ? strrchr(line, ')') : NULL; /* PID (NAME) STATE */
+    if (fd < 0) return (struct process_status){0};
+    /* PID (NAME) STATE PARENT */
+    const char *rest = read(fd, line, sizeof line - 1) > 0 ? strrchr(line, ')') : NULL;
     close(fd);
-    return rest && strncmp(rest, ") Z", 3) == 0;
+    if (!rest || strlen(rest) < 5) return (struct process_status){0};
+    return (struct process_status){rest[2] == 'Z', (int)text_leading_i64(rest + 4, 0)};
+}
+
+static bool name_is_shell(const char *name)
+{
+    static const char *const shells[] = {"sh",  "ash",   "bash", "busybox", "dash", "fish",
+                                         "ksh", "ksh93", "mksh", "tcsh",    "zsh"};
+    for (size_t i = 0; i < NELEMS(shells); i++)
+        if (strcmp(name, shells[i]) == 0) return true;
+    return false;
+}
+
+/* A shell, or a reader of a pipe. A process below the first that may not be inspected could be either. */
+static bool process_is_script(int pid, int first)
+{
+    char name[NAME_MAX + 1], path[40];
+    struct stat input;
+    if (!process_program(pid, name)) return errno == EACCES && pid != first && !process_status(pid).is_zombie;
+    snprintf(path, sizeof path, "/proc/%d/fd/0", pid);
+    return name_is_shell(name) || (stat(path, &input) == 0 && S_ISFIFO(input.st_mode));
+}
+
+/* A launcher may give its child another group or session, so descendants count as well as members. Handlers
+ * do not: moldau keeps the signal from them, and commits only what they have finished. */
+static bool process_is_exposed(int pid, int first)
+{
+    char name[NAME_MAX + 1];
+    if (getpgid(pid) == first) return true;
+    for (int i = 0; i < ANCESTORS_MAX && (pid = process_status(pid).parent) > 1; i++) {
+        if (process_program(pid, name) && strcmp(name, LISTENER_PROGRAM) == 0) return false;
+        if (getpgid(pid) == first) return true;
+    }
+    return false;
+}
+
+static bool group_has_script(int id)
+{
+    if (process_is_script(id, id)) return true;
+    DIR *proc = opendir("/proc");
+    bool found = false;
+    if (!proc) return true;
+    for (const struct dirent *e; !found && (e = readdir(proc)) != NULL;) {
+        int pid = (int)text_leading_i64(e->d_name, 0);
+        found = pid > 0 && process_is_script(pid, id) && process_is_exposed(pid, id);
+    }
+    closedir(proc);
+    return found;
 }
 
 bool os_process_group_signal(int id, enum os_signal_to to)
 {
     ASSERT(id > 1);
-    bool has_first = getpgid(id) == id && !process_is_zombie(id);
-    if (has_first && to == OS_SIGNAL_UNLESS_SHELL && process_is_shell(id)) return false;
+    bool has_first = getpgid(id) == id && !process_status(id).is_zombie;
+    if (has_first && to == OS_SIGNAL_UNLESS_SHELL && group_has_script(id)) return false;
     kill(has_first && to != OS_SIGNAL_GROUP ? id : -id, SIGTERM);
     return true;
 }
@@ -65,34 +109,8 @@ bool os_process_group_is_gone(int id)
         int pid = (int)text_leading_i64(e->d_name, 0);
         if (pid <= 0 || getpgid(pid) != id) continue;
         members++;
-        zombies += process_is_zombie(pid);
+        zombies += process_status(pid).is_zombie;
     }
     closedir(proc);
     return zombies && members == zombies;
-}
-
-/* As in "#!/bin/sh -e" or "#!/usr/bin/env bash". */
-static bool script_is_for_shell(const char *text)
-{
-    if (strncmp(text, "#!", 2) != 0) return false;
-    for (const char *at = text + 2; *(at += strspn(at, " \t")) && *at != '\n'; at += strcspn(at, " \t\n"))
-        if (path_is_shell(slice_of(at, strcspn(at, " \t\n")))) return true;
-    return false;
-}
-
-bool os_command_stays_shell(char *const *argv)
-{
-    struct strbuf text = {0};
-    bool is_shell = path_is_shell(slice_cstr(argv[0])), stays;
-    if (is_shell && argv[1] && argv[1][0] == '-') {
-        for (int i = 1; argv[i]; i++) strbuf_printf(&text, "%s ", argv[i]);
-        stays = strchr(argv[1], 'c') != NULL;
-    } else {
-        const char *script = is_shell ? argv[1] : strchr(argv[0], '/') ? argv[0] : NULL;
-        stays = script && os_read_file(NULL, script, SCRIPT_BYTES_MAX, &text) == 0 &&
-                (is_shell || script_is_for_shell(strbuf_cstr(&text)));
-    }
-    stays = stays && !strstr(strbuf_cstr(&text), "exec");
-    strbuf_fini(&text);
-    return stays;
 }

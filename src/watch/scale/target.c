@@ -37,7 +37,7 @@
 
 #define SHELL_ADVICE                                                                                         \
     "Begin the script's last command with exec, and replace consumer | worker by moldau listen -- worker. "  \
-    "Or set signal to first, for a script that traps SIGTERM, or to group"
+    "Or set signal to first, if the first process handles SIGTERM, or to group"
 
 extern char **environ;
 
@@ -60,7 +60,7 @@ struct run {
     bool adopted;            /* from a scaler that was killed, so its exit code is unknown */
     /* ---- draining ---- */
     bool signaled;
-    bool refused;         /* it is a shell, and the log has said so */
+    bool refused;         /* it runs a script, and the log has said so */
     bool draining, asked; /* asked: it did not exit by itself */
     int64_t asked_ns;
     struct timer poll, reminder;
@@ -165,7 +165,8 @@ static void run_signal(struct run *r)
         return;
     r->refused = true;
     logline(LOG_ERROR, SUBJECT,
-            "consumer %d (process %d) is a shell, so it gets no signal and keeps running. " SHELL_ADVICE,
+            "consumer %d (process %d) runs a shell or a pipeline, so it gets no signal and keeps "
+            "running. " SHELL_ADVICE,
             r->child->number, r->process.pid);
 }
 static void run_check(struct timer *t, struct shard *s)
@@ -578,15 +579,6 @@ bool target_stop(struct target *t)
 bool target_has_processes(const struct target *t)
 {
     return !list_empty(&t->runs);
-}
-
-int target_check(const struct target_conf *conf, const char *name, struct strbuf *why)
-{
-    if (!conf->argv || conf->dry || conf->signal != OS_SIGNAL_UNLESS_SHELL ||
-        !os_command_stays_shell(conf->argv))
-        return 0;
-    strbuf_printf(why, "%s: the command is a shell, which would not pass SIGTERM on. " SHELL_ADVICE, name);
-    return ERR_INVALID_CONFIG;
 }
 
 struct target *target_new(struct shard *s, const struct target_conf *conf)

@@ -33,8 +33,6 @@ struct target_conf {
     bool dry;        /* nothing is done */
 };
 extern const char *const target_signal_names[]; /* in the enum's order; NULL is behind the last one */
-/* Refuses a command that it could not stop. This blocks. */
-int target_check(const struct target_conf *conf, const char *name, struct strbuf *why) MUST_USE;
 
 struct target;
 /* conf must outlive it. s may be NULL if it is dry. */

@@ -5,7 +5,6 @@
 #include "base/topic_name.h"
 #include "base/url.h"
 #include "lag/config_int.h"
-#include "web/foreign.h"
 
 #include <stdlib.h>
 
@@ -523,9 +522,6 @@ static void read_https(struct conf_reader *r)
         if (none && !*h->address) h->address = "127.0.0.1:8000";
         if (!conf_host_port(h->address, true))
             conf_refuse(r, s, "address", "\"%s\" is not host:port or :port", h->address);
-        for (int k = 0; k < h->names.n; k++)
-            if (!foreign_names_are_valid(h->names.v[k]))
-                conf_refuse(r, s, "allowed-hosts", FOREIGN_NAMES_RULE ", not \"%s\"", h->names.v[k]);
         if (*h->tls_name) h->tls = read_tls(r, h->tls_name, true);
         if (!*h->username != !*h->password)
             conf_refuse(r, s, *h->username ? "password" : "username",

@@ -299,7 +299,9 @@ static int listen_one(struct serve *s, const struct lag_conf_http *h, struct str
                                .seconds_max = (unsigned)h->timeout_s};
         /* door_allow_reading then gives other machines only the calls that need a signature. */
         bool signed_only = s->guest.guards_store && *h->credentials;
-        if (d->basic || d->bearer || signed_only || h->no_login || !foreign_can_reach(host))
+        if (!foreign_names_are_valid(c.names + strlen(s->monitor->host)))
+            strbuf_printf(why, "httpserver %s: allowed-hosts " FOREIGN_NAMES_RULE, h->name);
+        else if (d->basic || d->bearer || signed_only || h->no_login || !foreign_can_reach(host))
             rc = open_door(s, h, &c, why);
         else
             strbuf_printf(why,

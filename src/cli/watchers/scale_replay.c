@@ -232,7 +232,8 @@ static int64_t actors_at(struct actors *a, struct replay *r)
     for (int i = 0; i < c->rules_n; i++) {
         if (r->now_ms >= a->rule_due[i]) {
             rule_at(a->rules[i], r->now_ms);
-            a->rule_due[i] = r->now_ms + rule_every_ms(&c->rules[i]);
+            a->rule_due[i] =
+                alarm_sample_due_ms(rule_alarm(a->rules[i]), r->now_ms, rule_every_ms(&c->rules[i]));
         }
         next = min_i64(next, a->rule_due[i]);
     }

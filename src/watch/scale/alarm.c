@@ -141,13 +141,18 @@ static enum alarm_state judge(const struct alarm *a)
     if (!is_decided(c, &p)) return a->state;
     bool in_outage = a->step < a->doubted_step && !period_at(a, 0).samples;
     if (in_outage && a->state == ALARM_ALARM) return a->state;
+    /* A total that lacks samples is only a lower bound. Too few samples are what SampleCount is to find. */
+    bool less = c->comparison == ALARM_LESS || c->comparison == ALARM_LESS_EQUAL;
+    bool lacks_samples = a->step < a->doubted_step - (int64_t)ALARM_MORE * a->in_period;
+    bool is_total = c->statistic == ALARM_SUM || (c->statistic == ALARM_SAMPLES && !less);
+    bool must_fire = in_outage && c->missing == ALARM_BREACHING;
+    if (is_total && lacks_samples && !must_fire && less != (a->state == ALARM_ALARM)) return a->state;
     if (c->missing == ALARM_BREACHING) return p.bad + p.missing >= c->datapoints ? ALARM_ALARM : ALARM_OK;
     if (p.bad >= c->datapoints) return ALARM_ALARM;
     if (p.n == c->periods || c->missing == ALARM_NOT_BREACHING) return ALARM_OK;
     if (!p.n) return c->missing == ALARM_IGNORE ? a->state : ALARM_INSUFFICIENT_DATA;
     if (p.bad < p.n) return ALARM_OK;
     /* A backlog may have arrived unseen, so a few low values do not stand for the whole time. */
-    bool less = c->comparison == ALARM_LESS || c->comparison == ALARM_LESS_EQUAL;
     if (less && a->step < a->doubted_step) return a->state;
     /* All that is known is bad, but there is not enough of it: it counts once it is as old as M periods. */
     return c->missing == ALARM_MISSING && p.oldest_bad + 1 >= c->datapoints ? ALARM_ALARM : a->state;
@@ -224,4 +229,9 @@ bool alarm_tick(struct alarm *a, int64_t now_ms)
 int64_t alarm_due_ms(const struct alarm *a)
 {
     return (a->step + 1) * a->step_ms;
+}
+int64_t alarm_sample_due_ms(const struct alarm *a, int64_t now_ms, int64_t every_ms)
+{
+    int64_t in_step = now_ms % a->step_ms;
+    return now_ms - in_step + min_i64((in_step / every_ms + 1) * every_ms, a->step_ms);
 }

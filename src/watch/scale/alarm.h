@@ -79,6 +79,8 @@ void alarm_evidence_add(struct alarm_evidence *e, const struct alarm_conf *c, en
 struct alarm_evidence alarm_evidence(const struct alarm *a);
 /* When the open step ends. */
 int64_t alarm_due_ms(const struct alarm *a);
+/* When the next sample is due. It counts from the start of a step, so that each gets the same number. */
+int64_t alarm_sample_due_ms(const struct alarm *a, int64_t now_ms, int64_t every_ms);
 const char *alarm_state_name(enum alarm_state s);
 /* CloudWatch's, in the order of their enums; NULL is behind the last one. */
 extern const char *const alarm_statistic_names[], *const alarm_comparison_names[],

@@ -83,6 +83,51 @@ TEST(an_outage_ends_no_alarm)
     }
 }
 
+TEST(a_total_that_an_outage_has_cut_short_changes_no_state)
+{
+    static const struct {
+        enum alarm_statistic statistic;
+        enum alarm_comparison comparison;
+        enum alarm_state state, after;
+    } cases[] = {{ALARM_SUM, ALARM_GREATER_EQUAL, ALARM_ALARM, ALARM_OK},
+                 {ALARM_SAMPLES, ALARM_GREATER_EQUAL, ALARM_ALARM, ALARM_OK},
+                 {ALARM_SUM, ALARM_LESS, ALARM_OK, ALARM_ALARM}};
+    for (size_t i = 0; i < NELEMS(cases); i++) {
+        const struct alarm_conf c = {.statistic = cases[i].statistic,
+                                     .comparison = cases[i].comparison,
+                                     .threshold = 2,
+                                     .period_ms = 60000,
+                                     .periods = 1,
+                                     .datapoints = 1};
+        struct alarm a;
+        int64_t now = 0;
+        alarm_init(&a, &c, now);
+        for (const char *p = "XXX--XXX"; *p; p += 2) {
+            for (int k = 0; k < 2; k++)
+                if (p[k] == 'X') alarm_sample(&a, 1);
+                else alarm_sample_failed(&a);
+            alarm_tick(&a, now += 60000);
+            CHECK_INT(a.state, cases[i].state);
+        }
+        alarm_sample(&a, 1);
+        alarm_tick(&a, now + 60000);
+        CHECK_INT(a.state, cases[i].after);
+        alarm_fini(&a);
+    }
+}
+
+TEST(late_timers_move_no_sample_into_another_period)
+{
+    const struct alarm_conf c = {.period_ms = 70000, .periods = 1, .datapoints = 1};
+    struct alarm a;
+    int samples[100] = {0};
+    alarm_init(&a, &c, 0);
+    for (int64_t now = 0; now < 100 * c.period_ms; now = alarm_sample_due_ms(&a, now, 30000) + 700)
+        samples[now / c.period_ms]++;
+    for (size_t i = 0; i < NELEMS(samples); i++) CHECK_INT(samples[i], 3);
+    alarm_fini(&a);
+}
+
 TEST(a_period_is_what_its_statistic_says)
 {
     static const struct {

@@ -20,6 +20,7 @@ struct rule {
     bool owner_acts;
     struct alarm alarm;
     struct timer timer;
+    int64_t due_ms;    /* of the next sample */
     struct post *post; /* NULL: none */
     struct order *last_order;
 };
@@ -145,8 +146,10 @@ int64_t rule_every_ms(const struct rule_conf *c)
 static void due(struct timer *t, struct shard *s)
 {
     struct rule *r = CONTAINER_OF(t, struct rule, timer);
-    timer_set_ms(s, t, rule_every_ms(r->conf));
-    rule_at(r, os_wall_ms(s->os));
+    int64_t now_ms = os_wall_ms(s->os), was_due_ms = r->due_ms;
+    r->due_ms = alarm_sample_due_ms(&r->alarm, now_ms, rule_every_ms(r->conf));
+    timer_set_ms(s, t, r->due_ms - now_ms);
+    if (r->due_ms != was_due_ms) rule_at(r, now_ms); /* else the timer was ahead of the wall clock */
 }
 
 struct rule *rule_new(struct shard *s, const struct rule_conf *conf, struct lag_store *store, int cluster,

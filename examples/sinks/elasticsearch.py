@@ -12,9 +12,11 @@ from batches import Record, Rejected, Rounded, post, run, settings
 BAD_DOCUMENT = {"document_parsing_exception", "mapper_parsing_exception", "strict_dynamic_mapping_exception", "illegal_argument_exception"}
 # These are illegal arguments too, but no document is to blame.
 BAD_INDEX = re.compile(r"no write index is defined|pipeline with id \[.*\] does not exist|Validation Failed")
-# Otherwise a field whose first value is whole becomes an integer, and searches and sums drop the fractions of later values.
-NEW_INDEX = {"settings": {"index.mapping.coerce": False},
-             "mappings": {"dynamic_templates": [{kind: {"match_mapping_type": kind, "mapping": {"type": "double"}}} for kind in ("long", "double")]}}
+# Otherwise a field's first value would decide too much: a whole number makes searches and sums drop later fractions, and a date refuses
+# later text. Dynamic templates yield to what an index template defines.
+NEW_INDEX = {"mappings": {"date_detection": False, "dynamic_templates": [
+    {"record_time": {"path_match": "@timestamp", "mapping": {"type": "date"}}},
+    *({kind: {"match_mapping_type": kind, "mapping": {"type": "double", "coerce": False}}} for kind in ("long", "double"))]}}
 
 URL, INDEX = settings()
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import bson  # type: ignore[import-not-found, unused-ignore]
 import pymongo  # type: ignore[import-not-found, unused-ignore]
-from batches import Record, Rejected, Rounded, run, settings
+from batches import TIMEOUT_S, Record, Rejected, Rounded, run, settings
 
 DUPLICATE_KEY = 11000
 BAD_DOCUMENT = {
@@ -19,7 +19,7 @@ BAD_DOCUMENT = {
 }
 
 URL, NAME = settings()
-client = pymongo.MongoClient(URL, w="majority", journal=True, serverSelectionTimeoutMS=5000, readPreference="primary", datetime_conversion="DATETIME_MS")
+client = pymongo.MongoClient(URL, w="majority", journal=True, timeoutMS=TIMEOUT_S * 1000, readPreference="primary", datetime_conversion="DATETIME_MS")
 collection = client.get_default_database()[NAME]
 
 

@@ -27,6 +27,10 @@ ESCAPE = re.compile(r"\\\\|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-
 # The errors that blame a record: its value, a constraint, a trigger or a view's condition.
 REFUSALS = (psycopg.DataError, psycopg.IntegrityError, psycopg.errors.ProgramLimitExceeded, psycopg.errors.RaiseException,
             psycopg.errors.WithCheckOptionViolation)
+# A blocked statement or a lost server must fail before the listener's --handler-timeout-ms, which would use an attempt. A shorter limit stays.
+LIMIT = f"""SELECT set_config('statement_timeout', '{TIMEOUT_S}s', true)
+            WHERE current_setting('statement_timeout')::interval NOT BETWEEN '1ms' AND '{TIMEOUT_S}s'"""
+TCP = {"keepalives": 1, "keepalives_idle": 5, "keepalives_interval": 5, "keepalives_count": 3, "tcp_user_timeout": TIMEOUT_S * 1000}
 connection = None
 
 
@@ -50,10 +54,11 @@ def is_outage(e: psycopg.Error) -> bool:
 def store(batch: list[Record]) -> None:
     global connection
     if connection is None or connection.closed:
-        connection = psycopg.connect(URL, autocommit=True, connect_timeout=TIMEOUT_S, client_encoding="UTF8")
+        connection = psycopg.connect(URL, autocommit=True, connect_timeout=TIMEOUT_S, client_encoding="UTF8", **TCP)
     records = {(f"{r.topic}:{r.fingerprint}", r.partition, r.offset): r for r in batch}
     try:
         with connection.transaction(), connection.cursor() as cursor:
+            cursor.execute(LIMIT)
             new = cursor.execute(NOTE, [TABLE, *map(list, zip(*records)), [r.timestamp_ms for r in records.values()], TABLE]).fetchall()
             cursor.executemany(WRITE, [(r.timestamp_ms, key_of(r), value_of(r)) for r in (records[place] for place in new)])
     except REFUSALS as e:

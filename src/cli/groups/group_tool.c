@@ -131,7 +131,8 @@ int group_tool_main(const struct group_tool_kind *kind, int argc, char **argv, s
         printf("\nError: Executing %s group command failed due to %s%s%s\n", kind->type,
                plain ? "" : t.a.exception, plain ? "" : ": ", strbuf_cstr(&t.a.why));
     if (rc) admin_uncaught(&t.a);
-    report_end(t.json, "groups", rc || (t.refused && group_reset_reports(o)));
+    bool failed = rc || (t.refused && group_reset_reports(o));
+    report_end(t.json, "groups", failed && !group_plans_changed_any(t.json));
     admin_close(&t.a);
     free(t.groups.v);
     return rc || t.refused;

@@ -386,6 +386,7 @@ static int offsets_reset(struct group_tool *t)
     if (!t->groups.n) group_reset_idle(t->o);
     for (int i = 0; i < t->groups.n; i++) {
         int rc = reset_group(t, t->groups.v[i], &plans[i]);
+        if (rc < 0 && t->json) group_plans_report(t->json, t->o, t->groups.v, plans, i);
         if (rc < 0) return rc;
         t->refused |= rc > 0;
     }

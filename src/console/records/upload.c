@@ -187,14 +187,15 @@ static const char *intruder_of(struct slice text)
     return NULL;
 }
 
-/* The text is an object or array that lacks its end. Returns the start of the record that is incomplete. */
+/* The text is an object or array that lacks its end. Returns the start of the record that is incomplete, or
+ * NULL if an array ends between its elements. */
 static const uint8_t *cut_record_start(struct slice text)
 {
     struct slice rest = text, element;
     if (!json_text_is(text, '[')) return text.p;
     do rest = text_from(text, rest.p + 1);
     while (json_text_take(&rest, &element) && json_text_is(rest, ','));
-    return rest.n ? rest.p : text.p;
+    return rest.n ? rest.p : NULL;
 }
 
 static int json_refuse(struct pass *p, struct slice rest)
@@ -206,6 +207,9 @@ static int json_refuse(struct pass *p, struct slice rest)
         const uint8_t *at = json_text_take(&after, &value) ? after.p : rest.p + json_text_fault(rest);
         if (!text_from(p->text, at).n) {
             at = cut_record_start(rest);
+            if (!at)
+                return pass_fail(p, rest.p + java_trim(rest).n - 1,
+                                 "the file ends here, without the ] that closes its array");
             return pass_fail(p, at, "the file ends within the JSON that begins at column %d",
                              text_place(p->text, (size_t)(at - p->text.p)).column);
         }

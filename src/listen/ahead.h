@@ -7,7 +7,7 @@
 #include <librdkafka/rdkafka.h>
 #include <stdbool.h>
 
-/* A fetch.wait.max.ms for tools that somebody waits for. A broker gets one fetch at a time, so a fetch of
+/* A fetch.wait.max.ms for runs that end by themselves. A broker gets one fetch at a time, so a fetch of
  * partitions that happen to be empty holds up the others for that long. */
 #define AHEAD_BRIEF_WAIT_MS 50
 

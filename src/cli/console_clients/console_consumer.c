@@ -390,7 +390,7 @@ static void configure(struct console_consumer *c, const struct cli_option *o, st
     properties_set(p, "bootstrap.servers", cli_bootstrap(o));
     properties_set(p, "topic.metadata.refresh.fast.interval.ms", "50");
     properties_set(p, "fetch.error.backoff.ms", "50");
-    ahead_wait_briefly(p);
+    if (cli_given(o, "max-messages") || cli_given(o, "timeout-ms")) ahead_wait_briefly(p);
     properties_set(p, "log_level", "2");
 }
 

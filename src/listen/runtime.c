@@ -21,6 +21,7 @@
 #define FULL_MS 100           /* a partition may be full so long before it is paused */
 #define POLL_MESSAGES 256     /* a step: handlers' ends are looked at between */
 #define AHEAD_MS 100          /* of the handlers' work, which a feeder may ask for ahead */
+#define AHEAD_MS_MAX 1000     /* the same from a distant broker */
 #define AHEAD_PER_SUCCESS 4
 #define CLOSE_FLUSH_MS 5000
 #define CLIENT_WAIT_MS 100  /* librdkafka's own timers, where no event tells of them */
@@ -646,19 +647,21 @@ bool runtime_has_pace(const struct runtime *r)
 }
 
 /* How many records the handlers can be expected to begin soon, beyond those that run. */
-static int64_t runtime_ahead(const struct runtime *r)
+static int64_t runtime_ahead(const struct runtime *r, int64_t round_trip_ms)
 {
     const struct listen_config *c = &r->o.listen;
-    if (os_now_mono_ms() - r->pace.last_ms > AHEAD_MS || !runtime_has_pace(r)) return 0;
+    /* More is asked for when a quarter is left, which should last until the response. */
+    int64_t ahead_ms = min_i64(max_i64(4 * round_trip_ms, AHEAD_MS), AHEAD_MS_MAX);
+    if (os_now_mono_ms() - r->pace.last_ms > ahead_ms || !runtime_has_pace(r)) return 0;
     int64_t most = min_i64(c->window_max, r->pace.successes_n * AHEAD_PER_SUCCESS);
-    double work_ms = (double)AHEAD_MS * c->workers_max;
+    double work_ms = (double)ahead_ms * c->workers_max;
     return r->pace.handler_ms * (double)most <= work_ms ? most : (int64_t)(work_ms / r->pace.handler_ms);
 }
 
-int64_t runtime_room(const struct runtime *r)
+int64_t runtime_room(const struct runtime *r, int64_t round_trip_ms)
 {
     const struct listen_config *c = &r->o.listen;
-    int64_t ahead = runtime_ahead(r), waiting = r->fed_n - listen_busy(&r->core);
+    int64_t ahead = runtime_ahead(r, round_trip_ms), waiting = r->fed_n - listen_busy(&r->core);
     int64_t room = c->workers_max - listen_busy(&r->core);
     if (ahead && waiting <= ahead / 4) room += ahead - waiting; /* in large steps */
     room = min_i64(room, c->window_max - r->fed_n);

@@ -131,7 +131,7 @@ rd_kafka_headers_t *runtime_dead_headers(const rd_kafka_message_t *m, const char
 /* ---- Without a consumer configuration, the caller feeds the records, which have no order and no commits.
  * ---- */
 /* How many more records could begin now, or are worth asking for ahead. */
-int64_t runtime_room(const struct runtime *r);
+int64_t runtime_room(const struct runtime *r, int64_t round_trip_ms);
 /* Whether the last handlers have succeeded so quickly that runtime_room may have asked ahead. */
 bool runtime_has_pace(const struct runtime *r);
 /* Asks for nothing ahead until further handlers have succeeded. */

@@ -89,7 +89,7 @@ bool listen_share_step(struct listener *l)
         if (LIST_ENTRY(it, struct fed_record, link)->record->deliveries > 1) runtime_forget_pace(l->runtime);
     }
     share_consumer_limit(s->tool.consumer, runtime_records_left(l->runtime));
-    share_tool_turn(&s->tool, runtime_room(l->runtime), 0);
+    share_tool_turn(&s->tool, runtime_room(l->runtime, share_consumer_round_trip_ms(s->tool.consumer)), 0);
     int64_t now_ms = os_now_mono_ms();
     LIST_FOREACH(it, &s->fed)
     {

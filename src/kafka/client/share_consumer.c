@@ -327,6 +327,17 @@ bool share_consumer_is_member(const struct share_consumer *c)
     return c->beat_req.member_epoch > 0 && os_exact_ns(c->shard->os) / 1000000 < c->member_until_ms;
 }
 
+int64_t share_consumer_round_trip_ms(const struct share_consumer *c)
+{
+    int64_t least_ms = 0;
+    LIST_FOREACH(it, &c->leaders)
+    {
+        int64_t ms = LIST_ENTRY(it, struct share_leader, link)->round_trip_ms;
+        if (ms && (!least_ms || ms < least_ms)) least_ms = ms;
+    }
+    return least_ms;
+}
+
 bool share_consumer_fetching(const struct share_consumer *c)
 {
     LIST_FOREACH(it, &c->leaders)

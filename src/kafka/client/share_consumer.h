@@ -58,6 +58,8 @@ void share_consumer_want(struct share_consumer *c, int32_t n);
 void share_consumer_limit(struct share_consumer *c, int64_t n);
 /* Whether a request that may still acquire records is under way. */
 bool share_consumer_fetching(const struct share_consumer *c);
+/* To the nearest leader; 0 before its first response. */
+int64_t share_consumer_round_trip_ms(const struct share_consumer *c);
 /* Whether the coordinator has admitted it, and has accepted a heartbeat within a default session. */
 bool share_consumer_is_member(const struct share_consumer *c);
 /* NULL if no record is waiting. */

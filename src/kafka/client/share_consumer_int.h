@@ -29,7 +29,9 @@ struct share_leader {
     int32_t lock_ms;
     struct timer renewal;
     bool renewal_due;
+    int64_t round_trip_ms; /* of the quickest request, since a fetch may wait for records; 0: none yet */
     /* The one request under way. */
+    int64_t sent_ms;
     struct client_call call;
     struct arena arena;
     struct share_record **sent;

@@ -310,6 +310,8 @@ static void leader_answered(struct client_call *call, int rc)
         session_end(l, code);
         return;
     }
+    l->round_trip_ms = min_i64(l->round_trip_ms ? l->round_trip_ms : INT64_MAX,
+                               max_i64(os_mono_ms(l->consumer->shard->os) - l->sent_ms, 1));
     if (lock_ms >= BUSY_WAIT_MS) l->lock_ms = lock_ms;
     if (fetched) quota_report(l);
     MAP_FOREACH(it, struct share_source, p, &l->consumer->sources) p->ack_code = 0;
@@ -350,6 +352,7 @@ static void leader_send(struct share_leader *l, int16_t key, const void *req, vo
     l->call.key = key;
     l->call.req = req;
     l->call.resp = resp;
+    l->sent_ms = os_mono_ms(l->consumer->shard->os);
     client_send(l->consumer->data, &l->call);
 }
 

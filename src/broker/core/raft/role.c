@@ -459,6 +459,8 @@ static int64_t succession_ms(const struct raft *r, const struct raft_request *q)
 void raft_leader_resigned(struct raft *r, int64_t stand_after_ms)
 {
     r->timer_ms = min_i64(r->timer_ms, r->now + stand_after_ms);
+    /* A leader that has restarted with the others does not know whose log is the longest. */
+    if (!r->has_met) r->timer_ms = min_i64(r->timer_ms, election_timeout(r));
     r->leader_resigned = true;
     r->has_fetched = false; /* otherwise it would refuse the successor's pre-vote */
 }

@@ -411,6 +411,8 @@ TEST(the_founder_of_a_second_quorum_hides_its_epoch_from_the_first)
     }
 }
 
+static const struct raft_answer nothing_new = {
+    .epoch = 6, .leader_id = 1, .fetch = {.diverging = {.offset = -1}, .snapshot = {.offset = -1}}};
 TEST(successors_stand_one_after_the_other)
 {
     static const struct {
@@ -422,6 +424,7 @@ TEST(successors_stand_one_after_the_other)
     };
     for (size_t i = 0; i < ROWS(rows); i++) {
         struct lone *l = lone_new(3, "11223", 0, led_by_1, 0);
+        lone_told(l, 1, nothing_new);
         struct raft_key order[3];
         for (int32_t j = 0; j < rows[i].n; j++) order[j] = key_of(rows[i].order[j]);
         lone_ask(l, (struct raft_request){.api = RAFT_END_QUORUM_EPOCH,
@@ -450,8 +453,22 @@ TEST(a_follower_learns_of_a_resignation_from_a_refused_fetch)
     lone_free(l);
     CHECK_INT(role, RAFT_PROSPECTIVE);
 }
-static const struct raft_answer nothing_new = {
-    .epoch = 6, .leader_id = 1, .fetch = {.diverging = {.offset = -1}, .snapshot = {.offset = -1}}};
+TEST(a_follower_that_has_just_started_waits_for_no_successor)
+{
+    for (int heard = 0; heard < 2; heard++) {
+        struct lone *l = lone_new(3, "11223", 0, led_by_1, 0);
+        if (heard) lone_told(l, 1, nothing_new);
+        lone_told(l, 1,
+                  (struct raft_answer){.error = KERR_NOT_LEADER_OR_FOLLOWER, .epoch = 6, .leader_id = 1});
+        lone_tick(l, 40);
+        enum raft_role soon = l->s.role;
+        lone_tick(l, 1000);
+        enum raft_role later = l->s.role;
+        lone_free(l);
+        CHECK_INT(soon, heard ? RAFT_FOLLOWER : RAFT_PROSPECTIVE);
+        if (heard) CHECK_INT(later, RAFT_PROSPECTIVE);
+    }
+}
 TEST(a_follower_stands_soon_if_a_leader_that_it_has_heard_refuses_connections)
 {
     for (int heard = 0; heard < 2; heard++) {

@@ -319,7 +319,8 @@ void raft_step(struct raft *r, const struct raft_event *ev, struct raft_effects 
     e->election = r->stored = r->election;
     raft_status(r, &after);
     e->changed = before.role != after.role || before.epoch != after.epoch ||
-                 before.leader_id != after.leader_id || before.high_watermark != after.high_watermark;
+                 before.leader_id != after.leader_id || before.high_watermark != after.high_watermark ||
+                 before.leader_high_watermark != after.leader_high_watermark;
     e->deadline_ms = deadline(r);
     r->e = NULL;
 }

@@ -273,7 +273,7 @@ struct raft_effects {
     size_t answered_n, answered_cap;
     struct raft_send *sends;
     size_t sends_n, sends_cap;
-    /* 6. What raft_status tells is another role, epoch, leader or high watermark than before. */
+    /* 6. The role, the epoch, the leader or one of the two high watermarks in raft_status has changed. */
     bool changed;
     /* Not NULL: what the leader does, in words for people, and is not believed. */
     const char *disbelief;

@@ -375,6 +375,32 @@ TEST(a_log_is_not_cut_below_its_snapshot)
     }
 }
 
+/* In a quiet cluster, nothing else shows this node that it has caught up. */
+TEST(the_leaders_high_watermark_is_a_change_after_a_snapshot_that_reaches_it)
+{
+    const struct raft_point id = {9, 6}, none = {-1, -1};
+    struct lone *l = lone_new(3, "11223", 0, led_by_1, 0);
+    lone_told(l, 1, (struct raft_answer){.epoch = 6, .leader_id = 1, .fetch = {9, none, id, false}});
+    lone_told(l, 1, (struct raft_answer){.epoch = 6, .leader_id = 1, .snapshot = {id, 100, 0, 100}});
+    l->log.start = l->log.end = id.offset;
+    l->log.at[id.offset - 1].epoch = id.epoch;
+    lone_step(l, (struct raft_event){.type = RAFT_INSTALLED, .synced = id.offset});
+    struct raft_status installed = l->s;
+
+    const struct raft_answer quiet = {.epoch = 6, .leader_id = 1, .fetch = {9, none, none, false}};
+    lone_told(l, 1, quiet);
+    int64_t told = l->s.leader_high_watermark;
+    bool first = l->e.changed;
+    lone_told(l, 1, quiet);
+    bool second = l->e.changed;
+    lone_free(l);
+    CHECK_INT(installed.high_watermark, 9);
+    CHECK_INT(installed.leader_high_watermark, -1);
+    CHECK_INT(told, 9);
+    CHECK(first);
+    CHECK(!second);
+}
+
 TEST(a_log_is_not_cut_below_the_commit_mark_that_it_contains)
 {
     static const struct {

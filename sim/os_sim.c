@@ -68,6 +68,12 @@ void os_write_stderr(const char *p, size_t n)
 }
 
 /* ---- messages ---- */
+bool sim_os_has(const struct os *os, const struct os_msg *m)
+{
+    const struct os_msg *q = os->inbox;
+    while (q && q != m) q = q->next;
+    return q != NULL;
+}
 void os_post(struct os *from, struct os *to, struct os_msg *m)
 {
     int i = 0;
@@ -77,7 +83,7 @@ void os_post(struct os *from, struct os *to, struct os_msg *m)
         from->out[from->out_n++] = (struct chain){.to = to, .tail = NULL};
     }
     struct chain *c = &from->out[i];
-    for (const struct os_msg *q = to->inbox; q; q = q->next) ASSERT(q != m);
+    ASSERT(!sim_os_has(to, m));
     for (const struct os_msg *q = c->tail ? c->head : NULL; q; q = q->next) ASSERT(q != m);
     m->next = NULL;
     if (c->tail) c->tail->next = m;
@@ -92,6 +98,7 @@ static void deliver(struct os *to, struct os_msg *head, struct os_msg *tail)
 }
 void os_post_any(struct os *to, struct os_msg *m)
 {
+    ASSERT(!sim_os_has(to, m));
     m->next = NULL;
     deliver(to, m, m);
 }

@@ -23,6 +23,8 @@ struct os {
     int64_t (*visit)(void *owner);
     void *visit_owner;
 };
+/* Whether m waits in the inbox of os. */
+bool sim_os_has(const struct os *os, const struct os_msg *m);
 /* The loop has something to do now. */
 bool sim_os_ready(struct os *os);
 /* ---- wire.c ---- */

@@ -211,7 +211,8 @@ void machine_kill(struct machine *m, bool power)
 }
 void machine_stop(struct machine *m)
 {
-    if (m->run) os_post_any(m->loops[0], &m->run->stop);
+    /* A paused process may not have taken the last stop yet. Like signals, the two count as one. */
+    if (m->run && !sim_os_has(m->loops[0], &m->run->stop)) os_post_any(m->loops[0], &m->run->stop);
 }
 static void stopped(struct machine *m)
 {

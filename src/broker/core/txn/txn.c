@@ -422,6 +422,11 @@ static void on_end(struct ctx *c)
             answer(c, ev->waiter, 0);
         } else if (again && s == TXN_COMPLETE_ABORT) {
             refuse(c, KERR_PRODUCER_FENCED); /* its time was up; clients can recover from this error */
+        } else if (c->s->config.replicated) {
+            /* This error is fatal, and a replaced coordinator may have missed the transaction's begin. */
+            struct txn_meta n = txn_meta_copy(&t->now);
+            t->refuses = true;
+            change(c, t, &n, ev->waiter);
         } else refuse(c, KERR_INVALID_TXN_STATE);
     }
 }
@@ -477,7 +482,7 @@ static void failed(struct ctx *c, struct txn *t, int err)
         return;
     }
     t->fence_failed |= t->fences;
-    t->fences = false;
+    t->fences = t->refuses = false;
     txn_meta_free(&t->next);
     t->step = IDLE;
     if (w) w->producer_id = w->producer_epoch = -1;
@@ -497,13 +502,14 @@ static void on_appended(struct ctx *c)
         return;
     }
     struct txn_waiter *w = t->waiter;
-    bool fences = t->fences;
+    /* After a fence, the client asks again, and has its turn then. */
+    int16_t error = t->fences ? KERR_CONCURRENT_TRANSACTIONS : t->refuses ? KERR_INVALID_TXN_STATE : 0;
     txn_meta_free(&t->now);
     t->now = t->next;
     t->next = (struct txn_meta){0};
     t->waiter = NULL;
     t->step = IDLE;
-    t->fences = t->fence_failed = false;
+    t->fences = t->fence_failed = t->refuses = false;
     watch_time(c, t);
     struct txn_meta told = t->now;
     if (t->now.state == TXN_PREPARE_COMMIT || t->now.state == TXN_PREPARE_ABORT) {
@@ -512,9 +518,9 @@ static void on_appended(struct ctx *c)
     }
     answer_all(c, &t->joined, 0);
     if (w) {
-        w->producer_id = fences ? -1 : told.producer_id;
-        w->producer_epoch = fences ? -1 : told.epoch;
-        answer(c, w, fences ? KERR_CONCURRENT_TRANSACTIONS : 0); /* it asks again, and has its turn then */
+        w->producer_id = error ? -1 : told.producer_id;
+        w->producer_epoch = error ? -1 : told.epoch;
+        answer(c, w, error);
     }
     if (t->step == IDLE) add_held(c, t);
 }

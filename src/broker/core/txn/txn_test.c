@@ -199,6 +199,23 @@ TEST(a_coordinator_that_may_be_replaced_confirms_only_what_it_can_write)
     CHECK_INT(r->last.n, -1); /* no markers were written again */
     end(r);
 }
+TEST(a_coordinator_that_may_be_replaced_proves_that_nothing_was_begun)
+{
+    struct rig *r = rig();
+    r->s.config.replicated = true;
+    init(r, -1, -1);
+    add(r, 7, 0, 0, 2);
+    CHECK_STR(finish(r, 7, 0, false, 2), "0 7/1");
+    r->refuses = true;
+    CHECK_STR(finish(r, 7, 1, true, 2), "15 -1/-1");
+    r->refuses = false;
+    CHECK_INT(add(r, 7, 1, 0, 2), 0);
+    CHECK_STR(finish(r, 7, 1, true, 2), "0 7/2");
+    CHECK_STR(finish(r, 7, 2, true, 2), "48 -1/-1");
+    CHECK_STR(state(r), "CompleteCommit");
+    CHECK_INT(add(r, 7, 2, 0, 2), 0);
+    end(r);
+}
 TEST(with_version_2_each_transaction_has_an_epoch)
 {
     struct rig *r = rig();

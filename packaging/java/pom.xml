@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>moldau</groupId>
   <artifactId>moldau-junit</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <description>A JUnit 5 extension that starts a real Kafka broker</description>
   <properties>
     <maven.compiler.release>11</maven.compiler.release>

@@ -35,7 +35,7 @@ static struct cli_option options[] = {
     USAGE_VALUE("polling-interval", "seconds between checks (default: 30)"),
     USAGE_VALUE("cooldown-period", "seconds without lag before scaling down to zero (default: 300)"),
     USAGE_VALUE("signal",
-                "if the command runs a shell, who gets SIGTERM: its first process (first) or all (group)"),
+                "for a shell or a launcher, who gets SIGTERM: its first process (first) or all (group)"),
     USAGE_FLAG("dry-run", "print the decisions without acting on them"),
     USAGE_VALUE("history",
                 "a file for recording decisions, shared with `moldau lag --history`; --replay reads the lag "
@@ -364,6 +364,9 @@ int scale_main(int argc, char **argv)
         return scale_replay(&p.conf, history, cluster ? cluster : "local",
                             tool_number(options, "replay", 24, 1, 24 * 366));
     }
+    for (int i = 0; i < p.conf.scalers_n; i++)
+        if (target_check(&p.conf.scalers[i].target, p.conf.scalers[i].scaler.name, &why))
+            tool_usage_error("%s.", strbuf_cstr(&why));
     if (!p.conf.servers) environment_accept();
     const char *servers = cli_value(options, "bootstrap-server");
     if (!servers) servers = p.conf.servers;

@@ -4,16 +4,17 @@
 
 #include "base/base.h"
 
-/* Who gets SIGTERM. A script's shell and pipes may hold work that is committed already, and a launcher above
- * them may pass the signal to all of them. So neither choice is right for every script. */
+/* Who gets SIGTERM. A shell passes no signal on, and a *launcher* such as timeout may pass it to its whole
+ * group, whose pipes may hold work that is committed already. So neither choice is right for all of them. */
 enum os_signal_to {
-    OS_SIGNAL_UNLESS_SHELL, /* the first process, once no shell or reader of a pipe is at or below it */
+    OS_SIGNAL_UNLESS_SHELL, /* the first process, once it is neither a shell nor a launcher */
     OS_SIGNAL_FIRST,
     OS_SIGNAL_GROUP,
 };
-/* Returns false if it has sent nothing, because of a script. If the first process is gone, the others get the
- * signal. */
+/* Returns false if it withholds the signal. Once the first process is gone, only OS_SIGNAL_GROUP sends one.
+ */
 bool os_process_group_signal(int id, enum os_signal_to to);
 bool os_process_group_is_gone(int id);
+bool os_program_is_launcher(const char *path);
 
 #endif

@@ -5,6 +5,8 @@
  *   running --run_drain: too many, or its first process has exited--> draining --run_check: all are gone-->
  * freed
  *
+ *   draining --children_fit: wanted again before it was signaled--> running
+ *
  * A command that brings a number about; one at a time, and each is told the newest number:
  *
  *   idle --another number: change_start--> running --exit code 0--> idle
@@ -35,9 +37,9 @@
 #define SUBJECT "scale"
 #define WAITS "; waiting for it (send a second signal to exit and leave it running)"
 
-#define SHELL_ADVICE                                                                                         \
-    "Begin the script's last command with exec, and replace consumer | worker by moldau listen -- worker. "  \
-    "Or set signal to first, if the first process handles SIGTERM, or to group"
+#define SIGNAL_ADVICE                                                                                        \
+    "Run the consumer directly or with exec, and replace consumer | worker by moldau listen -- worker. "     \
+    "Or set signal to first or group"
 
 extern char **environ;
 
@@ -59,8 +61,9 @@ struct run {
     int code;                /* -1 until then */
     bool adopted;            /* from a scaler that was killed, so its exit code is unknown */
     /* ---- draining ---- */
-    bool signaled;
-    bool refused;         /* it runs a script, and the log has said so */
+    bool signaled;        /* or there was no first process left to signal */
+    bool refused;         /* its signal is withheld, and the log has said so */
+    bool dismissed;       /* it must go even if its number is wanted */
     bool draining, asked; /* asked: it did not exit by itself */
     int64_t asked_ns;
     struct timer poll, reminder;
@@ -87,7 +90,7 @@ struct target {
     struct post *post; /* NULL: none */
     struct strbuf mark; /* for the processes' environment; empty: none */
     bool assumed;       /* `wanted` has not been applied */
-    bool stopping;
+    bool stopping, stopped;
 };
 
 /* environ with one or two names more; the array is the caller's, the texts are not. */
@@ -142,10 +145,10 @@ static void child_rest(struct child *c, const char *why)
 static void run_remind(struct timer *t, struct shard *s)
 {
     const struct run *r = CONTAINER_OF(t, struct run, reminder);
-    logline(LOG_WARN, SUBJECT,
-            "consumer %d was asked to finish %lld s ago and is still running (process %s%d)%s",
-            r->child->number, (long long)(os_mono_ns(s->os) - r->asked_ns) / 1000000000,
-            r->code < 0 ? "" : "group ", r->process.pid, r->child->target->stopping ? WAITS : "");
+    logline(LOG_WARN, SUBJECT, "consumer %d %s %lld s ago and is still running (process %s%d)%s",
+            r->child->number, r->asked || r->dismissed ? "was asked to finish" : "lost its first process",
+            (long long)(os_mono_ns(s->os) - r->asked_ns) / 1000000000, r->code < 0 ? "" : "group ",
+            r->process.pid, r->child->target->stopping ? WAITS : "");
     timer_set_ms(s, t, PATIENCE_MS);
 }
 static void run_free(struct run *r)
@@ -160,42 +163,50 @@ static void run_free(struct run *r)
 static void run_signal(struct run *r)
 {
     const struct target *t = r->child->target;
+    const struct target_owner *o = t->conf->owner;
+    if (r->signaled) return;
     r->signaled = os_process_group_signal(r->process.pid, t->conf->signal);
-    if (r->signaled || r->refused || os_mono_ns(t->shard->os) - r->asked_ns < EXEC_MS * (int64_t)1000000)
-        return;
-    r->refused = true;
-    logline(LOG_ERROR, SUBJECT,
-            "consumer %d (process %d) runs a shell or a pipeline, so it gets no signal and keeps "
-            "running. " SHELL_ADVICE,
-            r->child->number, r->process.pid);
+    if (r->signaled) {
+        if ((o || !r->asked) && r->child->run == r) r->child->run = NULL;
+        if (o && !r->adopted) o->draining(o->arg, r->process.pid, !r->asked);
+    } else if (!r->refused && os_mono_ns(t->shard->os) - r->asked_ns >= EXEC_MS * (int64_t)1000000) {
+        r->refused = true;
+        logline(LOG_ERROR, SUBJECT,
+                "consumer %d (process %d) is a shell or a launcher, so it gets no signal and keeps "
+                "running. " SIGNAL_ADVICE,
+                r->child->number, r->process.pid);
+    }
 }
 static void run_check(struct timer *t, struct shard *s)
 {
     struct run *r = CONTAINER_OF(t, struct run, poll);
     struct child *c = r->child;
     const struct target_owner *o = c->target->conf->owner;
-    if (!r->signaled) run_signal(r);
-    if (r->code < 0 || !os_process_group_is_gone(r->process.pid)) {
-        timer_set_ms(s, t, DRAIN_POLL_MS);
-        return;
-    }
-    if (o && !r->adopted) o->ended(o->arg, r->process.pid, r->code);
-    if (r->asked) logline(LOG_INFO, SUBJECT, "consumer %d has finished and exited", c->number);
-    run_free(r);
-    if (!timer_armed(&c->again)) child_again(&c->again, s); /* it may be wanted again meanwhile */
+    run_signal(r);
+    if (r->code >= 0 && os_process_group_is_gone(r->process.pid)) {
+        if (o && !r->adopted) o->ended(o->arg, r->process.pid, r->code);
+        if (r->asked) logline(LOG_INFO, SUBJECT, "consumer %d has finished and exited", c->number);
+        run_free(r);
+    } else timer_set_ms(s, t, DRAIN_POLL_MS);
+    if (!timer_armed(&c->again)) child_again(&c->again, s); /* its number may be free and wanted */
 }
 static void run_drain(struct run *r)
 {
-    struct target *t = r->child->target;
-    const struct target_owner *o = t->conf->owner;
-    if (r->draining) return;
-    r->draining = true;
-    r->asked = r->code < 0;
-    r->asked_ns = os_mono_ns(t->shard->os);
-    timer_set(t->shard, &r->poll, 0);
-    timer_set_ms(t->shard, &r->reminder, PATIENCE_MS);
-    if (o || !r->asked) r->child->run = NULL;
-    if (o && !r->adopted) o->draining(o->arg, r->process.pid, !r->asked);
+    struct shard *s = r->child->target->shard;
+    if (!r->draining) {
+        r->draining = true;
+        r->asked = r->code < 0;
+        r->asked_ns = os_mono_ns(s->os);
+        timer_set_ms(s, &r->reminder, PATIENCE_MS);
+    }
+    timer_set(s, &r->poll, 0);
+    run_signal(r);
+}
+static void run_cancel_drain(struct run *r)
+{
+    r->draining = r->refused = false;
+    timer_cancel(r->child->target->shard, &r->poll);
+    timer_cancel(r->child->target->shard, &r->reminder);
 }
 static void run_exited(struct os_sock *s, unsigned events, void *owner)
 {
@@ -204,9 +215,8 @@ static void run_exited(struct os_sock *s, unsigned events, void *owner)
     char why[80];
     (void)events, (void)owner;
     r->code = process_end(shard->os, &r->process, s);
-    timer_set(shard, &r->poll, 0);
-    if (r->draining) return;
     run_drain(r);
+    if (r->asked) return;
     snprintf(why, sizeof why, "exited unexpectedly with code %d", r->code);
     child_rest(r->child, r->adopted ? "exited unexpectedly" : why);
 }
@@ -282,6 +292,7 @@ static void children_fit(struct target *t)
     for (int32_t i = 0; i < t->children_n; i++) {
         struct child *c = t->children[i];
         if (i < t->wanted && !c->run && !timer_armed(&c->again)) child_start(c);
+        if (i < t->wanted && c->run && !c->run->signaled && !c->run->dismissed) run_cancel_drain(c->run);
         if (i < t->wanted) continue;
         timer_cancel(t->shard, &c->again);
         if (c->run) run_drain(c->run);
@@ -291,7 +302,9 @@ void target_replace(struct target *t, int32_t number)
 {
     ASSERT(number >= 1 && number <= t->children_n);
     struct child *c = t->children[number - 1];
-    if (c->run) run_drain(c->run);
+    if (!c->run) return;
+    c->run->dismissed = true;
+    run_drain(c->run);
     children_fit(t);
 }
 static void target_adopt_cb(void *arg, int pid, int end_fd, long number)
@@ -331,12 +344,12 @@ static void target_drain_orphan_cb(void *arg, int group, int end_fd, long number
     children_grow(t, (int32_t)number);
     struct child *c = t->children[number - 1];
     run_new(c);
-    c->run->adopted = true;
+    c->run->adopted = c->run->dismissed = true;
     c->run->process.pid = group;
     c->run->code = 0; /* there is no first process to wait for */
     run_drain(c->run);
     logline(LOG_WARN, SUBJECT,
-            "stopping consumer %ld (process group %d), which an earlier monitor left behind", number, group);
+            "draining consumer %ld (process group %d), which an earlier monitor left behind", number, group);
 }
 void target_drain_orphans(struct target *t, uint64_t job)
 {
@@ -569,16 +582,30 @@ static void stop_begin(struct target *t)
 bool target_stop(struct target *t)
 {
     if (!t->stopping) stop_begin(t);
+    if (t->stopped) return true;
     LIST_FOREACH(it, &t->runs)
     {
         const struct run *r = LIST_ENTRY(it, struct run, link);
         if (r->signaled || !r->refused) return false;
     }
-    return !t->change.running;
+    if (t->change.running) return false;
+    LIST_FOREACH(it, &t->runs) timer_cancel(t->shard, &LIST_ENTRY(it, struct run, link)->poll);
+    t->stopped = true;
+    return true;
 }
 bool target_has_processes(const struct target *t)
 {
     return !list_empty(&t->runs);
+}
+
+int target_check(const struct target_conf *conf, const char *name, struct strbuf *why)
+{
+    if (!conf->argv || conf->dry || conf->signal != OS_SIGNAL_UNLESS_SHELL ||
+        !os_program_is_launcher(conf->argv[0]))
+        return 0;
+    strbuf_printf(why, "%s: %s may pass SIGTERM to all of the consumer's processes. " SIGNAL_ADVICE, name,
+                  conf->argv[0]);
+    return ERR_INVALID_CONFIG;
 }
 
 struct target *target_new(struct shard *s, const struct target_conf *conf)

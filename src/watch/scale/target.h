@@ -13,7 +13,7 @@
 
 struct os_child;
 /* An owner that starts the processes itself and follows their lives. Consumers are numbered from 1. With an
- * owner, one that is stopping passes its number on to its replacement at once. */
+ * owner, one passes its number on to its replacement as soon as it has been signaled. */
 struct target_owner {
     int (*start)(void *arg, int32_t number, struct os_child *process, char *const env[]);
     void (*draining)(void *arg, int pid, bool exited); /* exited: its first process ended by itself */
@@ -33,6 +33,8 @@ struct target_conf {
     bool dry;        /* nothing is done */
 };
 extern const char *const target_signal_names[]; /* in the enum's order; NULL is behind the last one */
+/* Refuses a command that is certain to need the setting signal. */
+int target_check(const struct target_conf *conf, const char *name, struct strbuf *why) MUST_USE;
 
 struct target;
 /* conf must outlive it. s may be NULL if it is dry. */
@@ -53,8 +55,8 @@ void target_replace(struct target *t, int32_t number);
 int32_t target_wanted(const struct target *t);
 /* The same, but while a command (or systemctl) fails: as many as the last one that succeeded was told. */
 int32_t target_running(const struct target *t);
-/* Asks all to go; true once none is left but shells that get no signal. Who takes long is named in the log.
- */
+/* Asks all to go, and names slow ones in the log. Returns true once only those whose signal is withheld are
+ * left, and from then on. */
 bool target_stop(struct target *t);
 bool target_has_processes(const struct target *t);
 /* Adds the numbers of the processes that run, with commas between them. */

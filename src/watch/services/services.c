@@ -32,6 +32,7 @@ static void service_check(const struct scale_one *x, const char *path, struct st
     else if (x->tuning && !x->policy_given)
         strbuf_printf(why, "%s:%d: %s has no effect unless the service %s also has a policy", path, x->line,
                       x->tuning, name);
+    else (void)!target_check(&x->target, name, why);
 }
 int services_conf_read(struct scale_conf *c, const char *path, struct strbuf *why)
 {

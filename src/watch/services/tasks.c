@@ -239,7 +239,10 @@ void tasks_init(struct service *v)
 }
 void tasks_fini(struct service *v)
 {
-    for (int i = 0; i < v->tasks_n; i++) free(v->tasks[i]);
+    for (int i = 0; i < v->tasks_n; i++) {
+        if (v->tasks[i]->pipe.fd >= 0) output_close(v->tasks[i]); /* it is left running */
+        free(v->tasks[i]);
+    }
     free(v->tasks);
     if (v->log_fd >= 0) os_close(NULL, v->log_fd);
 }

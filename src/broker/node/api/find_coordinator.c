@@ -1,5 +1,5 @@
 /* FindCoordinator. */
-#include "membership/create.h"
+#include "api/coordinator_topic.h"
 #include "api/handlers.h"
 #include "coord/groups.h"
 #include "coord/shares.h"
@@ -9,8 +9,6 @@
 struct finding {
     struct req *r;
     struct kp_find_coordinator_request in;
-    struct auto_create create;
-    struct slice name;
 };
 
 enum { KEY_GROUP, KEY_TRANSACTION, KEY_SHARE };
@@ -91,8 +89,9 @@ static void find_one(struct finding *f, struct slice key, struct kp_find_coordin
     o->port = e->port;
 }
 
-static void answer_find(struct finding *f)
+static void answer_find(void *arg)
 {
+    struct finding *f = arg;
     struct req *r = f->r;
     struct kp_find_coordinator_response out;
     kp_find_coordinator_response_init(&out);
@@ -113,12 +112,6 @@ static void answer_find(struct finding *f)
     API_REPLY(r, find_coordinator, &out);
 }
 
-static void found(struct auto_create *c, struct shard *home)
-{
-    (void)home;
-    answer_find(CONTAINER_OF(c, struct finding, create));
-}
-
 void api_find_coordinator(struct req *r)
 {
     struct broker *b = req_broker(r);
@@ -133,10 +126,5 @@ void api_find_coordinator(struct req *r)
         answer_find(f);
         return;
     }
-    f->name = slice_cstr(topic_of(f->in.key_type));
-    f->create.names = &f->name;
-    f->create.names_n = 1;
-    f->create.holds_connection = true;
-    f->create.done = found;
-    auto_create_topics(b, &f->create);
+    coordinator_topic_create(r, topic_of(f->in.key_type), answer_find, f);
 }

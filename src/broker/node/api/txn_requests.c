@@ -1,4 +1,5 @@
 /* AddPartitionsToTxn, AddOffsetsToTxn, EndTxn: rights and names here, the rest is the coordinator's. */
+#include "api/coordinator_topic.h"
 #include "api/handlers.h"
 #include "coord/groups.h"
 #include "coord/txns.h"
@@ -174,6 +175,10 @@ static void offsets_added(struct coord_call *c)
     arena_fini(&c->arena);
     offsets_answer(x->r, x->call.w.error);
 }
+static void offsets_unavailable(void *request)
+{
+    offsets_answer(request, KERR_COORDINATOR_NOT_AVAILABLE);
+}
 void api_add_offsets_to_txn(struct req *r)
 {
     struct add_offsets *x = arena_zalloc(&r->arena, 1, sizeof *x);
@@ -186,9 +191,12 @@ void api_add_offsets_to_txn(struct req *r)
     x->part = (struct txn_part){slice_cstr(GROUPS_TOPIC),
                                 coord_partition(req_broker(r), GROUPS_TOPIC, x->in.group_id)};
     if (!error && !x->in.transactional_id.n) error = KERR_INVALID_REQUEST;
-    if (!error && x->part.index < 0) error = KERR_COORDINATOR_NOT_AVAILABLE;
     if (error) {
         offsets_answer(r, error);
+        return;
+    }
+    if (x->part.index < 0) { /* clients look for the group's coordinator only after this request succeeds */
+        coordinator_topic_create(r, GROUPS_TOPIC, offsets_unavailable, r);
         return;
     }
     x->call.c.done = offsets_added;

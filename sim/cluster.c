@@ -32,7 +32,7 @@ struct plan {
 /* Each node draws its own, since safety must not depend on them, nor on their being the same. */
 static void draw_failover_times(struct conf *conf)
 {
-    static const char *const sessions[] = {"1000", "3000", "3000", "20000"}, *const gone[] = {"100", "1000"};
+    static const char *const sessions[] = {"1000", "3000", "3000", "9000"}, *const gone[] = {"100", "1000"};
     const char *const times[][2] = {{"moldau.broker.session.ms", sessions[world_below(NELEMS(sessions))]},
                                     {"moldau.broker.gone.ms", gone[world_below(NELEMS(gone))]}};
     node_settings(conf, times, NELEMS(times));

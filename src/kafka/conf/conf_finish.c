@@ -442,6 +442,20 @@ static void relations_check(const struct conf *c, struct strbuf *errors)
     }
 }
 
+/* The default is exempt, because a shorter broker.session.timeout.ms replaces it. */
+static void broker_session_check(const struct conf *c, struct strbuf *errors)
+{
+    int64_t session_ms = conf_i64(c, CONF_MOLDAU_BROKER_SESSION_MS);
+    int64_t timeout_ms = conf_i64(c, CONF_BROKER_SESSION_TIMEOUT_MS);
+    if (conf_source(c, CONF_MOLDAU_BROKER_SESSION_MS) == CONF_SOURCE_DEFAULT || session_ms <= timeout_ms)
+        return;
+    strbuf_printf(
+        errors,
+        "moldau.broker.session.ms must be less than or equal to broker.session.timeout.ms, but they "
+        "are %lld and %lld. For a longer session, set broker.session.timeout.ms on every node instead\n",
+        (long long)session_ms, (long long)timeout_ms);
+}
+
 void conf_check_per_ip(const struct conf *c, struct strbuf *errors)
 {
     const char *text = conf_str(c, CONF_MAX_CONNECTIONS_PER_IP_OVERRIDES);
@@ -482,6 +496,7 @@ static void cordoned_check(const struct conf *c, struct strbuf *errors)
 void conf_check_cross(const struct conf *c, struct strbuf *errors)
 {
     relations_check(c, errors);
+    broker_session_check(c, errors);
     conf_check_per_ip(c, errors);
     cordoned_check(c, errors);
     conf_tiers_check(c, errors);

@@ -650,6 +650,10 @@ TEST(contradictions_are_found_at_the_start)
          "group.consumer.session.timeout.ms must be greater than or equal to "
          "group.consumer.min.session.timeout.ms"},
         {"group.coordinator.rebalance.protocols=consumer\n", "must include classic"},
+        {"moldau.broker.session.ms=9001\n", "set broker.session.timeout.ms on every node instead"},
+        {"moldau.broker.session.ms=3000\nbroker.session.timeout.ms=2000\n", "they are 3000 and 2000"},
+        {"moldau.broker.session.ms=9000\n", ""},
+        {"broker.session.timeout.ms=2000\n", ""},
         {"replica.fetch.wait.max.ms=40000\n", "replica.fetch.wait.max.ms must be less than or equal to"},
         {"log.cleaner.min.compaction.lag.ms=2\nlog.cleaner.max.compaction.lag.ms=1\n",
          "log.cleaner.min.compaction.lag.ms must be less than or equal to"},

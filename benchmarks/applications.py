@@ -110,14 +110,16 @@ def secured() -> None:
     """The same on three brokers, at a rate that Apache Kafka's four JVMs can sustain on a small machine."""
     rows: Rows = {}
     rate = KEYED_RATE // 5
-    for name, java in clusters.systems(not NO_KAFKA):
-        with tempfile.TemporaryDirectory() as d, Cluster(brokers=3, controllers=1, java=java, **UNSET_TIMEOUTS) as c:
+    for name, java in [("auto", ()), *clusters.systems(not NO_KAFKA)]:
+        sync = "auto" if name == "auto" else None
+        with tempfile.TemporaryDirectory() as d, Cluster(brokers=3, controllers=1, java=java, moldau_ack_sync=sync, **UNSET_TIMEOUTS) as c:
             properties = secure(c, d)
             create(c, "t", partitions=500)
             in_sync(c, "t")
             with java_clients(c.brokers[0].controller_port, 200, *properties) as load:
                 note(rows, name, keyed_figures(name, load, lambda: float(clusters.cpu_seconds(c)), rate))
     rounds.table(f"{KEYED}, {rate:,} a second; three replicas, TLS and SCRAM", rows.items())
+    rounds.table("the same with moldau.ack.sync=auto", ((label, {**row, "moldau": row["auto"]}) for label, row in rows.items()))
 
 
 def perf_test(s: System, records: int, rate: int) -> dict[str, float]:

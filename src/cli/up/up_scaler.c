@@ -220,7 +220,9 @@ void up_scaler_tend(struct up_scaler *s)
 void up_scaler_stop(struct up_scaler *s)
 {
     if (s->alive && !s->stopping)
-        printf("Waiting for the consumers to finish; a second signal ends the wait.\n");
+        printf("Waiting for the consumers to finish. %s names those that do not; a second signal ends the "
+               "wait.\n",
+               s->log);
     if (s->alive) os_child_signal(&s->child, SIGTERM);
     s->stopping = true;
     fflush(stdout);

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static bool process_is_zombie(int pid)
@@ -46,10 +47,20 @@ static bool process_is_shell_or_launcher(int pid)
     return program_is_among(program, shells) || os_program_is_launcher(program);
 }
 
+static bool process_reads_pipe(int pid)
+{
+    char path[40];
+    struct stat st;
+    snprintf(path, sizeof path, "/proc/%d/fd/0", pid);
+    return stat(path, &st) == 0 && S_ISFIFO(st.st_mode);
+}
+
 bool os_process_group_signal(int id, enum os_signal_to to)
 {
     ASSERT(id > 1);
-    if (to == OS_SIGNAL_UNLESS_SHELL && process_is_shell_or_launcher(id) && getpgid(id) == id) return false;
+    if (to == OS_SIGNAL_UNLESS_SHELL && (process_is_shell_or_launcher(id) || process_reads_pipe(id)) &&
+        getpgid(id) == id)
+        return false;
     if (to == OS_SIGNAL_GROUP) kill(-id, SIGTERM);
     else if (getpgid(id) == id) kill(id, SIGTERM);
     return true;

@@ -7,7 +7,7 @@
 /* Who gets SIGTERM. A shell passes no signal on, and a *launcher* such as timeout may pass it to its whole
  * group, whose pipes may hold work that is committed already. So neither choice is right for all of them. */
 enum os_signal_to {
-    OS_SIGNAL_UNLESS_SHELL, /* the first process, once it is neither a shell nor a launcher */
+    OS_SIGNAL_UNLESS_SHELL, /* the first process, once it is no shell or launcher, and reads no pipe */
     OS_SIGNAL_FIRST,
     OS_SIGNAL_GROUP,
 };

@@ -31,7 +31,8 @@
 #define PATIENCE_MS_LAST 5000    /* the same when scale itself is to end, and somebody waits for that */
 #define CHANGE_REST_MS_MAX 60000 /* a number that is late costs more than a try */
 #define DRAIN_POLL_MS 200
-#define EXEC_MS 2000 /* for a shell that has only just started */
+#define EXEC_MS 2000   /* for a shell that has only just started */
+#define LINGER_MS 2000 /* for the processes that follow the first one out */
 #define CONSUMERS_MAX 10000
 #define CONSUMER_PREFIX "MOLDAU_CONSUMER="
 #define SUBJECT "scale"
@@ -47,7 +48,7 @@ const char *const target_signal_names[] = {"unless-shell", "first", "group", NUL
 
 struct child {
     struct target *target;
-    int32_t number; /* from 1 */
+    int32_t number;  /* from 1 */
     struct run *run; /* NULL: the number is free */
     int64_t started_ns;
     int64_t rest_ms;
@@ -65,7 +66,8 @@ struct run {
     bool refused;         /* its signal is withheld, and the log has said so */
     bool dismissed;       /* it must go even if its number is wanted */
     bool draining, asked; /* asked: it did not exit by itself */
-    int64_t asked_ns;
+    bool lingering;       /* it was asked, others outlive its first process, and the log has said so */
+    int64_t asked_ns, exited_ns;
     struct timer poll, reminder;
 };
 /* A command that brings a number about. One that fails may have done a part, so the next one mends all that
@@ -87,7 +89,7 @@ struct target {
     struct list runs;
     int32_t children_n, wanted;
     struct change change;
-    struct post *post; /* NULL: none */
+    struct post *post;  /* NULL: none */
     struct strbuf mark; /* for the processes' environment; empty: none */
     bool assumed;       /* `wanted` has not been applied */
     bool stopping, stopped;
@@ -127,11 +129,23 @@ static int process_end(struct os *os, struct os_child *p, struct os_sock *ended)
 /* ---- processes ---- */
 static void child_start(struct child *c);
 
+/* A launcher such as npm exits at the signal and leaves its consumer running. Another one with the same
+ * number would add to those at each scale-out. */
+static bool child_is_free(const struct child *c)
+{
+    if (c->run) return false;
+    LIST_FOREACH(it, &c->target->runs)
+    {
+        const struct run *r = LIST_ENTRY(it, struct run, link);
+        if (r->child == c && r->asked && r->code >= 0) return false;
+    }
+    return true;
+}
 static void child_again(struct timer *t, struct shard *s)
 {
     struct child *c = CONTAINER_OF(t, struct child, again);
     (void)s;
-    if (c->number <= c->target->wanted && !c->run) child_start(c);
+    if (c->number <= c->target->wanted && child_is_free(c)) child_start(c);
 }
 static void child_rest(struct child *c, const char *why)
 {
@@ -172,10 +186,24 @@ static void run_signal(struct run *r)
     } else if (!r->refused && os_mono_ns(t->shard->os) - r->asked_ns >= EXEC_MS * (int64_t)1000000) {
         r->refused = true;
         logline(LOG_ERROR, SUBJECT,
-                "consumer %d (process %d) is a shell or a launcher, so it gets no signal and keeps "
-                "running. " SIGNAL_ADVICE,
+                "consumer %d (process %d) reads a pipe, or is a shell or a launcher, so it gets no signal "
+                "and keeps running. " SIGNAL_ADVICE,
                 r->child->number, r->process.pid);
     }
+}
+static void run_check_lingering(struct run *r)
+{
+    const struct target *t = r->child->target;
+    const struct target_owner *o = t->conf->owner;
+    if (r->lingering || !r->asked || r->code < 0 || t->conf->signal == OS_SIGNAL_GROUP ||
+        os_mono_ns(t->shard->os) - r->exited_ns < LINGER_MS * (int64_t)1000000)
+        return;
+    r->lingering = true;
+    logline(LOG_WARN, SUBJECT,
+            "the first process of consumer %d has exited, but the others of process group %d got no signal "
+            "and keep running. Set signal to group if they do not exit on their own",
+            r->child->number, r->process.pid);
+    if (o && !r->adopted) o->lingering(o->arg, r->process.pid);
 }
 static void run_check(struct timer *t, struct shard *s)
 {
@@ -187,7 +215,10 @@ static void run_check(struct timer *t, struct shard *s)
         if (o && !r->adopted) o->ended(o->arg, r->process.pid, r->code);
         if (r->asked) logline(LOG_INFO, SUBJECT, "consumer %d has finished and exited", c->number);
         run_free(r);
-    } else timer_set_ms(s, t, DRAIN_POLL_MS);
+    } else {
+        run_check_lingering(r);
+        timer_set_ms(s, t, DRAIN_POLL_MS);
+    }
     if (!timer_armed(&c->again)) child_again(&c->again, s); /* its number may be free and wanted */
 }
 static void run_drain(struct run *r)
@@ -215,6 +246,7 @@ static void run_exited(struct os_sock *s, unsigned events, void *owner)
     char why[80];
     (void)events, (void)owner;
     r->code = process_end(shard->os, &r->process, s);
+    r->exited_ns = os_mono_ns(shard->os);
     run_drain(r);
     if (r->asked) return;
     snprintf(why, sizeof why, "exited unexpectedly with code %d", r->code);
@@ -291,7 +323,7 @@ static void children_fit(struct target *t)
     children_grow(t, t->wanted);
     for (int32_t i = 0; i < t->children_n; i++) {
         struct child *c = t->children[i];
-        if (i < t->wanted && !c->run && !timer_armed(&c->again)) child_start(c);
+        if (i < t->wanted && child_is_free(c) && !timer_armed(&c->again)) child_start(c);
         if (i < t->wanted && c->run && !c->run->signaled && !c->run->dismissed) run_cancel_drain(c->run);
         if (i < t->wanted) continue;
         timer_cancel(t->shard, &c->again);
@@ -586,7 +618,7 @@ bool target_stop(struct target *t)
     LIST_FOREACH(it, &t->runs)
     {
         const struct run *r = LIST_ENTRY(it, struct run, link);
-        if (r->signaled || !r->refused) return false;
+        if (r->signaled || !r->refused || (t->conf->owner && !r->adopted)) return false;
     }
     if (t->change.running) return false;
     LIST_FOREACH(it, &t->runs) timer_cancel(t->shard, &LIST_ENTRY(it, struct run, link)->poll);

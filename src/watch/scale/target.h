@@ -17,6 +17,7 @@ struct os_child;
 struct target_owner {
     int (*start)(void *arg, int32_t number, struct os_child *process, char *const env[]);
     void (*draining)(void *arg, int pid, bool exited); /* exited: its first process ended by itself */
+    void (*lingering)(void *arg, int pid);             /* it was to go, but only its first process has */
     void (*ended)(void *arg, int pid, int code);       /* all its processes are gone */
     void *arg;
 };
@@ -28,9 +29,9 @@ struct target_conf {
     const char *unit; /* systemd: consumer@%i.service, started and stopped for i = 1, 2, … */
     const char *
         command; /* a shell's; MOLDAU_CONSUMERS says how many there should be, MOLDAU_CONSUMERS_BEFORE were */
-    const char *url; /* gets {"consumers":8,"before":1} by POST */
+    const char *url;                  /* gets {"consumers":8,"before":1} by POST */
     const struct target_owner *owner; /* with argv; may be NULL */
-    bool dry;        /* nothing is done */
+    bool dry;                         /* nothing is done */
 };
 extern const char *const target_signal_names[]; /* in the enum's order; NULL is behind the last one */
 /* Refuses a command that is certain to need the setting signal. */
@@ -56,7 +57,8 @@ int32_t target_wanted(const struct target *t);
 /* The same, but while a command (or systemctl) fails: as many as the last one that succeeded was told. */
 int32_t target_running(const struct target *t);
 /* Asks all to go, and names slow ones in the log. Returns true once only those whose signal is withheld are
- * left, and from then on. */
+ * left, and from then on. With an owner, whose exit would close their output, it also waits for those that it
+ * started. */
 bool target_stop(struct target *t);
 bool target_has_processes(const struct target *t);
 /* Adds the numbers of the processes that run, with commas between them. */

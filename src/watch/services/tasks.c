@@ -140,7 +140,7 @@ static struct task *task_of_process(const struct service *v, int pid)
 int32_t tasks_running(const struct service *v)
 {
     int32_t n = 0;
-    for (int i = 0; i < v->tasks_n; i++) n += !v->tasks[i]->stopping_ms;
+    for (int i = 0; i < v->tasks_n; i++) n += !v->tasks[i]->stopping_ms || v->tasks[i]->lingering;
     return n;
 }
 static void tasks_forget_oldest(struct service *v)
@@ -215,6 +215,10 @@ static void task_draining(void *arg, int pid, bool exited)
     if (exited) task_stopping(t, "EssentialContainerExited", "The consumer exited by itself");
     else task_stopping(t, "ServiceSchedulerInitiated", "The service needs fewer tasks");
 }
+static void task_lingering(void *arg, int pid)
+{
+    task_of_process(arg, pid)->lingering = true;
+}
 static void task_ended(void *arg, int pid, int code)
 {
     struct service *v = arg;
@@ -223,6 +227,7 @@ static void task_ended(void *arg, int pid, int code)
     output_close(t);
     task_note(t, "exited with code", code);
     t->code = code;
+    t->lingering = false;
     t->stopped_ms = services_now_ms(v->all);
     if (t->exited)
         service_event(v, LOG_WARN, "task %s exited with code %d; its output is in the log group /ecs/%s",
@@ -232,17 +237,14 @@ static void task_ended(void *arg, int pid, int code)
 
 void tasks_init(struct service *v)
 {
-    v->owner = (struct target_owner){task_start, task_draining, task_ended, v};
+    v->owner = (struct target_owner){task_start, task_draining, task_lingering, task_ended, v};
     v->log_fd = -1;
     if (log_open(v, false)) /* so that the log group exists before the first task */
         logline(LOG_WARN, v->name, "%s cannot be written: %s", v->all->logs, os_why());
 }
 void tasks_fini(struct service *v)
 {
-    for (int i = 0; i < v->tasks_n; i++) {
-        if (v->tasks[i]->pipe.fd >= 0) output_close(v->tasks[i]); /* it is left running */
-        free(v->tasks[i]);
-    }
+    for (int i = 0; i < v->tasks_n; i++) free(v->tasks[i]);
     free(v->tasks);
     if (v->log_fd >= 0) os_close(NULL, v->log_fd);
 }

@@ -1,9 +1,7 @@
 #include "listen/ahead.h"
 #include "base/text.h"
 #include "os/blocking.h"
-#include "rk/properties.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define ANSWER_MS 200
@@ -23,15 +21,6 @@ void ahead_init(struct ahead *a, const rd_kafka_conf_t *conf)
     *a = (struct ahead){.messages_max = setting(conf, "queued.min.messages"),
                         .bytes_max = setting(conf, "queued.max.messages.kbytes") * 1024,
                         .waits_briefly = setting(conf, "fetch.wait.max.ms") <= AHEAD_BRIEF_WAIT_MS};
-}
-
-void ahead_wait_briefly(struct properties *p)
-{
-    char text[8];
-    snprintf(text, sizeof text, "%d", AHEAD_BRIEF_WAIT_MS);
-    if (!properties_get(p, "fetch.max.wait.ms") && !properties_get(p, "fetch.wait.max.ms") &&
-        !properties_get(p, "fetch.min.bytes"))
-        properties_set(p, "fetch.max.wait.ms", text);
 }
 
 bool ahead_is_low(struct ahead *a, int64_t queued, int64_t polled_n, int64_t polled_bytes, int64_t now_ms)

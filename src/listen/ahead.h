@@ -28,10 +28,6 @@ bool ahead_is_low(struct ahead *a, int64_t queued, int64_t polled_n, int64_t pol
 void ahead_wake(struct ahead *a, rd_kafka_t *rk, rd_kafka_topic_partition_list_t *partitions, int64_t queued,
                 int64_t now_ms);
 
-/* Sets AHEAD_BRIEF_WAIT_MS, unless the user has chosen a wait or a least size of responses. */
-struct properties;
-void ahead_wait_briefly(struct properties *p);
-
 /* All of it for a consumer that holds its whole assignment: call it with each message that was polled. */
 void ahead_polled(struct ahead *a, rd_kafka_t *rk, const rd_kafka_message_t *m);
 

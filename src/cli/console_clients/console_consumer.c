@@ -12,6 +12,7 @@
 #include "console_clients/record_format.h"
 #include "base/grow.h"
 #include "cli/commands.h"
+#include "connections/brief_wait.h"
 #include "connections/share_tool.h"
 #include "cli/tools.h"
 #include "options/usage.h"
@@ -390,7 +391,6 @@ static void configure(struct console_consumer *c, const struct cli_option *o, st
     properties_set(p, "bootstrap.servers", cli_bootstrap(o));
     properties_set(p, "topic.metadata.refresh.fast.interval.ms", "50");
     properties_set(p, "fetch.error.backoff.ms", "50");
-    if (cli_given(o, "max-messages") || cli_given(o, "timeout-ms")) ahead_wait_briefly(p);
     properties_set(p, "log_level", "2");
 }
 
@@ -479,6 +479,7 @@ int console_consumer_main(int argc, char **argv)
     strbuf_init(&c.out);
     fflush(stdout);
     cli_check_used();
+    if (cli_given(o, "max-messages") || cli_given(o, "timeout-ms")) brief_wait_set(&props);
     int rc = run(&c, &props);
     if (cli_given(o, "enable-systest-events")) printf("shutdown_complete\n");
     message_headers_fini(&c.headers);

@@ -1,6 +1,7 @@
 /* moldau consumer-perf-test: kafka-consumer-perf-test.sh of Apache Kafka 4.4. */
 #include "perf/perf_plan.h"
 #include "output/java_date.h"
+#include "connections/brief_wait.h"
 #include "listen/ahead.h"
 #include "os/blocking.h"
 
@@ -119,8 +120,8 @@ static void consumer_perf_properties(struct perf_client *c, const struct cli_opt
     properties_set(&c->props, "max.partition.fetch.bytes", usage_value(o, "fetch-size", "1048576"));
     perf_default(c, "check.crcs", "false"); /* as Kafka's tool */
     properties_set(&c->props, "auto.offset.reset", cli_given(o, "from-latest") ? "latest" : "earliest");
-    ahead_wait_briefly(&c->props);
     perf_default(c, "client.id", "perf-consumer-client");
+    brief_wait_set(&c->props);
     if (cli_given(o, "include") && properties_flag(&c->props, "exclude.internal.topics", true))
         perf_default(c, "topic.blacklist",
                      "^__consumer_offsets$,^__transaction_state$,^__share_group_state$");

@@ -74,9 +74,9 @@ def peer():
     def fetch(d):
         sh("mvn", "-q", "-B", "-f", here + "/pom.xml", "-Dkafka=4.3.1", "dependency:copy-dependencies", "-DoutputDirectory=" + d + "/libs", timeout=900)
         sh("mvn", "-q", "-B", "-f", here + "/tiered/pom.xml", "dependency:copy-dependencies", "-DoutputDirectory=" + d + "/plugin", timeout=900)
-        sh(*JAVAC, "-d", d + "/classes", "-cp", d + "/libs/*:" + d + "/plugin/*", here + "/tiered/DirectoryStorage.java")
+        sh(*JAVAC, "-d", d + "/classes", "-cp", d + "/libs/*:" + d + "/plugin/*", here + "/tiered/FileSystemStorage.java")
         sh("jar", "cf", d + "/plugin/directory.jar", "-C", d + "/classes", ".")
-    return install.once("tiered-peer", "".join(Path(here, x).read_text() for x in ("pom.xml", "tiered/pom.xml", "tiered/DirectoryStorage.java")), fetch)
+    return install.once("tiered-peer", "".join(Path(here, x).read_text() for x in ("pom.xml", "tiered/pom.xml", "tiered/FileSystemStorage.java")), fetch)
 
 
 def plugin_settings(store):
@@ -85,7 +85,8 @@ def plugin_settings(store):
             "remote.log.storage.manager.class.name": "io.aiven.kafka.tieredstorage.RemoteStorageManager",
             "remote.log.storage.manager.class.path": peer() + "/plugin/*",
             "rlmm.config.remote.log.metadata.topic.replication.factor": 1, "rlmm.config.remote.log.metadata.topic.min.isr": 1,
-            "rsm.config.storage.backend.class": "DirectoryStorage", "rsm.config.storage.root": store, "rsm.config.chunk.size": 4194304,
+            "rsm.config.storage.backend.class": "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage",
+            "rsm.config.storage.root": store, "rsm.config.chunk.size": 4194304,
             "remote.log.manager.task.interval.ms": 200, "log.retention.check.interval.ms": 200, "log.initial.task.delay.ms": 200}
 
 

@@ -1,3 +1,5 @@
+package io.aiven.kafka.tieredstorage.storage.filesystem;
+
 import io.aiven.kafka.tieredstorage.storage.BytesRange;
 import io.aiven.kafka.tieredstorage.storage.KeyNotFoundException;
 import io.aiven.kafka.tieredstorage.storage.ObjectKey;
@@ -14,8 +16,11 @@ import java.util.Map;
 import org.apache.commons.io.IOUtils;
 import org.apache.commons.io.input.BoundedInputStream;
 
-/** A back end for Aiven's plug-in, whose own are not on Maven Central. Like moldau's, it syncs each object. */
-public class DirectoryStorage implements StorageBackend {
+/**
+ * Stands in for the plug-in's back end of this name, which is not on Maven Central; moldau refuses a class that it does not know.
+ * Like moldau's, it syncs each object.
+ */
+public class FileSystemStorage implements StorageBackend {
     private Path root;
 
     public void configure(Map<String, ?> settings) {

@@ -377,6 +377,22 @@ static void check_assignment(struct member *m)
     m->given_ms += os_now_mono_ms() - began_ms; /* this is not the listener's work */
 }
 
+static void client_replace(struct member *m)
+{
+    rd_kafka_t *old = m->rk, *fresh = tracker_client_replace(m->tracker, m->conf);
+    m->given_n = 0; /* this is not the listener's work */
+    if (!fresh) {
+        member_fatal(m, tracker_failure(m->tracker));
+        return;
+    }
+    pthread_mutex_lock(&m->lock);
+    rd_kafka_queue_destroy(m->queue);
+    m->queue = rd_kafka_queue_get_consumer(fresh);
+    pthread_mutex_unlock(&m->lock);
+    m->rk = fresh;
+    rk_client_free(old);
+}
+
 /* Brokers that are away may come back; such as answer, and know no coordinator, never will have one. */
 static void begin_transactions(struct member *m)
 {
@@ -430,6 +446,7 @@ static void run(void *arg)
         if (container_stopped(&m->core)) break;
         if (m->core.state == CONTAINER_BACKOFF) wait_round(m);
         else if (!m->core.stopping && audit_is_due(&m->audit)) check_assignment(m);
+        else if (!m->core.stopping && m->tracker && tracker_client_is_stuck(m->tracker)) client_replace(m);
         else if (m->want_poll && !m->tracker && !m->fatal && rk_cluster_has_changed(m->rk, &cluster_id))
             member_fatal(m, RK_OTHER_CLUSTER);
         else if (m->want_poll) poll_round(m);
@@ -490,6 +507,7 @@ struct member *member_new(const struct member_config *c, struct strbuf *why)
         rd_kafka_conf_set_rebalance_cb(conf, member_rebalanced);
         if (!m->tracker) rd_kafka_conf_set_log_cb(conf, member_log_cb);
         (void)rd_kafka_conf_set(conf, "log.queue", "true", NULL, 0); /* so it runs on the member's thread */
+        if (m->tracker) m->conf = rd_kafka_conf_dup(conf);
         m->rk = rk_client_new(RD_KAFKA_CONSUMER, conf, error, sizeof error);
         if (!m->rk) {
             rd_kafka_conf_destroy(conf);
@@ -518,16 +536,23 @@ void member_start(struct member *m)
     m->thread = os_thread_start_roomy(run, m);
 }
 
+void member_interrupt(struct member *m)
+{
+    pthread_mutex_lock(&m->lock);
+    if (m->queue) rd_kafka_queue_yield(m->queue);
+    pthread_mutex_unlock(&m->lock);
+}
+
 void member_stop(struct member *m)
 {
     m->stop = true;
-    if (m->queue) rd_kafka_queue_yield(m->queue);
+    member_interrupt(m);
 }
 
 void member_set_paused(struct member *m, bool paused)
 {
     m->paused = paused;
-    rd_kafka_queue_yield(m->queue);
+    member_interrupt(m);
 }
 
 void member_free(struct member *m)
@@ -541,6 +566,7 @@ void member_free(struct member *m)
     if (m->queue) rd_kafka_queue_destroy(m->queue);
     tracker_free(m->tracker);
     if (m->rk) rk_client_free(m->rk);
+    if (m->conf) rd_kafka_conf_destroy(m->conf);
     container_fini(&m->core);
     container_effects_fini(&m->effects);
     for (int i = 0; i < m->places_n; i++) free(m->places[i].topic);

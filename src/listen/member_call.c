@@ -492,7 +492,7 @@ void member_post(struct member *m, struct order *o)
     list_push_back(&m->inbox, &o->in_inbox);
     m->full = true;
     pthread_mutex_unlock(&m->lock);
-    if (first) rd_kafka_queue_yield(m->queue);
+    if (first) member_interrupt(m);
 }
 
 _Thread_local struct member *member_self;

@@ -49,6 +49,7 @@ struct member {
     struct member_config c;
     const struct moldau_container_options *o;
     rd_kafka_t *rk;
+    rd_kafka_conf_t *conf; /* for the next client of a tracker */
     rd_kafka_queue_t *queue;
     struct tracker *tracker;              /* NULL: see member_config.skips */
     struct moldau_template *dead_letters; /* NULL until one is sent; the transactional one if there is one */
@@ -89,7 +90,7 @@ struct member {
     char *fatal;
 
     struct os_thread *thread;
-    pthread_mutex_t lock; /* inbox */
+    pthread_mutex_t lock; /* inbox, and other threads' use of queue */
     struct list inbox;
     atomic_bool stop, paused, full; /* full: there is something in the inbox */
 };
@@ -99,6 +100,8 @@ void member_log(struct member *m, const char *level, const char *fmt, ...) PRINT
 void member_fatal(struct member *m, const char *why);
 void member_tell(struct member *m, enum moldau_event event, const rd_kafka_topic_partition_list_t *parts,
                  const struct moldau_record *r, const char *why);
+/* Ends a poll early. Any thread may call it. */
+void member_interrupt(struct member *m);
 void member_step(struct member *m, struct container_event *ev);
 int32_t member_place(struct member *m, const char *topic, int32_t partition);
 /* Effects, until none is left. Within a call of the listener, and a rebalance: what an acknowledgement has

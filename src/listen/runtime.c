@@ -587,11 +587,37 @@ static void wake(struct runtime *r)
     rd_kafka_topic_partition_list_destroy(l);
 }
 
+static void queues_open(struct runtime *r)
+{
+    static const uint64_t one = 1;
+    r->queue = rd_kafka_queue_get_consumer(r->consumer);
+    r->commits = rd_kafka_queue_new(r->consumer);
+    rd_kafka_queue_io_event_enable(r->queue, r->event, &one, sizeof one);
+}
+
+static void consumer_replace(struct runtime *r)
+{
+    rd_kafka_t *old = r->consumer, *fresh = tracker_client_replace(r->o.tracker, r->consumer_conf);
+    if (!fresh) return;
+    while (listen_busy(&r->core)) { /* the handlers of lost partitions may still use the old one */
+        r->o.wait(r->o.arg, DRAIN_WAIT_MS);
+        runtime_letters_poll(r);
+    }
+    rd_kafka_queue_io_event_enable(r->queue, -1, NULL, 0);
+    rd_kafka_queue_destroy(r->queue);
+    rd_kafka_queue_destroy(r->commits);
+    r->consumer = fresh;
+    queues_open(r);
+    if (r->first_consumer) rk_client_free(old);
+    else r->first_consumer = old;
+}
+
 static void poll_consumer(struct runtime *r)
 {
     int n = 0;
     int64_t bytes = 0;
     rd_kafka_message_t *m;
+    if (!r->stopping && tracker_client_is_stuck(r->o.tracker)) consumer_replace(r);
     if (!r->stopping) tracker_poll(r->o.tracker);
     finish_seeks(r);
     stop_full(r);
@@ -700,6 +726,15 @@ void runtime_flush(struct runtime *r)
 }
 
 /* ---- life ---- */
+/* For a client that is made later. */
+static rd_kafka_conf_t *conf_copy(struct runtime *r, const rd_kafka_conf_t *conf)
+{
+    rd_kafka_conf_t *copy = rd_kafka_conf_dup(conf);
+    rd_kafka_conf_set_opaque(copy, r);
+    rd_kafka_conf_set_error_cb(copy, on_error);
+    return copy;
+}
+
 static rd_kafka_t *client_new(struct runtime *r, rd_kafka_type_t type, rd_kafka_conf_t *conf,
                               struct strbuf *why)
 {
@@ -728,15 +763,14 @@ int runtime_new(const struct runtime_options *o, struct runtime **out, struct st
     r->event = os_event_new();
     if (o->consumer) {
         rd_kafka_conf_set_rebalance_cb(o->consumer, rebalanced);
+        r->consumer_conf = conf_copy(r, o->consumer);
         r->consumer = client_new(r, RD_KAFKA_CONSUMER, o->consumer, why);
     }
     if (o->producer) {
         rd_kafka_conf_set_dr_msg_cb(o->producer, runtime_delivered_cb);
         /* A topic's size limit applies to a batch, and its error is reported for every record in it. */
         (void)rd_kafka_conf_set(o->producer, "batch.num.messages", "1", NULL, 0);
-        r->compressor_conf = rd_kafka_conf_dup(o->producer);
-        rd_kafka_conf_set_opaque(r->compressor_conf, r);
-        rd_kafka_conf_set_error_cb(r->compressor_conf, on_error);
+        r->compressor_conf = conf_copy(r, o->producer);
         r->producer = client_new(r, RD_KAFKA_PRODUCER, o->producer, why);
     }
     if ((o->consumer && !r->consumer) || (o->producer && !r->producer) || r->event < 0) {
@@ -753,10 +787,8 @@ int runtime_new(const struct runtime_options *o, struct runtime **out, struct st
         return 0;
     }
     rd_kafka_poll_set_consumer(r->consumer);
-    r->queue = rd_kafka_queue_get_consumer(r->consumer);
+    queues_open(r);
     ahead_init(&r->ahead, rd_kafka_conf(r->consumer));
-    r->commits = rd_kafka_queue_new(r->consumer);
-    rd_kafka_queue_io_event_enable(r->queue, r->event, &one, sizeof one);
     rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(o->topics_n);
     for (int i = 0; i < o->topics_n; i++)
         rd_kafka_topic_partition_list_add(topics, o->topics[i], RD_KAFKA_PARTITION_UA);
@@ -843,8 +875,10 @@ void runtime_free(struct runtime *r)
     if (r->commits) rd_kafka_queue_destroy(r->commits);
     tracker_free(r->o.tracker);
     if (r->consumer) rk_client_free(r->consumer);
+    if (r->first_consumer) rk_client_free(r->first_consumer);
     if (r->producer) rk_client_free(r->producer);
     if (r->compressor) rk_client_free(r->compressor);
+    if (r->consumer_conf) rd_kafka_conf_destroy(r->consumer_conf);
     if (r->compressor_conf) rd_kafka_conf_destroy(r->compressor_conf);
     for (int i = 0; i < r->places_n; i++) free(r->places[i].topic);
     free(r->places);

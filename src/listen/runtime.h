@@ -116,7 +116,8 @@ void runtime_pause(struct runtime *r, const char *topic, int32_t partition, bool
 bool runtime_holds(struct runtime *r, const char *topic, int32_t partition);
 /* Goes on there, once what runs of the partition has ended. Nothing if it is not held. */
 void runtime_seek(struct runtime *r, const char *topic, int32_t partition, int64_t offset);
-/* The consumer: to be asked, not to be polled. */
+/* The consumer: to be asked, not to be polled. runtime_step may replace it (tracker_client_replace). Only the
+ * first one stays valid until runtime_free, so that another thread may keep it. */
 rd_kafka_t *runtime_consumer(const struct runtime *r);
 /* Begins nothing any more. */
 void runtime_stop(struct runtime *r);

@@ -15,6 +15,7 @@
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/commit.h"
+#include "rk/conf.h"
 #include "rk/number.h"
 #include "rk/trouble.h"
 
@@ -106,7 +107,8 @@ struct tracked *tracker_entry(struct tracker *t, const char *topic, int32_t inde
     struct tracked *p = tracker_find(t, topic, index);
     if (p) return p;
     p = xmalloc(sizeof *p);
-    *p = (struct tracked){.topic = xstrdup(topic), .index = index, .next = -1, .stamp = STAMP_NONE};
+    *p = (struct tracked){
+        .topic = xstrdup(topic), .index = index, .next = -1, .stamp = STAMP_NONE, .met = STAMP_NONE};
     trail_clear(&p->trail);
     map_put(&t->partitions, tracked_hash(topic, index), p);
     return p;
@@ -206,7 +208,7 @@ static rd_kafka_error_t *tracked_seek(struct tracker *t, struct tracked *p, int6
     p->state = TRACKED_READING;
     p->next = max_i64(offset, -1);
     p->resets.n = 0;
-    p->sought = false;
+    p->sought = p->heard = false;
     p->seeks_n++;
     tracked_pause_update(t, p);
     return NULL;
@@ -315,7 +317,10 @@ static void result_apply(struct tracker *t, const struct survey_result *r)
     for (int i = 0; i < r->n; i++) {
         const struct survey_partition *now = &r->v[i];
         struct tracked *p = tracker_entry(t, now->topic, now->index);
-        if (!now->answered || i64s_has(&failed, now->leader)) continue;
+        if (!now->answered) continue;
+        if (!p->met.topic) p->met.topic = now->stamp.topic;
+        if (now->stamp.epoch > p->met.epoch) p->met.epoch = now->stamp.epoch;
+        if (i64s_has(&failed, now->leader)) continue;
         bool ok = true;
         if (p->state == TRACKED_READING) ok = tracked_verify(t, p, now);
         else if (p->state == TRACKED_SUSPECT && p->surveyed) ok = tracked_resolve(t, p, now);
@@ -598,6 +603,7 @@ bool tracker_admit(struct tracker *t, const rd_kafka_message_t *m)
     }
     if (m->offset != p->next) logs_read(t);
     if (p->state != TRACKED_READING) return false;
+    p->heard = true;
     if (p->next >= 0 && m->offset > p->next) gap_check(t, p, m->offset);
     if (corrupt) {
         tracked_suspect(t, p);
@@ -656,21 +662,63 @@ void tracker_compare_with(struct tracker *t, mark_compare_cb *compare)
     t->compare = compare;
 }
 
-void tracker_attach(struct tracker *t, rd_kafka_t *consumer, const struct tracker_hooks *hooks)
+static void client_attach(struct tracker *t, rd_kafka_t *consumer)
 {
     t->rk = consumer;
-    t->hooks = *hooks;
     t->logs = rd_kafka_queue_new(consumer);
     rd_kafka_set_log_queue(consumer, t->logs);
+}
+
+static void client_detach(struct tracker *t)
+{
+    rd_kafka_set_log_queue(t->rk, NULL);
+    rd_kafka_queue_destroy(t->logs);
+}
+
+void tracker_attach(struct tracker *t, rd_kafka_t *consumer, const struct tracker_hooks *hooks)
+{
+    t->hooks = *hooks;
+    client_attach(t, consumer);
+}
+
+bool tracker_client_is_stuck(const struct tracker *t)
+{
+    return t->stuck && !t->failure;
+}
+
+rd_kafka_t *tracker_client_replace(struct tracker *t, const rd_kafka_conf_t *conf)
+{
+    char error[512];
+    tracker_log(t, "INFO", "rejoining group %s with a new client", t->group);
+    if (!rk_consumer_close(t->rk, RK_CLOSE_MS)) {
+        tracker_fail(t, "cannot replace the client: it did not leave the group in time");
+        return NULL;
+    }
+    rd_kafka_conf_t *copy = rd_kafka_conf_dup(conf);
+    rd_kafka_t *rk = rk_client_new(RD_KAFKA_CONSUMER, copy, error, sizeof error);
+    if (!rk) {
+        rd_kafka_conf_destroy(copy);
+        tracker_fail(t, "cannot replace the client: %s", error);
+        return NULL;
+    }
+
+    rd_kafka_poll_set_consumer(rk);
+    client_detach(t);
+    client_attach(t, rk);
+    t->stuck = t->subscribed = false;
+    t->idle_due_ms = 0;
+    MAP_FOREACH(it, struct tracked, p, &t->partitions)
+    {
+        p->met = STAMP_NONE;
+        p->stall_due_ms = 0;
+    }
+    return rk;
 }
 
 void tracker_free(struct tracker *t)
 {
     if (!t) return;
-    if (t->logs) {
-        rd_kafka_set_log_queue(t->rk, NULL);
-        rd_kafka_queue_destroy(t->logs);
-    }
+    if (t->logs) client_detach(t);
     MAP_FOREACH(it, struct tracked, p, &t->partitions)
     {
         i64s_fini(&p->resets);

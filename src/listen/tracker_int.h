@@ -43,6 +43,8 @@ struct tracked {
     int seeks_n;
     struct trail trail;
     int64_t stalled_at, stall_due_ms; /* `next` at the last survey, and when to ask why it is still that */
+    struct stamp met; /* the first topic ID and the highest epoch that surveys have shown with this client */
+    bool heard;       /* librdkafka has delivered something since the last seek */
     /* ---- why it is SUSPECT ---- */
     int64_t rewound_to; /* a lower offset that has arrived; -1: none */
     bool out_of_range;  /* because librdkafka has reset the offset */
@@ -65,6 +67,7 @@ struct tracker {
     rd_kafka_topic_partition_list_t *topics;
     struct strbuf subscription; /* for stamps */
     bool subscribed, unstamped;
+    bool stuck;      /* see tracker_client_is_stuck */
     bool started;    /* a partition without a commit is younger than the group's subscription */
     bool has_ends;   /* it has chosen the start, so a later try must not choose again */
     struct first_ends *first_ends;

@@ -6,6 +6,7 @@
 #define CORRUPT_TRIES 3
 #define MARKS_MAX 32
 #define ANCHORING_MS 250 /* in one survey */
+#define RK_EPOCHS_VERSION 0x02010000
 #define STALL_MS 3000
 #define STALL_SHARE 20 /* asking about stalls may take one part in so many of the time */
 
@@ -215,7 +216,21 @@ bool tracked_place(struct tracker *t, struct tracked *p, const struct survey_par
     return true;
 }
 
-/* librdkafka retries a fetch without a word while a disk or a tier lacks the records. */
+/* From version 2.1 on, librdkafka ignores a leader epoch below the highest that it has seen, even in a topic
+ * that was created again. Leaders refuse its fetches, and no call makes it forget. It has seen the epochs of
+ * all partitions of a topic, also of those that it was never given. */
+static bool epoch_may_be_stale(struct tracker *t, const struct tracked *p, const struct survey_partition *now)
+{
+    if (p->heard || rd_kafka_version() < RK_EPOCHS_VERSION) return false;
+    MAP_FOREACH(it, struct tracked, other, &t->partitions)
+    {
+        if (strcmp(other->topic, p->topic) == 0 && stamp_is_recreated(&other->met, &now->stamp)) return true;
+    }
+    return now->stamp.epoch >= 0 && now->stamp.epoch < p->met.epoch;
+}
+
+/* librdkafka retries a fetch without a word while a disk or a tier lacks the records, or while the leader
+ * refuses its epoch. */
 static bool stall_explain(struct tracker *t, struct tracked *p, const struct survey_partition *now)
 {
     int64_t now_ms = os_now_mono_ms();
@@ -235,6 +250,14 @@ static bool stall_explain(struct tracker *t, struct tracked *p, const struct sur
                     "%s-%d: broker %d cannot read offset %lld from its storage, so the partition waits; see "
                     "that broker's log",
                     p->topic, p->index, now->leader, (long long)p->next);
+    else if (rc == 0 && epoch_may_be_stale(t, p, now)) {
+        t->stuck = true;
+        tracker_log(
+            t, "WARN",
+            "%s-%d: nothing arrives from offset %lld on; librdkafka may have kept the leader epoch of "
+            "an earlier log, which only a new client forgets",
+            p->topic, p->index, (long long)p->next);
+    }
     return rc == 0;
 }
 

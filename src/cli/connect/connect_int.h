@@ -36,6 +36,7 @@ struct connector {
     enum { CONVERT_STRING, CONVERT_JSON, CONVERT_JSON_SCHEMA } converter;
     struct pattern *pattern; /* topics.regex; NULL: none */
     rd_kafka_t *rk;
+    rd_kafka_conf_t *conf;   /* for a sink's next client */
     struct tracker *tracker; /* a sink's */
     struct sink *sink;       /* while its thread runs */
     struct connect_offsets *offsets;

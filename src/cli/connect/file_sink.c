@@ -262,6 +262,14 @@ void file_sink_rebalance_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_to
     tracker_unassign(c->tracker, parts);
 }
 
+static void sink_client_replace(struct connector *c)
+{
+    rd_kafka_t *fresh = tracker_client_replace(c->tracker, c->conf);
+    if (!fresh) return;
+    rk_client_free(c->rk);
+    c->rk = fresh;
+}
+
 void file_sink_run(void *arg)
 {
     struct connector *c = arg;
@@ -283,6 +291,7 @@ void file_sink_run(void *arg)
             m = *c->stopping || s.lines.n >= BATCH_BYTES ? NULL : rd_kafka_consumer_poll(c->rk, 0);
         }
         sink_commit(&s);
+        if (tracker_client_is_stuck(c->tracker)) sink_client_replace(c);
         if (tracker_failure(c->tracker)) connector_fail(c, "%s", tracker_failure(c->tracker));
     }
     if (!rk_consumer_close(c->rk, RK_CLOSE_MS)) sink_warn(&s, "Cannot leave the group: ", "timed out");

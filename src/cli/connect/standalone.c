@@ -202,6 +202,7 @@ static void connector_connect(struct connector *c, const struct properties *work
     rd_kafka_conf_set_error_cb(conf, connector_error_cb);
     if (c->is_source) rd_kafka_conf_set_dr_msg_cb(conf, connector_delivered_cb);
     else rd_kafka_conf_set_rebalance_cb(conf, file_sink_rebalance_cb);
+    if (!c->is_source) c->conf = rd_kafka_conf_dup(conf);
     c->rk = rk_client_new(c->is_source ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER, conf, error, sizeof error);
     if (!c->rk) cli_die("%s: %s", c->name, error);
     properties_free(&p);
@@ -226,6 +227,7 @@ static int connectors_run(struct connector *all, int n)
         failed |= c->failed;
         tracker_free(c->tracker);
         rk_client_free(c->rk);
+        if (c->conf) rd_kafka_conf_destroy(c->conf);
         pattern_free(c->pattern);
         properties_free(&c->settings);
         c->stopping = NULL;

@@ -319,6 +319,8 @@ static bool corruption_resolve(struct tracker *t, struct tracked *p, const struc
     else if (!tracked_resume(t, p, to)) return false;
     else if (to > from) {
         p->corrupt_n = 0;
+        /* A broker that is asked for that batch alone may notice the damage, and refuse what follows it. */
+        p->trail.anchored_at = to;
         tracked_skip(t, p, SKIP_CORRUPT, from, to, "their batch is corrupt, and has no other replica");
     }
     return true;

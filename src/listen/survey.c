@@ -394,7 +394,9 @@ int survey_fetch_error(struct survey *s, const struct survey_partition *p, int64
 {
     struct kp_fetch_response_partition_data d = {0};
     struct client_call call;
-    int rc = batches_fetch(s, p, offset, 1, &call, &d);
+    /* As much as a consumer asks for. A broker may check a smaller range, find a corrupt batch that the
+     * consumer was about to skip, and refuse what follows it. */
+    int rc = batches_fetch(s, p, offset, FETCH_BYTES, &call, &d);
     *out = d.error_code;
     client_call_fini(&call);
     return rc;

@@ -80,7 +80,7 @@ MOLDAU_API void moldau_call_acknowledge(struct moldau_call *call);
  * pause_ms, and count no attempt. Return MOLDAU_OK after it. With workers it is a MOLDAU_RETRY. */
 MOLDAU_API void moldau_call_nack(struct moldau_call *call, size_t index, int64_t pause_ms);
 /* The consumer that brought the record: to commit, pause or seek by oneself. Not with `workers`. Do not poll
- * it. */
+ * it, or keep it beyond the call. */
 MOLDAU_API struct rd_kafka_s *moldau_call_consumer(struct moldau_call *call);
 /* The transaction that this call is in, to send with; NULL unless the container is transactional. */
 struct moldau_template;

@@ -40,6 +40,7 @@ struct place {
 struct consumer {
     struct consumer_options o;
     rd_kafka_t *rk;
+    rd_kafka_conf_t *conf; /* for the next client */
     struct place *places; /* of the assignment */
     int places_n, places_cap;
     struct strbuf out; /* values that are not delivered yet */
@@ -420,6 +421,14 @@ static void take_message(struct consumer *c, const rd_kafka_message_t *m)
     else trouble(c, m->err, rd_kafka_message_errstr(m));
 }
 
+static void client_replace(struct consumer *c)
+{
+    rd_kafka_t *fresh = tracker_client_replace(c->o.tracker, c->conf);
+    if (!fresh) return;
+    rk_client_free(c->rk);
+    c->rk = fresh;
+}
+
 static void poll_once(struct consumer *c)
 {
     rd_kafka_message_t *m;
@@ -438,6 +447,7 @@ static void poll_once(struct consumer *c)
     if (c->polled_n) c->down = false;
     if (c->o.metrics) note_lags(c);
     if (deliver(c)) commit_after_poll(c);
+    if (!ending(c) && tracker_client_is_stuck(c->o.tracker)) client_replace(c);
     if (tracker_failure(c->o.tracker)) fail(c, tracker_failure(c->o.tracker));
     if (c->o.metrics && c->o.metrics_ms >= 0 && os_now_mono_ms() >= c->print_ms) print_metrics(c);
 }
@@ -458,6 +468,17 @@ static void close_consumer(struct consumer *c)
         rk_say("WARN", "%s did not leave its group in time", name_of(c));
 }
 
+/* A copy of a configuration lacks its interceptors, so this adds them to each copy too. */
+static rd_kafka_resp_err_t conf_intercept(rd_kafka_conf_t *conf, const rd_kafka_conf_t *original,
+                                          size_t filter_n, const char **filter, void *opaque)
+{
+    struct consumer *c = opaque;
+    (void)original, (void)filter_n, (void)filter;
+    rd_kafka_conf_interceptor_add_on_new(conf, "consumer", on_new, c);
+    if (c->o.metrics) fetch_metrics_watch(c->o.metrics, conf);
+    return rd_kafka_conf_interceptor_add_on_conf_dup(conf, "consumer", conf_intercept, c);
+}
+
 static bool start(struct consumer *c)
 {
     char error[512];
@@ -471,11 +492,9 @@ static bool start(struct consumer *c)
         rd_kafka_conf_set_rebalance_cb(c->o.conf, rebalanced);
         rd_kafka_conf_set_offset_commit_cb(c->o.conf, committed);
         rd_kafka_conf_set_error_cb(c->o.conf, on_error);
-        rd_kafka_conf_interceptor_add_on_new(c->o.conf, "consumer", on_new, c);
-        if (c->o.metrics) {
-            rd_kafka_conf_set_stats_cb(c->o.conf, on_statistics);
-            fetch_metrics_watch(c->o.metrics, c->o.conf);
-        }
+        if (c->o.metrics) rd_kafka_conf_set_stats_cb(c->o.conf, on_statistics);
+        conf_intercept(c->o.conf, NULL, 0, NULL, c);
+        c->conf = rd_kafka_conf_dup(c->o.conf);
         c->rk = rk_client_new(RD_KAFKA_CONSUMER, c->o.conf, error, sizeof error);
         /* The configuration stays: the failed client took its interceptors with it, and librdkafka 2.0 would
          * free them again. */
@@ -529,6 +548,7 @@ void consumer_run(const struct consumer_options *o)
     }
     tracker_free(c.o.tracker);
     if (c.rk) rk_client_free(c.rk);
+    if (c.conf) rd_kafka_conf_destroy(c.conf);
     if (c.failed) atomic_store(&o->shared->failed, true);
     for (int i = 0; i < c.places_n; i++) free(c.places[i].topic);
     free(c.places);

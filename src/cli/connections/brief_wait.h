@@ -5,7 +5,8 @@
 #include "rk/properties.h"
 
 /* Sets fetch.max.wait.ms to AHEAD_BRIEF_WAIT_MS, unless the user has chosen a wait or a minimum size of
- * responses. It first asks a bootstrap server for its version, and sets nothing if that fails. */
+ * responses. It first asks a bootstrap server for its version, and sets nothing if that fails, or needs TLS
+ * or a login. */
 void brief_wait_set(struct properties *p);
 
 #endif

@@ -18,7 +18,6 @@ struct task {
     int pid, code;
     uint16_t port;                               /* 0: none */
     bool exited;                                 /* by itself */
-    bool lingering;                              /* it is stopping, but processes that got no signal run on */
     int64_t started_ms, stopping_ms, stopped_ms; /* 0: not yet */
     const char *stop_code;
     char stop_reason[256];

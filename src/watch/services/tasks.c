@@ -140,7 +140,7 @@ static struct task *task_of_process(const struct service *v, int pid)
 int32_t tasks_running(const struct service *v)
 {
     int32_t n = 0;
-    for (int i = 0; i < v->tasks_n; i++) n += !v->tasks[i]->stopping_ms || v->tasks[i]->lingering;
+    for (int i = 0; i < v->tasks_n; i++) n += !v->tasks[i]->stopping_ms;
     return n;
 }
 static void tasks_forget_oldest(struct service *v)
@@ -217,7 +217,10 @@ static void task_draining(void *arg, int pid, bool exited)
 }
 static void task_lingering(void *arg, int pid)
 {
-    task_of_process(arg, pid)->lingering = true;
+    service_event(arg, LOG_WARN,
+                  "task %s is not replaced until the processes that have outlived its first one exit; set "
+                  "signal to group to stop them",
+                  task_of_process(arg, pid)->id);
 }
 static void task_ended(void *arg, int pid, int code)
 {
@@ -227,7 +230,6 @@ static void task_ended(void *arg, int pid, int code)
     output_close(t);
     task_note(t, "exited with code", code);
     t->code = code;
-    t->lingering = false;
     t->stopped_ms = services_now_ms(v->all);
     if (t->exited)
         service_event(v, LOG_WARN, "task %s exited with code %d; its output is in the log group /ecs/%s",

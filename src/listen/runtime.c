@@ -608,8 +608,8 @@ static void consumer_replace(struct runtime *r)
     rd_kafka_queue_destroy(r->commits);
     r->consumer = fresh;
     queues_open(r);
-    if (r->first_consumer) rk_client_free(old);
-    else r->first_consumer = old;
+    if (r->o.replaced) r->o.replaced(r->o.arg, fresh);
+    rk_client_free(old);
 }
 
 static void poll_consumer(struct runtime *r)
@@ -875,7 +875,6 @@ void runtime_free(struct runtime *r)
     if (r->commits) rd_kafka_queue_destroy(r->commits);
     tracker_free(r->o.tracker);
     if (r->consumer) rk_client_free(r->consumer);
-    if (r->first_consumer) rk_client_free(r->first_consumer);
     if (r->producer) rk_client_free(r->producer);
     if (r->compressor) rk_client_free(r->compressor);
     if (r->consumer_conf) rd_kafka_conf_destroy(r->consumer_conf);

@@ -79,6 +79,8 @@ struct runtime_options {
     /* Waits for handlers that run, at most so long; their ends are told in here. For a rebalance, which waits
      * for what runs. */
     void (*wait)(void *arg, int64_t ms);
+    /* May be NULL. The consumer is now this one, and the former is freed after the call. */
+    void (*replaced)(void *arg, rd_kafka_t *consumer);
     /* The end of a task that was fed; it is freed afterwards. */
     void (*returned)(void *arg, struct task *t);
     void (*say)(void *arg, const char *level, const char *text);
@@ -116,8 +118,7 @@ void runtime_pause(struct runtime *r, const char *topic, int32_t partition, bool
 bool runtime_holds(struct runtime *r, const char *topic, int32_t partition);
 /* Goes on there, once what runs of the partition has ended. Nothing if it is not held. */
 void runtime_seek(struct runtime *r, const char *topic, int32_t partition, int64_t offset);
-/* The consumer: to be asked, not to be polled. runtime_step may replace it (tracker_client_replace). Only the
- * first one stays valid until runtime_free, so that another thread may keep it. */
+/* The consumer: to be asked, not to be polled. runtime_step may replace it; see `replaced`. */
 rd_kafka_t *runtime_consumer(const struct runtime *r);
 /* Begins nothing any more. */
 void runtime_stop(struct runtime *r);

@@ -25,7 +25,6 @@ struct runtime {
     int due_n, due_cap;
     struct runtime_options o;
     rd_kafka_t *consumer, *producer;
-    rd_kafka_t *first_consumer; /* once it is replaced and closed; see runtime_consumer */
     rd_kafka_t *compressor; /* a second producer; NULL until a dead letter is too large */
     rd_kafka_conf_t *consumer_conf, *compressor_conf;
     rd_kafka_queue_t *queue, *reports, *commits;

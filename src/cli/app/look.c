@@ -27,8 +27,9 @@ struct look {
     int event;
     struct os_thread *thread;
     atomic_bool ending;
-    pthread_mutex_t lock; /* what follows; never held for long */
+    pthread_mutex_t consumer_lock; /* held while the consumer is asked, so that it is not freed meanwhile */
     rd_kafka_t *consumer; /* knows what is assigned and where it reads; NULL: there is none yet */
+    pthread_mutex_t lock; /* what follows; never held for long */
     struct view_work *works;
     int works_n, works_cap;
     int64_t done_n, dead_n;
@@ -224,18 +225,22 @@ static void name_owners(struct look *l)
     }
 }
 
+static void consumer_ask(struct look *l, void (*take)(struct look *l, rd_kafka_t *consumer))
+{
+    pthread_mutex_lock(&l->consumer_lock);
+    if (l->consumer) take(l, l->consumer);
+    pthread_mutex_unlock(&l->consumer_lock);
+}
+
 static void look_ask(struct look *l)
 {
     if (os_now_mono_ms() - l->asked_ms < FRESH_MS) return;
-    pthread_mutex_lock(&l->lock);
-    rd_kafka_t *consumer = l->consumer;
-    pthread_mutex_unlock(&l->lock);
-    if (consumer) take_name(l, consumer);
+    consumer_ask(l, take_name);
     l->silent = !ask_parts(l);
     if (!l->silent && l->view.parts_n) {
         ask_ends(l);
         ask_group(l);
-        if (consumer) take_positions(l, consumer);
+        consumer_ask(l, take_positions);
         name_owners(l);
     }
     l->asked_ms = os_now_mono_ms();
@@ -323,9 +328,9 @@ void look_part(void *arg, struct web_request *q)
 /* ---- what the loop tells ---- */
 void look_consumer(struct look *l, rd_kafka_t *rk)
 {
-    pthread_mutex_lock(&l->lock);
+    pthread_mutex_lock(&l->consumer_lock);
     l->consumer = rk;
-    pthread_mutex_unlock(&l->lock);
+    pthread_mutex_unlock(&l->consumer_lock);
 }
 
 void look_began(struct look *l, const struct view_work *w)
@@ -380,6 +385,7 @@ struct look *look_new(rd_kafka_t *admin, const char *group, const char *topic, c
     l->event = os_event_new();
     inbox_init(&l->inbox, l->event);
     pthread_mutex_init(&l->lock, NULL);
+    pthread_mutex_init(&l->consumer_lock, NULL);
     l->thread = os_thread_start(look_run, l);
     return l;
 }
@@ -396,6 +402,7 @@ void look_end(struct look *l)
 void look_free(struct look *l)
 {
     pthread_mutex_destroy(&l->lock);
+    pthread_mutex_destroy(&l->consumer_lock);
     os_event_free(l->event);
     view_fini(&l->view);
     free(l->works);

@@ -22,7 +22,7 @@ struct look *look_new(rd_kafka_t *admin, const char *group, const char *topic, c
 void look_end(struct look *l);
 /* After look_end, and once no request can come. */
 void look_free(struct look *l);
-/* Who works on the records; it must outlive look_end. */
+/* Who works on the records; it must last until the next call, or look_end. */
 void look_consumer(struct look *l, rd_kafka_t *rk);
 /* Answers of routes; arg is the look: the whole page, and the part of it that changes. */
 void look_page(void *arg, struct web_request *q);

@@ -127,6 +127,12 @@ static void app_signals(struct app *a)
     look_state(a->look, "Shutting down: finishing the records in progress.");
 }
 
+static void client_replaced(void *arg, rd_kafka_t *consumer)
+{
+    const struct app *a = arg;
+    look_consumer(a->look, consumer);
+}
+
 /* For a rebalance. */
 static void wait_due(void *arg, int64_t ms)
 {
@@ -161,6 +167,7 @@ static int run(struct app *a, struct runtime_options *r)
     r->begin = begin;
     r->given_up = given_up;
     r->wait = wait_due;
+    r->replaced = client_replaced;
     r->say = tracking_log;
     r->arg = a;
     if (runtime_new(r, &a->runtime, &why)) {

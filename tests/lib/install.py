@@ -84,10 +84,15 @@ def lambda_python():
     return python("lambda", ["awslambdaric==4.2.3", "aws-lambda-powertools==3.42.2", "pydantic==2.14.4"])
 
 
+def go_version():
+    """Part of the key of whatever Go builds. So a test that lacks "# install: go" fails even where the program is built already."""
+    return sh("go", "version")
+
+
 def lambda_emulator():
     """AWS's Lambda runtime interface emulator."""
     module = "github.com/aws/aws-lambda-runtime-interface-emulator/cmd/aws-lambda-rie@v0.0.0-20261030222936-bef5c4ba774d"
-    return once("lambda-emulator", module, lambda d: sh("go", "install", module, env={"GOBIN": d}, timeout=900)) + "/aws-lambda-rie"
+    return once("lambda-emulator", module + go_version(), lambda d: sh("go", "install", module, env={"GOBIN": d}, timeout=900)) + "/aws-lambda-rie"
 
 
 def promtool():
@@ -157,7 +162,7 @@ def go_program(name, folder):
     for f in ("go.mod", "main.go"):
         with open(folder + "/" + f) as source:
             text += source.read()
-    return once(name, text, install)
+    return once(name, text + go_version(), install)
 
 
 def go():

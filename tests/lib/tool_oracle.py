@@ -90,8 +90,8 @@ class KafkaTools:
 
 
 def has_failed(outcome):
-    """Kafka's tools for groups and its console producer exit with 0 after an error."""
-    return outcome.code > 0 or bool(re.search(r"(?m)^Error: |\sError: ", outcome.stdout))
+    """Kafka's tools for groups, its console producer and delete-records exit with 0 after an error."""
+    return outcome.code > 0 or bool(re.search(r"(?m)^Error: |\sError: |^partition: \S+\terror: ", outcome.stdout))
 
 
 def printed(words, outcome):

@@ -481,7 +481,8 @@ static void client_close(struct console_producer *p)
     i64s_fini(&p->leaderless);
     p->rk = NULL;
     p->handle = NULL;
-    p->connected = p->has_delivered = false;
+    p->connected = false;
+    p->has_delivered = false;
 }
 
 /* librdkafka sends one batch in a request, and does not split one that the topic refuses. So batches grow

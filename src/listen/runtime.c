@@ -595,8 +595,14 @@ static void queues_open(struct runtime *r)
     rd_kafka_queue_io_event_enable(r->queue, r->event, &one, sizeof one);
 }
 
+static void consumer_announce(struct runtime *r, rd_kafka_t *consumer)
+{
+    if (r->o.replaced) r->o.replaced(r->o.arg, consumer);
+}
+
 static void consumer_replace(struct runtime *r)
 {
+    consumer_announce(r, NULL);
     rd_kafka_t *old = r->consumer, *fresh = tracker_client_replace(r->o.tracker, r->consumer_conf);
     if (!fresh) return;
     while (listen_busy(&r->core)) { /* the handlers of lost partitions may still use the old one */
@@ -608,7 +614,7 @@ static void consumer_replace(struct runtime *r)
     rd_kafka_queue_destroy(r->commits);
     r->consumer = fresh;
     queues_open(r);
-    if (r->o.replaced) r->o.replaced(r->o.arg, fresh);
+    consumer_announce(r, fresh);
     rk_client_free(old);
 }
 
@@ -828,6 +834,7 @@ void runtime_stop(struct runtime *r)
 
 static void close_consumer(struct runtime *r)
 {
+    consumer_announce(r, NULL);
     r->left = !rk_consumer_close(r->consumer, r->unanswered ? COMMIT_STOP_MS : COMMIT_WAIT_MS);
     if (r->left)
         runtime_say(r, "WARN", "could not leave the group in time; it goes on after session.timeout.ms");

@@ -79,7 +79,8 @@ struct runtime_options {
     /* Waits for handlers that run, at most so long; their ends are told in here. For a rebalance, which waits
      * for what runs. */
     void (*wait)(void *arg, int64_t ms);
-    /* May be NULL. The consumer is now this one, and the former is freed after the call. */
+    /* May be NULL. Gets NULL before the consumer is closed, and then its successor, if there is one. Another
+     * thread must not ask a consumer while it closes: librdkafka may never answer. */
     void (*replaced)(void *arg, rd_kafka_t *consumer);
     /* The end of a task that was fed; it is freed afterwards. */
     void (*returned)(void *arg, struct task *t);

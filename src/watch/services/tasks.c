@@ -218,8 +218,8 @@ static void task_draining(void *arg, int pid, bool exited)
 static void task_lingering(void *arg, int pid)
 {
     service_event(arg, LOG_WARN,
-                  "task %s is not replaced until the processes that have outlived its first one exit; set "
-                  "signal to group to stop them",
+                  "task %s: other processes have outlived its first one, and no further task gets its "
+                  "number until they exit; set signal to group to stop them",
                   task_of_process(arg, pid)->id);
 }
 static void task_ended(void *arg, int pid, int code)

@@ -70,7 +70,8 @@ static void signal_take(struct listener *l)
     if (!rk_signal) return;
     if (l->signaled) hurry(l);
     rk_signal = 0;
-    l->signaled = l->stopping = true;
+    l->stopping = true;
+    l->signaled = true;
     runtime_stop(l->runtime);
 }
 

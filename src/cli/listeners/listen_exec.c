@@ -205,7 +205,8 @@ static void stop_without_output(struct listener *l)
     if (!l->failed)
         rk_say("ERROR", "a handler failed, and standard output cannot be written; stopping, so that its "
                         "record is redelivered");
-    l->failed = l->stopping = true;
+    l->stopping = true;
+    l->failed = true;
     runtime_stop(l->runtime);
 }
 

@@ -108,7 +108,8 @@ bool os_is_cached(struct os *os, int fd, int64_t off, int64_t bytes)
     uint64_t range[2] = {(uint64_t)off, (uint64_t)bytes}, counts[5] = {0};
     if (syscall(CALL_CACHESTAT, fd, range, counts, 0) == 0 && counts[0] == pages) return true;
 
-    uint8_t *map = mmap(NULL, pages * page, PROT_NONE, MAP_SHARED, fd, off - (int64_t)before), resident[512];
+    /* Nothing is read, but the mincore of qemu-user refuses pages that cannot be. */
+    uint8_t *map = mmap(NULL, pages * page, PROT_READ, MAP_SHARED, fd, off - (int64_t)before), resident[512];
     if (map == MAP_FAILED) return false;
     bool cached = true;
     for (size_t at = 0; cached && at < pages; at += sizeof resident) {

@@ -50,6 +50,7 @@ class Node {
         String test = Main.current.folder.toString();
         p.put("moldau.delete.internal.topics.enable", "true");
         p.putIfAbsent("default.replication.factor", "1");
+        if (test.contains("KRaftClusterTest")) p.putIfAbsent("min.insync.replicas", "1");
         if (test.matches(".*(GroupHeartbeatRequest|ConsumerProtocolMigration)Test.*"))
             for (String kind : List.of("consumer", "share")) p.putIfAbsent("group." + kind + ".assignment.interval.ms", "1000");
         if (test.contains("SaslOAuthBearerSsl"))
@@ -85,6 +86,8 @@ class Node {
         if (!p.containsKey("log.dir")) p.putIfAbsent("log.dirs", config.metadataLogDir()); // never the default folder
         p.put("moldau.metrics.listener", "127.0.0.1:" + metricsPort);
         stateDefaults(p);
+        if (Boolean.parseBoolean(p.getProperty("remote.log.storage.system.enable"))) // in the place of the test's plug-in
+            p.put("moldau.remote.storage.url", "file://" + Files.createDirectories(Path.of(Main.current.folder.toString(), "store")).toAbsolutePath());
         String controllers = p.getProperty("controller.listener.names").replaceAll(",$", ""); // only 4.0 allows the comma
         p.put("controller.listener.names", controllers);
         List<String> bound = new ArrayList<>(), advertised = new ArrayList<>();
@@ -253,25 +256,40 @@ class Node {
         return whole;
     }
 
+    static long offsetOf(File file) {
+        return Long.parseLong(file.getName().substring(0, 20));
+    }
+
+    static void replay(RecordBatch batch, MetadataDelta delta) {
+        if (batch.isControlBatch()) return;
+        for (var r : batch) {
+            var message = MetadataRecordSerde.INSTANCE.read(new ByteBufferAccessor(r.value()), r.valueSize()).message();
+            if (!message.getClass().getName().endsWith("TransactionRecord")) delta.replay(message);
+        }
+    }
+
     /** Kafka's own reading of this node's metadata log, as far as the node has applied it. */
     synchronized MetadataImage image() throws Exception {
-        List<File> segments = files(new File(config.metadataLogDir(), "__cluster_metadata-0"), ".log");
+        File folder = new File(config.metadataLogDir(), "__cluster_metadata-0");
+        List<File> segments = files(folder, ".log");
         long bytes = segments.stream().mapToLong(f -> f.length() + f.lastModified()).sum(), last = image.offset();
         if (bytes == bytesSeen) return image;
         long applied = alive() ? metric("kafka_server_brokermetadatametrics_last_applied_record_offset") : Long.MAX_VALUE;
         bytesSeen = bytes;
-        MetadataDelta delta = new MetadataDelta.Builder().setImage(image).build();
+        boolean hasGap = !segments.isEmpty() && offsetOf(segments.get(0)) > last + 1;
+        MetadataDelta delta = new MetadataDelta.Builder().setImage(hasGap ? MetadataImage.EMPTY : image).build();
+        if (hasGap) {
+            List<File> snapshots = files(folder, ".checkpoint");
+            File newest = snapshots.get(snapshots.size() - 1);
+            for (RecordBatch batch : batches(newest)) replay(batch, delta);
+            last = offsetOf(newest) - 1;
+        }
         for (File segment : segments)
             for (RecordBatch batch : batches(segment)) {
                 if (batch.lastOffset() > applied) bytesSeen = 0;
                 if (batch.lastOffset() <= last || batch.lastOffset() > applied) continue;
                 last = batch.lastOffset();
-                if (!batch.isControlBatch())
-                    for (var r : batch) {
-                        var message =
-                            MetadataRecordSerde.INSTANCE.read(new ByteBufferAccessor(r.value()), r.valueSize()).message();
-                        if (!message.getClass().getName().endsWith("TransactionRecord")) delta.replay(message);
-                    }
+                replay(batch, delta);
             }
         return image = delta.apply(new MetadataProvenance(last, 0, 0, true));
     }

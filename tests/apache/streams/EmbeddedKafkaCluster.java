@@ -37,6 +37,7 @@ public class EmbeddedKafkaCluster {
             "offsets.topic.num.partitions", "5", "transaction.state.log.num.partitions", "5",
             "log.message.timestamp.after.max.ms", "" + Long.MAX_VALUE));
         settings.put("log.retention.ms", "-1"); // the tests write timestamps of 1970
+        settings.put("moldau.delete.internal.topics.enable", "true");
         settings.put("controller.quorum.voters",
             IntStream.range(0, size).mapToObj(id -> id + "@" + address(size + id)).collect(Collectors.joining(",")));
         given.forEach((name, value) -> settings.put(name, value.toString()));

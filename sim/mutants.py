@@ -32,7 +32,7 @@ MUTANTS = [
     ("producers-not-taken-back", "src/broker/core/part/fault.c", "        if (a->producer_id >= 0)\n            producers_go_back(", "        if (a->producer_id < -1)\n            producers_go_back(", 80),
     ("refused-change-acknowledged", "src/broker/node/controller/controller.c", "if (rc) op->err = rc;", "if (rc) (void)0;", 80),
     ("unopened-for-good", "src/broker/node/host/partitions.c", "if (u->no_room) timer_set_ms(", "if (!u->no_room) timer_set_ms(", 80),
-    ("scrub-fences-nothing", "src/broker/core/part/scrub.c", "if (x->rc == ERR_CORRUPT_MESSAGE) part_fence", "if (x->rc == ERR_BUSY) part_fence", 400),
+    ("scrub-fences-nothing", "src/broker/core/part/scrub.c", "if (x->rc == ERR_CORRUPT_MESSAGE) part_fence", "if (x->rc == ERR_BUSY) part_fence", 200, "--damaged"),
     ("gap-passed-over", "src/broker/core/log/read.c", "if (!log_may_lack(l, offset) || !log_may_end_early(l, l->segs[i + 1]->base_offset) ||", "if (", 400),
     ("metadata-cut", "src/broker/node/controller/controller_start.c", "was_synced || bad->sound_behind > UNSYNCED_BATCHES_MAX", "was_synced && false", 400),
     ("old-generation-commits", "src/broker/core/grp/grp_offset.c", "sender(g, member_id, instance_id, generation)", "member(g, member_id, instance_id)", 40),

@@ -42,7 +42,8 @@ static struct cell *cell_at(int p, int64_t offset)
 static void learn(int p, int64_t offset, uint32_t producer, uint64_t counter, bool durable, int32_t at,
                   const char *how)
 {
-    if (struck(p) && offset >= 1000000000) { /* the broker has skipped lost offsets */
+    if (offset >= 1000000000) { /* the broker has skipped lost offsets */
+        if (!struck(p)) world_fail("partition %d has lost records, although nobody damaged it", p);
         if (durable) model[p].durable_end = max_i64(model[p].durable_end, offset + 1);
         return;
     }

@@ -60,7 +60,8 @@ CFLAGS_tsan := -Og -g1 $(if $(findstring clang,$(CC)),,-Wno-maybe-uninitialized)
 CFLAGS_fuzz := -O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all -DMOLDAU_VERIFY
 # An include names a room ("os/os.h"), not the place that the room is in.
 PLACES := -Isrc $(addprefix -Isrc/,io kafka broker/core broker/node watch console cli)
-OWN_CFLAGS = -std=c17 $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE $(PLACES) -Iinclude -I$(B)/gen -pthread
+# C23, under the name that Debian's cross compiler knows too.
+OWN_CFLAGS = -std=c2x $(CFLAGS_$(V)) $(WARN) -D_GNU_SOURCE $(PLACES) -Iinclude -I$(B)/gen -pthread
 # Plain char is unsigned on Arm. The simulator and the fuzzers check the code with a signed one.
 OWN_CFLAGS += $(if $(filter x86_64,$(MACHINE)),,-fsigned-char)
 OWN_CFLAGS += -fvisibility=hidden $(if $(filter asan,$(V)),,-ffunction-sections -fdata-sections) -DMOLDAU_BUILD
@@ -88,7 +89,7 @@ endif
 # The tests link over a hundred programs.
 OWN_LDFLAGS += $(if $(filter asan tsan verify,$(V)),$(if $(shell command -v ld.gold),-fuse-ld=gold))
 ifeq ($(V),fuzz)
-override CC := clang
+override CC := clang-22
 # No fuzz target links these rooms: clang only checks them for warnings.
 UNFUZZED := $(patsubst %,src/%/%,$(addprefix broker/core/,net quota raft) $(addprefix broker/node/,api access controller coord limits membership queue replica) $(addprefix watch/,history monitor scale) \
 	$(addprefix cli/,browse cluster console_clients copies doctor experiment groups help listeners mirroring perf rights topics up watchers))

@@ -43,7 +43,7 @@ $(PORTABLE)/NOTICE: packaging/portable/notice.sh
 	@mkdir -p $(@D)
 	@sh $< $(SYSROOT) > $@
 $(PORTABLE)/LIBRARIES: packaging/portable/libraries.sh $(PORTABLE_PROGRAMS)
-	@sh $< '$(realpath $(SYSROOT))' $(SYSROOT)/usr/include/xxhash.h \
+	@CC='$(CC)' sh $< '$(realpath $(SYSROOT))' $(SYSROOT)/usr/include/xxhash.h \
 		$(foreach l,$(filter -l:%,$(PORTABLE_LIBS)) libgcc.a,$(call library_file,$(l:-l:%=%))) > $@
 
 # For `./test --build packaged`: the portable programs, with Kafka's scripts beside them.

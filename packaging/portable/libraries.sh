@@ -1,6 +1,6 @@
 #!/bin/sh
 # libraries.sh ROOT FILE...: lists the static libraries and headers that are compiled into the programs, with the versions of the Debian
-# packages that they come from. ROOT is that of a cross build, or empty.
+# packages that they come from. ROOT is that of a cross build, or empty. CC is the compiler, which need not be Debian's.
 root=$1
 shift
 
@@ -31,5 +31,8 @@ for file; do
     file=$(realpath -m "$file")
     # shellcheck disable=SC2016
     owner=$(query --search "${file#"$root"}") && version=$(query --show --showformat='${Version}' "${owner%%: *}") || version=unknown
+    case $version:$name in
+    unknown:libgcc | unknown:libstdc++) version=$($CC -dumpfullversion) || version=unknown ;;
+    esac
     printf '%s\t%s\t%s\n' "$name" "$version" "$license"
 done

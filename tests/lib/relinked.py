@@ -19,7 +19,7 @@ def server(folder, runtime, bug=None):
         Path(folder, "planted.c").write_text(text.replace(old, new))
         planted = [folder + "/planted.o"]
         includes = ["-I%s/src/%s" % (ROOT, place) for place in ("", "io", "kafka", "broker/core", "broker/node")] + ["-I%s/gen" % BUILD]
-        sh("cc", "-std=c17", "-Og", "-g1", "-fsanitize=thread", "-D_GNU_SOURCE", "-DMOLDAU_VERIFY", *includes,
+        sh("cc", "-std=c2x", "-Og", "-g1", "-fsanitize=thread", "-D_GNU_SOURCE", "-DMOLDAU_VERIFY", *includes,
            "-c", folder + "/planted.c", "-o", *planted)
     sh("cc", "-pthread", "-o", folder + "/moldau", *runtime, *planted, BUILD + "/o/src/main.o", BUILD + "/libmoldau.a",
        "-lzstd", "-llz4", "-lz", "-lsnappy", "-ljansson", "-lpcre2-8", "-lexpat")

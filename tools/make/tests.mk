@@ -32,7 +32,7 @@ $(B)/tests/%: tests/%.c $(ALL_A)
 # What tests put around a broker needs nothing of it.
 $(B)/tests/lib/%: tests/lib/%.c
 	@mkdir -p $(@D)
-	@$(CC) -std=c17 -O2 -g $(WARN) -D_GNU_SOURCE -o $@ $<
+	@$(CC) -std=c2x -O2 -g $(WARN) -D_GNU_SOURCE -o $@ $<
 # Programs that use the library know it by its header and its file alone.
 $(B)/tests/listen/library/%: tests/listen/library/%.c $(B)/lib/libmoldau-listen.a | $(REPORTER)
 	@mkdir -p $(@D)
@@ -42,7 +42,7 @@ $(B)/tests/listen/spring/%: tests/listen/spring/%.c $(B)/lib/libmoldau-listen.a 
 	@$(filter-out $(PLACES),$(COMPILE)) $(LINK_FLAGS) -o $@ $^ $(LISTEN_LIBS)
 $(B)/tests/%.so: tests/%.c
 	@mkdir -p $(@D)
-	@$(CC) -std=c17 -O1 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -o $@ $<
+	@$(CC) -std=c2x -O1 -g $(WARN) -D_GNU_SOURCE -fPIC -shared -o $@ $<
 $(B)/bench/records: private SERVER_LIBS += -lrdkafka
 $(B)/bench/%: benchmarks/%.c benchmarks/bench.h $(SERVER_A)
 	@mkdir -p $(@D)
@@ -83,7 +83,7 @@ ALL_LIBS += $(DUMPER)
 LISTEN_LIBS += $(DUMPER)
 BROKER_LIBS += $(DUMPER)
 $(DUMPER): tools/coverage/dumper.c
-	@$(CC) -std=c17 -O1 $(WARN) -D_GNU_SOURCE -DCOVERAGE_LOCK='"$(CURDIR)/$(B)/coverage.lock"' -fPIC -c -o $@ $<
+	@$(CC) -std=c2x -O1 $(WARN) -D_GNU_SOURCE -DCOVERAGE_LOCK='"$(CURDIR)/$(B)/coverage.lock"' -fPIC -c -o $@ $<
 $(ALL_A) $(LISTEN_O): | $(DUMPER)
 $(B)/asan/%: $(B)/%
 	@:

@@ -54,7 +54,8 @@ static void talk_init(struct talk *t, enum sasl_mechanism m)
     base64_read(slice_cstr(SALT), &t->salt);
     salted(t, PENCIL, key);
     scram_keys(&t->rules.crypto, SASL_SCRAM_SHA_256, slice_of(key, 32), t->stored, t->server);
-    t->world = (struct sasl_world){.credential = find_user, .arg = t, .nonce = "123456789012345678"};
+    t->world = (struct sasl_world){.credential = find_user, .arg = t};
+    memcpy(t->world.nonce, "123456789012345678", sizeof t->world.nonce);
     t->s = sasl_new(&t->rules, m);
 }
 static void talk_fini(struct talk *t)

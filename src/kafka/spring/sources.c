@@ -51,7 +51,7 @@ static const char *env_value(const struct sources *s, const char *name, size_t n
 
 static const char *lookup(const struct sources *s, const char *name, size_t n)
 {
-    char upper[NAME_MAX_BYTES];
+    char upper[NAME_MAX_BYTES] = {};
     const char *v = env_value(s, name, n);
     for (size_t i = 0; i < n && n < sizeof upper; i++)
         upper[i] = (char)(isalnum((unsigned char)name[i]) ? toupper((unsigned char)name[i]) : '_');

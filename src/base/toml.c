@@ -103,7 +103,7 @@ static void blank_lines(struct reader *r)
 
 static void escape(struct reader *r, struct strbuf *b)
 {
-    static const char from[] = "btnfr\"\\", to[] = "\b\t\n\f\r\"\\";
+    static const char from[] = "btnfre\"\\", to[] = "\b\t\n\f\r\033\"\\";
     int c = peek(r);
     const char *known = c > 0 ? strchr(from, c) : NULL;
     if (known) {
@@ -111,7 +111,7 @@ static void escape(struct reader *r, struct strbuf *b)
         r->at++;
         return;
     }
-    size_t digits = c == 'u' ? 4 : c == 'U' ? 8 : 0;
+    size_t digits = c == 'x' ? 2 : c == 'u' ? 4 : c == 'U' ? 8 : 0;
     uint32_t u = 0;
     r->at += digits != 0;
     for (size_t i = 0; i < digits; i++) {
@@ -267,12 +267,11 @@ static struct toml *inline_table(struct reader *r)
 {
     struct toml *t = node(r, TOML_TABLE);
     r->at++;
-    blanks(r);
-    if (!take(r, '}')) {
-        do pair(r, t);
-        while (!r->failed && (blanks(r), take(r, ',')));
-        blanks(r);
-        if (!take(r, '}')) return fail(r, "} is missing");
+    for (blank_lines(r); !take(r, '}'); blank_lines(r)) {
+        pair(r, t);
+        if (r->failed) return NULL;
+        blank_lines(r);
+        if (!take(r, ',') && peek(r) != '}') return fail(r, "} is missing");
     }
     t->u.in.origin = TOML_INLINE;
     return t;

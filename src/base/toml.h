@@ -1,4 +1,4 @@
-/* TOML 1.0 for settings: strings, numbers, booleans, arrays, tables in each way of writing them. Dates and
+/* TOML 1.1 for settings: strings, numbers, booleans, arrays, tables in each way of writing them. Dates and
  * arrays of tables ([[x]]) are refused: no setting is one. Keys are kept in lower case, as Burrow's reader
  * does, so that two that differ in case alone are one key given twice. */
 #ifndef MOLDAU_LAG_TOML_H

@@ -25,7 +25,7 @@ def replace(path, text):
 class Authority:
     def __init__(self, directory, name):
         self.base = f"{directory}/{name}"
-        self.request(self.base, name)
+        self.request(self.base, name, "-addext", "keyUsage=critical,keyCertSign,cRLSign")
         self.pem = Path(self.base + ".crt").read_text()
 
     @staticmethod

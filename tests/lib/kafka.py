@@ -66,6 +66,7 @@ class Tools:
 
     def __init__(self, cwd=None, stdin=None):
         sh(PEER, "install", timeout=900)
+        self.cwd, self.stdin = cwd, stdin
         self.process = subprocess.Popen([PEER, "tools"],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, cwd=cwd,
                                         env=dict(os.environ, LOG_LEVEL="OFF", LC_ALL="C.UTF-8", **({"TOOLS_INPUT": stdin} if stdin else {})))
@@ -76,6 +77,9 @@ class Tools:
         self.process.stdin.flush()
         code, out, err = map(int, self.process.stdout.readline().split())
         out, err = self.process.stdout.read(out), self.process.stdout.read(err)
+        if code == -1:  # the tool has ended the process
+            code = self.process.wait()
+            self.__init__(self.cwd, self.stdin)
         if text:
             out, err = out.decode(), err.decode()
         return subprocess.CompletedProcess(args, code, out, err)

@@ -34,8 +34,8 @@ class OlderKafka(Process):
         settings = {**SETTINGS, "listeners": f"PLAINTEXT://{self.bootstrap},SASL_PLAINTEXT://{self.sasl}", "log.dirs": self.data,
                     "zookeeper.connect": "127.0.0.1:%d" % zookeeper, **({**TIERS, "rsm.config.dir": d + "/tiers"} if tiered else {}), **more}
         Path(d, "server.properties").write_text("".join("%s=%s\n" % s for s in settings.items()))
-        sh(*JAVAC, "-d", d, "-cp", libs + "/*", *(f"{ROOT}/tests/peer/older/{name}.java" for name in ["WithZooKeeper"] + ["SlowStorage"] * tiered))
-        super().__init__([*install.java_command(libs, d), "-Dzookeeper.forceSync=no", "WithZooKeeper", str(zookeeper), d + "/zookeeper",
+        sh(*JAVAC, "--release", "17", "-d", d, "-cp", libs + "/*", *(f"{ROOT}/tests/peer/older/{name}.java" for name in ["WithZooKeeper"] + ["SlowStorage"] * tiered))
+        super().__init__([*install.old_java(libs + "/*", d), "-Dzookeeper.forceSync=no", "WithZooKeeper", str(zookeeper), d + "/zookeeper",
                           d + "/server.properties"], d + "/log")
         self.until("Apache Kafka", lambda: "id=1] started" in self.text(), 300)
 

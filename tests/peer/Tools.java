@@ -4,8 +4,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Scanner;
 
 /** Runs many of Apache Kafka's tools in one process: a line is a class and its arguments, tabs between; the answer is
- *  the exit code and the lengths of what it said to stdout and stderr, then those bytes. */
-@SuppressWarnings("removal")
+ *  the exit code and the lengths of what it said to stdout and stderr, then those bytes. The code -1 says that the tool
+ *  has ended this process, whose exit code then counts. */
 public class Tools {
     // The same streams for all tools, since Scala keeps the first that it sees.
     private static final ByteArrayOutputStream out = new ByteArrayOutputStream(), err = new ByteArrayOutputStream();
@@ -18,18 +18,16 @@ public class Tools {
             ended = new int[] {code, out.size(), err.size()};
     }
 
-    /** Tools end their process. That is refused, which most take for a failure. */
-    private static void refuseExits() {
-        java.security.Policy.setPolicy(new java.security.Policy() {
-            @Override public boolean implies(java.security.ProtectionDomain d, java.security.Permission p) { return true; }
+    /** Tools end their process, most of them through Kafka's class Exit. That is refused, which most take for a failure. */
+    private static void refuseExits() throws ReflectiveOperationException {
+        String exit = "org.apache.kafka.common.utils.internals.Exit"; // the jars are not there at compile time
+        Class<?> procedure = Class.forName(exit + "$Procedure");
+        Object refusal = java.lang.reflect.Proxy.newProxyInstance(procedure.getClassLoader(), new Class<?>[] {procedure}, (_, _, args) -> {
+            end((Integer) args[0]);
+            throw new SecurityException();
         });
-        System.setSecurityManager(new SecurityManager() {
-            @Override public void checkExit(int code) {
-                end(code);
-                throw new SecurityException();
-            }
-            @Override public void checkPermission(java.security.Permission p) { }
-        });
+        for (String setter : new String[] {"setExitProcedure", "setHaltProcedure"})
+            Class.forName(exit).getMethod(setter, procedure).invoke(null, refusal);
     }
 
     /** A console client closes its connection in a shutdown hook, which has to run before the next tool does. */
@@ -60,9 +58,21 @@ public class Tools {
         }
     }
 
+    private static void answer(PrintStream answers) {
+        answers.println(ended[0] + " " + ended[1] + " " + ended[2]);
+        answers.write(out.toByteArray(), 0, ended[1]);
+        answers.write(err.toByteArray(), 0, ended[2]);
+        answers.flush();
+    }
+
     public static void main(String[] none) throws Exception {
         PrintStream answers = System.out;
         refuseExits();
+        Thread lastAnswer = new Thread(() -> {
+            end(-1);
+            answer(answers);
+        }, "last answer");
+        Runtime.getRuntime().addShutdownHook(lastAnswer);
         Scanner lines = new Scanner(System.in, StandardCharsets.UTF_8).useDelimiter("\n"); // an argument may hold a carriage return
         System.setOut(new PrintStream(out, true));
         System.setErr(new PrintStream(err, true));
@@ -71,10 +81,8 @@ public class Tools {
             out.reset();
             err.reset();
             run(lines.next().split("\t", -1));
-            answers.println(ended[0] + " " + ended[1] + " " + ended[2]);
-            answers.write(out.toByteArray(), 0, ended[1]);
-            answers.write(err.toByteArray(), 0, ended[2]);
-            answers.flush();
+            answer(answers);
         }
+        Runtime.getRuntime().removeShutdownHook(lastAnswer);
     }
 }

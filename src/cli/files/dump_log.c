@@ -88,7 +88,8 @@ static int put_snapshot_title(struct dump *d, const char *name)
         return 0;
     }
     if (n < 20)
-        return dump_throw(d, "java.lang.StringIndexOutOfBoundsException", "begin 0, end 20, length %zu", n);
+        return dump_throw(d, "java.lang.StringIndexOutOfBoundsException",
+                          "Range [0, 20) out of bounds for length %zu", n);
     char *offset = xstrndup(name, 20), *epoch = xstrndup(name + min_size(n, 21), 10);
     int64_t o = 0, e = 0;
     int rc = 0;

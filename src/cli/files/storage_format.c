@@ -381,9 +381,7 @@ static struct slice *in_state(const struct format *f, enum storage_dir_state sta
     for (size_t i = 0; i < f->dirs.n; i++)
         if (f->dirs.v[i].state == state) v[(*n)++] = slice_cstr(f->dirs.v[i].path);
     java_map_sort(v, (int32_t)*n, 16);
-    uint32_t copy = 1;
-    while (copy < *n * 4 / 3 + 1) copy *= 2;
-    if (state == STORAGE_DIR_FORMATTED) java_map_sort(v, (int32_t)*n, copy);
+    if (state == STORAGE_DIR_FORMATTED) java_map_sort(v, (int32_t)*n, 1);
     return v;
 }
 

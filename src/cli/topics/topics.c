@@ -664,8 +664,6 @@ static int describe(struct topics *t)
     struct kp_describe_configs_response configs = {0};
     if (rc || (rc = add_reassignments(t, v, n)) != 0 || (rc = describe_configs(t, v, n, &configs)) != 0)
         return rc;
-    /* Kafka's tool fills two maps one after the other, and prints the second. */
-    java_map_sort(t->names, t->names_n, 16);
     java_map_sort(t->names, t->names_n, (uint32_t)t->names_n);
     for (int32_t order = 0; order < t->names_n; order++) {
         static const struct kp_describe_configs_response_result none;

@@ -66,7 +66,7 @@ static inline void take_options(char **args, int n, const char **topic, const st
         struct slice name = slice_of(args[i], (size_t)(eq - args[i]));
         if (slice_eq_cstr(name, "topic")) *topic = eq + 1;
         for (size_t k = 0; k < options_n; k++)
-            if (slice_eq_cstr(name, options[k].name)) *options[k].v = atol(eq + 1);
+            if (slice_eq_cstr(name, options[k].name)) *options[k].v = strtol(eq + 1, NULL, 10);
     }
 }
 
@@ -77,13 +77,13 @@ static inline int connect_to(const char *address)
     if (!colon) give_up("write the address as HOST:PORT");
     int fd = socket(AF_INET, SOCK_STREAM, 0), one = 1;
     struct sockaddr_in a = {.sin_family = AF_INET,
-                            .sin_port = htons((uint16_t)atoi(colon + 1)),
+                            .sin_port = htons((uint16_t)strtol(colon + 1, NULL, 10)),
                             .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     char host[INET_ADDRSTRLEN];
     snprintf(host, sizeof host, "%.*s", (int)(colon - address), address);
     if (strcmp(host, "localhost") != 0 && inet_pton(AF_INET, host, &a.sin_addr) != 1)
         give_up("HOST must be an IPv4 address");
-    if (connect(fd, (struct sockaddr *)&a, sizeof a)) give_up("cannot connect");
+    if (fd < 0 || connect(fd, (struct sockaddr *)&a, sizeof a)) give_up("cannot connect");
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     return fd;
 }

@@ -111,6 +111,7 @@ static int fetch_add(struct trial *t, struct process *p, int i, int64_t limit)
     int k = history_find(log, x->copied_offset);
     for (uint64_t n = 1 + world_below(30); n && k < log->n && log->v[k].head.base_offset < limit; n--, k++) {
         strbuf_add_slice(&batches, log->v[k].bytes);
+        ASSERT(batches.s);
         batch_set_leader_epoch((uint8_t *)batches.s + batches.n - log->v[k].bytes.n, stream_epoch(x->stream));
     }
     int rc = backup_writer_add(&p->writer, x, strbuf_slice(&batches), &t->why);

@@ -1,6 +1,4 @@
 """Indexes each record in Elasticsearch or OpenSearch, with its topic, partition and offset as the _id. See docs/SINKS.md."""
-from __future__ import annotations
-
 import json
 import re
 import urllib.parse
@@ -58,7 +56,7 @@ def create(named: list[tuple[str, Record]]) -> list[Record]:
     if errors := [item["error"] for item in items if "error" in item and item["status"] != 409]:
         kind, reason = errors[0]["type"], errors[0].get("reason") or ""
         raise (Rejected if kind in BAD_DOCUMENT and not BAD_INDEX.match(reason) else OSError)(f"{kind}: {reason}")
-    return [r for (_, r), item in zip(named, items) if item["status"] == 409]
+    return [r for (_, r), item in zip(named, items, strict=True) if item["status"] == 409]
 
 
 def ensure_index() -> None:
@@ -77,7 +75,7 @@ def store(batch: list[Record]) -> None:
         stored = request("/_mget", [{"docs": [{"_index": INDEX, "_id": r.place} for r in taken]}])["docs"]
         if errors := [d["error"] for d in stored if "error" in d]:
             raise OSError(errors[0])
-        if others := [r for r, d in zip(taken, stored) if any(d.get("_source", {}).get(k) != v for k, v in document(r).items())]:
+        if others := [r for r, d in zip(taken, stored, strict=True) if any(d.get("_source", {}).get(k) != v for k, v in document(r).items())]:
             create([(f"{r.place}:{r.fingerprint}", r) for r in others])
 
 

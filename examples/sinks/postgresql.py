@@ -2,8 +2,6 @@
 
 The transaction that inserts the rows also notes their offsets, and leaves out records whose offsets are already there. It notes every
 offset, not only the highest: after a retry or a rebalance, a record can arrive later than those that follow it."""
-from __future__ import annotations
-
 import base64
 import json
 import re
@@ -59,7 +57,7 @@ def store(batch: list[Record]) -> None:
     try:
         with connection.transaction(), connection.cursor() as cursor:
             cursor.execute(LIMIT)
-            new = cursor.execute(NOTE, [TABLE, *map(list, zip(*records)), [r.timestamp_ms for r in records.values()], TABLE]).fetchall()
+            new = cursor.execute(NOTE, [TABLE, *map(list, zip(*records, strict=True)), [r.timestamp_ms for r in records.values()], TABLE]).fetchall()
             cursor.executemany(WRITE, [(r.timestamp_ms, key_of(r), value_of(r)) for r in (records[place] for place in new)])
     except REFUSALS as e:
         if is_outage(e):

@@ -58,9 +58,10 @@ static unsigned kinds_implied(const struct schema *s, json_t *node)
 static const struct facet *type_facet(struct compat *c, const struct facet *whole, const json_t *type,
                                       unsigned *implied)
 {
-    struct facet *f = facet_new(c, whole, FACET_ANY, json_array_size(type));
-    for (; f->parts_n < json_array_size(type); f->parts_n++)
-        f->parts[f->parts_n] = type_facet(c, whole, json_array_get(type, f->parts_n), implied);
+    const size_t n = json_array_size(type);
+    struct facet *f = facet_new(c, whole, FACET_ANY, n);
+    for (size_t i = 0; i < n; i++) f->parts[i] = type_facet(c, whole, json_array_get(type, i), implied);
+    f->parts_n = n;
     f->integer = slice_eq_cstr(jsondoc_slice(type), "integer");
     for (enum facet_kind kind = FACET_NULL; kind <= FACET_OBJECT; kind++) {
         if (f->integer ? kind != FACET_NUMBER : !slice_eq_cstr(jsondoc_slice(type), kinds[kind].name))

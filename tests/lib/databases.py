@@ -236,7 +236,7 @@ class InfluxDB(Server):
     def query(self, text, **more):
         result = self.ask("/query?" + urllib.parse.urlencode({"db": "shop", "q": text, **more}), "POST")["results"][0]
         assert "error" not in result, result
-        return [dict(zip(s["columns"], row)) for s in result.get("series", []) for row in s["values"]]
+        return [dict(zip(s["columns"], row, strict=False)) for s in result.get("series", []) for row in s["values"]]
 
     def rows(self):
         return [(p.get("key"), {name[6:]: v for name, v in p.items() if name.startswith("value.") and v is not None} or None)

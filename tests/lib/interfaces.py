@@ -43,7 +43,7 @@ def python_api(folder):
                 continue
             a = node.args
             defaults = [None] * (len(a.args) - len(a.defaults)) + a.defaults
-            for place, arg, default in [*zip(range(len(a.args)), a.args, defaults), *zip("*" * len(a.kwonlyargs), a.kwonlyargs, a.kw_defaults)]:
+            for place, arg, default in [*zip(range(len(a.args)), a.args, defaults, strict=False), *zip("*" * len(a.kwonlyargs), a.kwonlyargs, a.kw_defaults, strict=False)]:
                 yield f"{name}({place}: {arg.arg}{' = ' + ast.unparse(default) if default else ''})"
     files = (Path(folder, "packaging/python/moldau", f) for f in ("__init__.py", "pytest_plugin.py"))
     return {entry for f in files for entry in walk(ast.parse(f.read_text()).body, "")}

@@ -86,7 +86,7 @@ class Proxy(Liar):
             r.tags()
         head = 5 if response.flexible else 4
         q, a = request.read(r), response.read(Reader(answer[head:]))
-        for wanted, got in zip([p for t in q["topics"] for p in t["partitions"]], [p for t in a["responses"] for p in t["partitions"]]):
+        for wanted, got in zip([p for t in q["topics"] for p in t["partitions"]], [p for t in a["responses"] for p in t["partitions"]], strict=False):
             rest = [entry for last, entry in self.log if last >= wanted["fetch_offset"]]
             if rest and got["records"]:
                 got["records"] = b"".join(rest[:4]) + b"".join(rest[4:5])[:20]

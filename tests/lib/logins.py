@@ -60,7 +60,7 @@ class Session(Wire):
         key = hmac.digest(hashlib.pbkdf2_hmac("sha512", password.encode(), base64.b64decode(fields["s"]), int(fields["i"])), b"Client Key", "sha512")
         last = "c=biws,r=" + fields["r"]
         signature = hmac.digest(hashlib.sha512(key).digest(), f"{first},{challenge},{last}".encode(), "sha512")
-        self.authenticate(last + ",p=" + base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode())
+        self.authenticate(last + ",p=" + base64.b64encode(bytes(a ^ b for a, b in zip(key, signature, strict=False))).decode())
         return self
 
     def bearer(self, token: str) -> "Session":

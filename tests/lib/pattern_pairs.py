@@ -125,7 +125,7 @@ def explanation(pair: Pair, ours: str, theirs: str) -> str | None:
             return "a repetition of nothing is refused"
         if re.search(r"\\[2-9]|(?<!\+\)-)\\1|&&[\]&]|\[\^?&&|\(\?<[=!][^)]*[*+?]" if java else r"\(\?P?<\d", pattern):
             return "a reference to no group, a one-sided &&, a lookbehind of varying length or a name that begins with a digit is refused"
-    elif "?" in ours and all(own in ("?", "-", other) for own, other in zip(ours, theirs * 2)):
+    elif "?" in ours and all(own in ("?", "-", other) for own, other in zip(ours, theirs * 2, strict=False)):
         return "the match is reported as too complex"
     elif java and not pair.text and re.search(r"\(\?m\).*\^", pattern):
         return "(?m)^ matches in an empty text"
@@ -133,7 +133,7 @@ def explanation(pair: Pair, ours: str, theirs: str) -> str | None:
         return "words consist of ASCII, as they do since Java 19"
     elif java and re.search(r"\\[<>]", pattern) and ours[:2] == theirs:
         return r"in a subscription, \< and \> are the ends of a word"
-    elif java and re.search(r"(\^|\\A).*\)\{2", pattern) and ours[2:] in ("--", ours[:2]) and all(o >= t for o, t in zip(ours, theirs)):
+    elif java and re.search(r"(\^|\\A).*\)\{2", pattern) and ours[2:] in ("--", ours[:2]) and all(o >= t for o, t in zip(ours, theirs, strict=False)):
         return "Java ends a repetition at an empty match, even below its minimum"
     elif re.search(r"\|.*(\^|\\A).*\)\{0\}", pattern) and ours[:2] == "nn" and theirs == "ny":
         return "PCRE2 10.42 heeds an anchor in a group that is repeated zero times"

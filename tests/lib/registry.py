@@ -30,7 +30,7 @@ def record(name, *fields, **more):
     """A request with an Avro record. A field is "name:type", or "name:type=default" with the default in JSON."""
     def field(text):
         declaration, _, default = text.partition("=")
-        return dict(zip(("name", "type"), declaration.split(":")), **({"default": json.loads(default)} if default else {}))
+        return dict(zip(("name", "type"), declaration.split(":"), strict=False), **({"default": json.loads(default)} if default else {}))
     return {"schema": json.dumps({"type": "record", "name": name, "fields": [field(f) for f in fields]}), **more}
 
 

@@ -13,7 +13,7 @@ NEEDS = {"background", "disk", "early start", "extras", "order", "pieces"}
 # The groups of tools/setup.sh that a test can declare, each with programs that a test cannot run unless it does.
 PROGRAMS = {"reference": "java javac mvn keytool", "go": "go", "node": "node npm", "browser": "chromium", "kerberos": "krb5kdc kdb5_util kinit",
             "containers": "podman debootstrap docker-compose", "networks": "nft", "shells": "zsh fish groff", "system": "systemd-analyze strace",
-            "clang": "clang", "checks": "clang-tidy shellcheck"}
+            "clang": "clang-22", "checks": "clang-tidy-22 shellcheck"}
 RELEASE_VARIANTS = {"tsan", "fuzz"}  # only cases of the release tier may use them
 # The packaged programs are the hardened objects, linked with other libraries and in another way. These subjects depend on that.
 LINKED_FOLDERS = "listen/", "security/"
@@ -126,7 +126,7 @@ def select(tier, names, build):
     def named(test, name):
         return (name in test.name or name == test.folder) and (not test.long or tier == "release" or name.startswith("long"))
     every = all_tests()
-    for before, test in zip(every, every[1:]):
+    for before, test in zip(every, every[1:], strict=False):
         if before.name == test.name:
             raise Refusal("several tests are called " + test.name)
     tests = [t for t in every if TIERS.index(t.tier) <= TIERS.index(tier or "release") and (build in (None, "asan") or "tested" in t.builds)]

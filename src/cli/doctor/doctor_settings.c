@@ -162,7 +162,7 @@ void doctor_settings(const struct exam *x, struct findings *out)
         if (r && !defaults_seen) note_minimum(x, r, out);
         defaults_seen |= r != NULL;
         if (r && idle) note_throttle(x, r, CONF_SOURCE_DYNAMIC_BROKER, out);
-        if (!doctor_is_moldau(&x->brokers[i])) continue;
+        if (!r || !doctor_is_moldau(&x->brokers[i])) continue;
         if (!moldau) judge_support(x, r, CONF_SOURCE_DYNAMIC_DEFAULT, out);
         judge_support(x, r, CONF_SOURCE_DYNAMIC_BROKER, out);
         moldau = true;

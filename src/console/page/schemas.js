@@ -16,10 +16,10 @@ function differences(old, now) {
     out = [];
   if (old.length * now.length > COMPARED_MAX) return [...old.map((line) => ["-", line]), ...now.map((line) => ["+", line])];
   const common = Array.from({ length: old.length + 1 }, () => new Uint16Array(now.length + 1));
-  for (let i = old.length; i--; )
-    for (let k = now.length; k--; )
+  for (let i = old.length; i--;)
+    for (let k = now.length; k--;)
       common[i][k] = same(old[i], now[k]) ? common[i + 1][k + 1] + 1 : Math.max(common[i + 1][k], common[i][k + 1]);
-  for (let i = 0, k = 0; i < old.length || k < now.length; ) {
+  for (let i = 0, k = 0; i < old.length || k < now.length;) {
     if (i < old.length && k < now.length && same(old[i], now[k])) out.push([" ", now[(i++, k++)]]);
     else if (k === now.length || (i < old.length && common[i + 1][k] >= common[i][k + 1])) out.push(["-", old[i++]]);
     else out.push(["+", now[k++]]);

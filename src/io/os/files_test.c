@@ -109,7 +109,7 @@ TEST(a_deleted_file_is_not_shrunk_while_it_is_open_or_has_another_name)
     CHECK(symlink(path, other) == 0 && os_unlink_held(NULL, other, &held) == 0 && held == -1);
     CHECK(link(path, other) == 0 && os_unlink_held(NULL, other, &held) == 0 && held == -1);
     int reader = open(path, O_RDONLY);
-    CHECK(os_unlink_held(NULL, path, &held) == 0 && held == -1);
+    CHECK(reader >= 0 && os_unlink_held(NULL, path, &held) == 0 && held == -1);
     CHECK_INT(lseek(reader, 0, SEEK_END), LARGE_BYTES);
     close(reader);
 }
@@ -118,7 +118,10 @@ TEST(a_deleted_file_is_not_shrunk_while_it_is_open_or_has_another_name)
 static bool kafka_can_lock(const char *path)
 {
     int status, child = fork();
-    if (child == 0) _exit(lockf(open(path, O_RDWR), F_TLOCK, 0) != 0);
+    if (child == 0) {
+        int fd = open(path, O_RDWR);
+        _exit(fd < 0 || lockf(fd, F_TLOCK, 0) != 0);
+    }
     return waitpid(child, &status, 0) == child && status == 0;
 }
 
@@ -140,7 +143,8 @@ TEST(either_kind_of_lock_excludes_ours)
     for (int kind = 0; kind < 2; kind++) {
         char path[] = "/tmp/moldau-files-test-XXXXXX";
         int fd = mkstemp(path), rival = open(path, O_RDWR);
-        CHECK(unlink(path) == 0 && (kind ? flock(rival, LOCK_EX) : lockf(rival, F_TLOCK, 0)) == 0);
+        CHECK(rival >= 0 && unlink(path) == 0);
+        CHECK((kind ? flock(rival, LOCK_EX) : lockf(rival, F_TLOCK, 0)) == 0);
         CHECK_INT(os_lock(NULL, fd), ERR_BUSY);
         close(rival);
         CHECK_INT(os_lock(NULL, fd), 0);

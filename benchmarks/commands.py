@@ -70,7 +70,7 @@ def commands() -> None:
         assert registry.http("POST", "/subjects/avro-value/versions", json.dumps({"schema": SCHEMA})).status == 200
         rows["an Avro upload, beside fastavro's encoding alone (CPU s)"] = {
             "moldau": spent([*tool, "avro", "--registry", registry.url, "--upload", str(lines), "--upload-format", "json"])[1],
-            "peer": spent([install.python("fastavro", ["fastavro==1.12.1"]), "-c", FASTAVRO, SCHEMA], lines)[1]}
+            "peer": spent([install.python("fastavro", ["fastavro==1.16.0"]), "-c", FASTAVRO, SCHEMA], lines)[1]}
     s.stop()
     rounds.table(f"{n:,} JSON records of 150 bytes", rows.items())
 

@@ -24,7 +24,7 @@ Summary: A Kafka broker and its tools, with pytest fixtures
 License: Apache-2.0
 Classifier: Framework :: Pytest
 Classifier: Operating System :: POSIX :: Linux
-Requires-Python: >=3.9
+Requires-Python: >=3.15
 Description-Content-Type: text/markdown
 
 {(PACKAGE / "README.md").read_text("utf-8")}""".encode()

@@ -26,6 +26,7 @@ jobs:
       - name: Check that the tag names the version
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(cat VERSION)"
+      - uses: ./.github/actions/languages
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -19,4 +19,5 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/languages
       - run: .ci/run

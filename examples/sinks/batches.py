@@ -2,8 +2,6 @@
 
 A sink is a function that stores a batch durably. Calling it again with the same records must change nothing. A record is acknowledged
 only after that function has returned, so a crash repeats records and never loses one."""
-from __future__ import annotations
-
 import base64
 import hashlib
 import http.client

@@ -2,8 +2,6 @@
 
 InfluxDB identifies a point by its measurement, tags and time. The offset as a tag would make a series of every record, so its last six
 digits become the nanoseconds below the record's millisecond."""
-from __future__ import annotations
-
 import json
 import re
 import urllib.parse

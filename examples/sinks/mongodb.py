@@ -1,6 +1,4 @@
 """Inserts each record into a MongoDB collection, with its topic, partition and offset as the _id. See docs/SINKS.md."""
-from __future__ import annotations
-
 from typing import Any
 
 import bson  # type: ignore[import-not-found, unused-ignore]

@@ -27,5 +27,5 @@
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-metadata</artifactId><version>${kafka}</version><classifier>test</classifier></dependency>
     <dependency><groupId>org.ow2.asm</groupId><artifactId>asm-tree</artifactId><version>9.9</version></dependency>
   </dependencies>
-  <build><plugins><plugin><artifactId>maven-dependency-plugin</artifactId><version>3.5.0</version></plugin></plugins></build>
+  <build><plugins><plugin><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version></plugin></plugins></build>
 </project>

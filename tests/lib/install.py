@@ -10,10 +10,10 @@ from broker import JAVAC, ROOT, sh
 
 CACHE = os.environ.get("MOLDAU_CACHE", os.path.expanduser("~/.cache/moldau"))
 HERE = ROOT + "/tests/clients"
-PYTHON = ["confluent-kafka==2.11.1", "kafka-python==2.2.15", "lz4==4.4.4", "python-snappy==0.7.3", "zstandard==0.23.0", "crc32c==2.7.1"]
+PYTHON = ["confluent-kafka==2.16.2", "kafka-python==3.0.13", "lz4==4.4.5", "python-snappy==0.7.3", "zstandard==0.26.0", "crc32c==2.9.post0"]
 
 GO_FLAGS = "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"  # Programs share Go's build cache only if they have the same.
-PROMETHEUS = "prometheus-client==0.22.1"
+PROMETHEUS = "prometheus-client==0.27.0"
 
 
 def once(name, key, install):
@@ -40,17 +40,17 @@ def debian_packages(*groups):
     sh("flock", CACHE + "/apt.lock", "bash", "-c", '. "$0"/tools/setup.sh && moldau_setup "$@"', ROOT, *groups, timeout=1100)
 
 
-def python(name="python", packages=PYTHON):
+def python(name="python", packages=PYTHON, base=sys.executable):
     """A Python with confluent-kafka and kafka-python, or with other packages."""
     def install(d):
-        sh(os.path.realpath(sys.executable), "-m", "venv", d, timeout=120)
+        sh(os.path.realpath(base), "-m", "venv", d, timeout=120)
         sh(d + "/bin/pip", "install", "-q", "--disable-pip-version-check", "--no-compile", *packages, timeout=600)
     return once(name, repr(packages) + sys.version, install) + "/bin/python3"
 
 
 def hypothesis():
     """A folder for sys.path."""
-    packages = ["hypothesis==6.135.0", "attrs==25.3.0", "sortedcontainers==2.4.0"]
+    packages = ["hypothesis==6.179.0", "attrs==26.2.0", "sortedcontainers==2.4.0"]
 
     def install(d):
         sh(os.path.realpath(sys.executable), "-m", "venv", d + "/venv", timeout=120)
@@ -61,7 +61,7 @@ def hypothesis():
 
 def signer():
     """A Python with Amazon's signer of tokens and clients that use it."""
-    packages = ["aws-msk-iam-sasl-signer-python==1.0.2", "confluent-kafka==2.11.1", "kafka-python==2.2.15"]
+    packages = ["aws-msk-iam-sasl-signer-python==1.0.2", "confluent-kafka==2.16.2", "kafka-python==3.0.13"]
 
     def install(d):
         sh(os.path.realpath(sys.executable), "-m", "venv", d, timeout=120)
@@ -71,7 +71,7 @@ def signer():
 
 def aws():
     """A Python with boto3, beside it the command aws."""
-    packages = ["boto3==1.45.6", "awscli==1.46.3"]
+    packages = ["boto3==1.45.15", "awscli==1.46.3"]
 
     def install(d):
         sh(os.path.realpath(sys.executable), "-m", "venv", d, timeout=120)
@@ -81,7 +81,7 @@ def aws():
 
 def lambda_python():
     """A Python with AWS's client of Lambda's runtime API, and with Powertools."""
-    return python("lambda", ["awslambdaric==4.2.3", "aws-lambda-powertools==3.42.2", "pydantic==2.14.4"])
+    return python("lambda", ["awslambdaric==4.2.3", "aws-lambda-powertools==3.42.3", "pydantic==2.14.4"])
 
 
 def go_version():
@@ -156,8 +156,8 @@ def go_program(name, folder):
     def install(d):
         for f in ("go.mod", "main.go"):
             shutil.copy(folder + "/" + f, d)
-        subprocess.run(["go", "mod", "tidy"], cwd=d, check=True, capture_output=True, timeout=900)
-        subprocess.run(["go", "build", *GO_FLAGS, "-o", "scenario", "."], cwd=d, check=True, capture_output=True, timeout=900)
+        # Unlike `go mod tidy`, this fetches nothing for the tests of the dependencies.
+        subprocess.run(["go", "build", "-mod=mod", *GO_FLAGS, "-o", "scenario", "."], cwd=d, check=True, capture_output=True, timeout=900)
     text = ""
     for f in ("go.mod", "main.go"):
         with open(folder + "/" + f) as source:
@@ -177,7 +177,14 @@ def telegraf():
 def java_command(libs, *folders):
     """Runs a class of a folder of jars, or of folders of classes, quickly: its archive is libs.jsa, where there is one."""
     return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=5", "-Xmn32m",
-            "-XX:SharedArchiveFile=" + libs + ".jsa", "-cp", ":".join((libs + "/*",) + folders)]
+            "-XX:SharedArchiveFile=" + libs + ".jsa", "-Xlog:cds=off", "-Xlog:aot=off", "-cp", ":".join((libs + "/*",) + folders)]
+
+
+def old_java(*class_path):
+    """Runs a class on Java 17. Before 3.9.1, Apache Kafka's logins call a method that later versions of Java refuse."""
+    debian_packages("old-java")
+    return ["/usr/lib/jvm/java-17-openjdk-%s/bin/java" % sh("dpkg", "--print-architecture").strip(), "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+            "-cp", ":".join(class_path)]
 
 
 def java_libs():
@@ -282,7 +289,7 @@ def older_kafka(version, *options):
 
 def moto():
     """A Python with boto3 and moto's server."""
-    packages = ["moto[s3]==5.2.5", "flask==3.1.1", "flask-cors==6.0.1", "crc32c==2.7.1"]
+    packages = ["moto[s3]==5.2.7", "flask==3.1.3", "flask-cors==6.1.0", "crc32c==2.9.post0"]
 
     def install(d):
         sh(os.path.realpath(sys.executable), "-m", "venv", d, timeout=120)

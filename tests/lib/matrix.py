@@ -9,11 +9,11 @@ from install import HERE
 
 # For each name, a function that installs the client, and returns its command and more environment.
 CLIENTS = {
-    "confluent-kafka 2.11.1 (Python)": lambda: ([install.python(), HERE + "/confluent_scenario.py"], {}),
-    "kafka-python 2.2.15": lambda: ([install.python(), HERE + "/kafka_python_scenario.py"], {}),
+    "confluent-kafka 2.16.2 (Python)": lambda: ([install.python(), HERE + "/confluent_scenario.py"], {}),
+    "kafka-python 3.0.13": lambda: ([install.python(), HERE + "/kafka_python_scenario.py"], {}),
     "Java 4.4.0": lambda: (install.java(), {}),
-    "franz-go 1.17.1 and Sarama 1.43.3 (Go)": lambda: ([install.go() + "/scenario"], {}),
-    "kafkajs 2.2.4 and confluent-kafka-javascript 1.10.1": lambda: (["node", HERE + "/js/main.js"], {"NODE_PATH": install.node() + "/node_modules"}),
+    "franz-go 1.22.6 and Sarama 1.63.0 (Go)": lambda: ([install.go() + "/scenario"], {}),
+    "kafkajs 2.2.4 and confluent-kafka-javascript 1.11.1": lambda: (["node", HERE + "/js/main.js"], {"NODE_PATH": install.node() + "/node_modules"}),
 }
 
 

@@ -5,7 +5,7 @@ import os
 import install
 from broker import ROOT, sh
 
-PYTEST = ["pytest==8.4.2", "kafka-python==2.2.15", "iniconfig==2.1.0", "packaging==25.0", "pluggy==1.6.0", "pygments==2.19.2"]
+PYTEST = ["pytest==9.2.0", "kafka-python==3.0.13", "iniconfig==2.3.1", "packaging==26.4", "pluggy==1.7.0", "pygments==3.0.0"]
 # A shell script that prints MAIN_JOB_OUTPUT, given a broker at $kafka.
 MAIN_JOB = """
 moldau topics --bootstrap-server "$kafka" --create --topic orders

@@ -9,6 +9,7 @@ After each case, and once more when the file ends, problems() reports:
    however they were started. For the others, their output is searched."""
 import collections
 import contextlib
+import ctypes
 import mmap
 import os
 import re
@@ -152,7 +153,8 @@ def finish(*processes, abruptly=False):
 def watch():
     global _reports
     if _reports is None:
-        fd = os.memfd_create("reports")
+        fd = ctypes.CDLL(None).memfd_create(b"reports", 0)  # conda-forge's Python lacks os.memfd_create
+        os.set_inheritable(fd, False)
         os.ftruncate(fd, REPORTS_BYTES)
         _reports = mmap.mmap(fd, REPORTS_BYTES)
         os.environ["TEST_REPORTS"] = "/proc/%d/fd/%d" % (os.getpid(), fd)

@@ -17,7 +17,7 @@ INDEXES = {"serde.send-type-ref": "false", "serde.send-indexes": "true", "serde.
 
 
 def python():
-    packages = ["confluent-kafka[avro,json,protobuf]==2.16.1"]
+    packages = ["confluent-kafka[avro,json,protobuf]==2.16.2"]
 
     def fetch(d):
         sh(os.path.realpath(sys.executable), "-m", "venv", d)
@@ -54,13 +54,13 @@ def exchange(registry, programs):
         written = run(registry, command, [f"{action} {f} {language}-{f} {value}" for action in ("register", "lookup", "latest") for f in FORMATS])
         equal(len(written), 9, language)
         equal([line for line in written if line.startswith("failed")], [], language)
-        for f, data in zip(FORMATS * 3, written):
+        for f, data in zip(FORMATS * 3, written, strict=False):
             latest = registry.ok(f"GET /subjects/{language}-{f}-value/versions/latest")
             equal((latest["version"], latest["id"], latest["schemaType"]), (1, int(data[:10], 16), f.upper()), language)
             reads.append(f"read {f} {language}-{f} {data}")
             values.append(json.loads(value))
     for language, command in programs.items():
         read = run(registry, command, reads)
-        equal([(asked, line) for asked, line in zip(reads, read) if line.startswith("failed")], [], language)
+        equal([(asked, line) for asked, line in zip(reads, read, strict=False) if line.startswith("failed")], [], language)
         equal([json.loads(line) for line in read], values, language)
     assert registry.ok("GET /subjects/shop%2Fmoney.proto/versions/1/referencedby")

@@ -1,6 +1,4 @@
 """A member of a share group that sends raw requests."""
-from __future__ import annotations
-
 import time
 from typing import Any
 

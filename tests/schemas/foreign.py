@@ -9,7 +9,7 @@ import install
 from broker import sh
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-PACKAGES = ["fastavro==1.12.1", "grpcio-tools==1.71.0", "protobuf==5.29.5", "googleapis-common-protos==1.70.0", "jsonschema==4.25.1", "msgpack==1.1.1"]
+PACKAGES = ["fastavro==1.16.0", "grpcio-tools==1.86.1", "protobuf==7.37.1", "googleapis-common-protos==1.76.1", "jsonschema==4.26.0", "msgpack==1.2.4"]
 
 
 def recorded(label, questions, command):

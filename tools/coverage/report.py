@@ -2,8 +2,6 @@
 
 Prints a figure for each place of src/, and writes the functions and lines that never ran to build/coverage/*.txt."""
 
-from __future__ import annotations
-
 import collections
 import fcntl
 import itertools

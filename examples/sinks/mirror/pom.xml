@@ -6,14 +6,14 @@
   <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>4.3.1</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>4.4.0</version></dependency>
   </dependencies>
   <build>
     <defaultGoal>dependency:copy-dependencies</defaultGoal>
     <plugins>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.5.0</version>
+        <version>3.11.0</version>
         <configuration>
           <outputDirectory>${project.basedir}/jars</outputDirectory>
           <includeArtifactIds>connect-mirror,connect-mirror-client,argparse4j</includeArtifactIds>

@@ -1,7 +1,5 @@
 """A real Kafka broker for tests, without Docker or a JVM."""
 
-from __future__ import annotations
-
 import os
 import selectors
 import subprocess

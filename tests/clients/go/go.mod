@@ -1,9 +1,9 @@
 module moldau/clients
 
-go 1.22
+go 1.27
 
 require (
-	github.com/IBM/sarama v1.43.3
-	github.com/twmb/franz-go v1.17.1
-	github.com/twmb/franz-go/pkg/kadm v1.13.0
+	github.com/IBM/sarama v1.63.0
+	github.com/twmb/franz-go v1.22.6
+	github.com/twmb/franz-go/pkg/kadm v1.20.1
 )

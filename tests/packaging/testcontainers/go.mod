@@ -1,5 +1,5 @@
 module moldau/testcontainers
 
-go 1.23.0
+go 1.27
 
-require github.com/testcontainers/testcontainers-go/modules/kafka v0.38.0
+require github.com/testcontainers/testcontainers-go/modules/kafka v0.45.0

@@ -1,5 +1,5 @@
 module moldau/serdes
 
-go 1.25
+go 1.27
 
-require github.com/confluentinc/confluent-kafka-go/v2 v2.14.1
+require github.com/confluentinc/confluent-kafka-go/v2 v2.16.1

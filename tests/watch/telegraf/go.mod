@@ -1,6 +1,6 @@
 module moldau/telegraf
 
-go 1.22
+go 1.27
 
-require github.com/influxdata/telegraf v1.30.0
+require github.com/influxdata/telegraf v1.41.0
 

@@ -129,8 +129,6 @@ def explanation(pair: Pair, ours: str, theirs: str) -> str | None:
         return "the match is reported as too complex"
     elif java and not pair.text and re.search(r"\(\?m\).*\^", pattern):
         return "(?m)^ matches in an empty text"
-    elif java and re.search(r"\\[bB]", pattern) and not pair.text.isascii():
-        return "words consist of ASCII, as they do since Java 19"
     elif java and re.search(r"\\[<>]", pattern) and ours[:2] == theirs:
         return r"in a subscription, \< and \> are the ends of a word"
     elif java and re.search(r"(\^|\\A).*\)\{2", pattern) and ours[2:] in ("--", ours[:2]) and all(o >= t for o, t in zip(ours, theirs, strict=False)):

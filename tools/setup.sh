@@ -25,7 +25,7 @@ moldau_packages() {
     kubernetes) echo etcd-server ;;
     reference) echo time ;;
     old-python) echo python3-venv ;;
-    old-java) echo openjdk-17-jre-headless ;;
+    old-java) echo openjdk-17-jdk-headless ;;
     esac
 }
 moldau_have() {

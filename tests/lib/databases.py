@@ -180,7 +180,7 @@ class Elasticsearch(Server):
         self.command = [program, *self.options(*self.OWN_SETTINGS)]
 
     def java_home(self):
-        return str(Path(shutil.which("java")).resolve().parents[1])
+        return install.old_java_home()  # these releases need a security manager
 
     def options(self, *more):
         return ["-E" + s for s in [*self.SETTINGS, "http.port=%d" % self.port, "transport.port=%d" % free_port(), *more]]

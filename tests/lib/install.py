@@ -180,11 +180,14 @@ def java_command(libs, *folders):
             "-XX:SharedArchiveFile=" + libs + ".jsa", "-Xlog:cds=off", "-Xlog:aot=off", "-cp", ":".join((libs + "/*",) + folders)]
 
 
+def old_java_home():
+    debian_packages("old-java")
+    return "/usr/lib/jvm/java-17-openjdk-" + sh("dpkg", "--print-architecture").strip()
+
+
 def old_java(*class_path):
     """Runs a class on Java 17. Before 3.9.1, Apache Kafka's logins call a method that later versions of Java refuse."""
-    debian_packages("old-java")
-    return ["/usr/lib/jvm/java-17-openjdk-%s/bin/java" % sh("dpkg", "--print-architecture").strip(), "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-            "-cp", ":".join(class_path)]
+    return [old_java_home() + "/bin/java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", ":".join(class_path)]
 
 
 def java_libs():

@@ -27,9 +27,6 @@ jobs:
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(cat VERSION)"
       - uses: ./.github/actions/languages
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
       - run: packaging/release.sh
         env:
           PART: ${{ matrix.part }}/${{ strategy.job-total }}

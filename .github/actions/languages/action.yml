@@ -3,9 +3,14 @@ description: Installs the languages that the tests need and Debian lacks
 runs:
   using: composite
   steps:
-    - uses: actions/setup-python@v6
+    # The builds of actions/setup-python need a newer glibc than Debian 12 has. The release tier also needs micromamba itself.
+    - uses: mamba-org/setup-micromamba@v2
       with:
-        python-version-file: .python-version
+        init-shell: none
+    - shell: bash
+      run: |
+        micromamba create -y -p /opt/python -c conda-forge "python=$(cat .python-version)"
+        ln -s /opt/python/bin/python3 /usr/local/bin/python3
     - uses: actions/setup-go@v6
       with:
         go-version-file: packaging/go/go.mod

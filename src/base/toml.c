@@ -271,7 +271,7 @@ static struct toml *inline_table(struct reader *r)
         pair(r, t);
         if (r->failed) return NULL;
         blank_lines(r);
-        if (!take(r, ',') && peek(r) != '}') return fail(r, "} is missing");
+        if (!take(r, ',') && peek(r) != '}') return fail(r, "a comma or } is missing");
     }
     t->u.in.origin = TOML_INLINE;
     return t;

@@ -1,8 +1,8 @@
 # Sourced by ./run, ./test and ./bench: installs what is missing and builds.
 # People source it into their own shell too, so nothing here calls exit.
-# moldau_setup GROUP...: build (compiler, libraries), test (what all tests need; each declares its other groups), reference (Java, Maven),
+# moldau_setup GROUP...: build (compiler, libraries), test (what all tests need; each declares its other groups), reference (for Apache Kafka),
 # arm64 or amd64 (the cross compiler for that processor), emulator (qemu), machines (qemu for whole systems),
-# kubernetes (what a test cluster needs beside conda-forge's programs).
+# kubernetes (what a test cluster needs beside conda-forge's programs). The languages of a group are only checked.
 moldau_packages() {
     case $1 in
     build) echo gcc g++ make python3 libc6-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev librdkafka-dev libjansson-dev libexpat1-dev libmicrohttpd-dev libsqlite3-dev libyaml-dev libcurl4-openssl-dev libpcre2-dev libxxhash-dev libkrb5-dev ;;

@@ -96,7 +96,8 @@ static int put_snapshot_title(struct dump *d, const char *name)
     if (!all_digits(offset, 20) || !parse_i64(offset, &o))
         rc = dump_throw(d, "java.lang.NumberFormatException", "For input string: \"%s\"", offset);
     else if (n < 31)
-        rc = dump_throw(d, "java.lang.StringIndexOutOfBoundsException", "begin 21, end 31, length %zu", n);
+        rc = dump_throw(d, "java.lang.StringIndexOutOfBoundsException",
+                        "Range [21, 31) out of bounds for length %zu", n);
     else if (!all_digits(epoch, 10) || !parse_i64(epoch, &e) || e > INT32_MAX)
         rc = dump_throw(d, "java.lang.NumberFormatException", "For input string: \"%s\"", epoch);
     else strbuf_printf(&d->out, "Snapshot end offset: %lld, epoch: %lld\n", (long long)o, (long long)e);

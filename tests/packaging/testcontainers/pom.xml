@@ -2,6 +2,6 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>moldau</groupId><artifactId>testcontainers</artifactId><version>1</version>
   <dependencies>
-    <dependency><groupId>org.testcontainers</groupId><artifactId>kafka</artifactId><version>1.21.4</version></dependency>
+    <dependency><groupId>org.testcontainers</groupId><artifactId>testcontainers-kafka</artifactId><version>2.0.5</version></dependency>
   </dependencies>
 </project>

@@ -43,7 +43,7 @@ public class EmbeddedKafkaCluster {
         given.forEach((name, value) -> settings.put(name, value.toString()));
     }
 
-    String address(int n) {
+    private String address(int n) {
         return "localhost:" + (firstPort + n);
     }
 

@@ -5,7 +5,7 @@ import time
 
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewPartitions, NewTopic
-from kafka.errors import InvalidTopicError, KafkaConnectionError, TopicAlreadyExistsError
+from kafka.errors import InvalidTopicError, KafkaConnectionError, TopicAlreadyExistsError, UnknownBrokerIdError
 
 bootstrap, prefix = sys.argv[1], sys.argv[2]
 REPLICAS = int(os.environ.get("REPLICAS", 1))
@@ -88,6 +88,7 @@ def _():
 
 def asked_again(f):
     """An admin client of kafka-python never connects again to a broker that it has lost: await_ready() raises before it tries.
+    It also keeps the ID of a controller that has left.
     Among several brokers one may have been away, so a new client asks."""
     def g():
         global admin
@@ -95,7 +96,7 @@ def asked_again(f):
         while True:
             try:
                 return f()
-            except KafkaConnectionError:
+            except (KafkaConnectionError, UnknownBrokerIdError):
                 if REPLICAS == 1 or time.time() > end:
                     raise
                 time.sleep(0.2)

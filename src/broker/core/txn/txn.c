@@ -9,7 +9,8 @@
  *
  * Without KIP-890, a request does not say which transaction it belongs to. A coordinator that was replaced
  * a moment ago could mistake the next transaction for a repetition of the last. In a cluster, it therefore
- * answers a repetition only after writing the state again, which only the current one can do (must_prove). */
+ * answers a repetition only after writing the state again, which only the current one can do (must_prove).
+ * The same goes for an error that ends a producer or its transaction, unless a later epoch is known. */
 #include "txn/txn_int.h"
 #include "base/grow.h"
 #include "base/hash.h"
@@ -132,12 +133,19 @@ static struct txn *take_token(struct txn_shard *s, uint64_t token)
     return map_del(&s->changes, hash_u64(token), &token, eq_token);
 }
 
+/* An id without a producer exists only while its tombstone is written, as the proof that it is unknown. */
+static bool is_known(const struct txn *t)
+{
+    return t && t->now.producer_id >= 0;
+}
+
 /* ---- answers and changes ---- */
 static void answer(struct ctx *c, struct txn_waiter *w, int16_t error)
 {
     struct txn_effects *e = c->e;
     if (!w) return;
     w->error = error;
+    if (error) w->part_errors = NULL;
     e->answered = grown_z(e->answered, e->answered_n, &e->answered_cap, sizeof(struct txn_waiter *));
     e->answered[e->answered_n++] = w;
 }
@@ -161,8 +169,29 @@ static void change(struct ctx *c, struct txn *t, struct txn_meta *next, struct t
     put_token(c->s, t);
     t->waiter = w;
     e->appends = grown_z(e->appends, e->appends_n, &e->appends_cap, sizeof *e->appends);
-    e->appends[e->appends_n++] =
-        (struct txn_append){t->token, txn_record(&e->arena, t->id, &t->next, c->s->config.version)};
+    e->appends[e->appends_n++] = (struct txn_append){
+        t->token, txn_record(&e->arena, t->id, is_known(t) ? &t->next : NULL, c->s->config.version)};
+}
+
+/* Answers once the state has been written again. A replaced coordinator may have missed what makes the
+ * request valid, and its write fails. t is NULL for an unknown id. */
+static void answer_proven(struct ctx *c, struct txn *t, int16_t error)
+{
+    if (!c->s->config.replicated) refuse(c, error);
+    else if (t && t->step != IDLE) refuse(c, KERR_CONCURRENT_TRANSACTIONS);
+    else {
+        if (!t) t = make(c->s, c->ev->id);
+        struct txn_meta n = txn_meta_copy(&t->now);
+        t->refusal = error;
+        change(c, t, &n, c->ev->waiter);
+    }
+}
+
+/* Refuses a request with another producer id or epoch. Epochs only grow, so an older one needs no proof. */
+static void refuse_producer(struct ctx *c, struct txn *t, int64_t id, int16_t epoch, int16_t error)
+{
+    if (t && t->now.producer_id == id && epoch < t->now.epoch) refuse(c, error);
+    else answer_proven(c, t, error);
 }
 
 /* Whether "that is done already" must be written again before it is said. Before version 2 a request does not
@@ -267,7 +296,8 @@ static void on_init(struct ctx *c)
         t->now.producer_id = take_id(c);
     }
     if (t->step != IDLE) refuse(c, KERR_CONCURRENT_TRANSACTIONS);
-    else if (goes_on && !may_go_on(t, ev->init.producer_id, expected)) refuse(c, KERR_PRODUCER_FENCED);
+    else if (goes_on && !may_go_on(t, ev->init.producer_id, expected))
+        answer_proven(c, t, KERR_PRODUCER_FENCED);
     else if (t->now.state == TXN_ONGOING) fence(c, t, ev->waiter);
     else {
         struct txn_meta n = t->now;
@@ -285,7 +315,7 @@ static void on_init(struct ctx *c)
             n.last_epoch = goes_on ? n.epoch : -1;
             n.epoch++;
         } else if (expected != n.last_epoch) { /* else it asks again, and has it */
-            refuse(c, KERR_PRODUCER_FENCED);
+            refuse_producer(c, t, ev->init.producer_id, expected, KERR_PRODUCER_FENCED);
             return;
         }
         change(c, t, &n, ev->waiter);
@@ -293,17 +323,21 @@ static void on_init(struct ctx *c)
 }
 
 /* ---- AddPartitionsToTxn, AddOffsetsToTxn ---- */
-static void verify(struct ctx *c, const struct txn *t)
+static void verify(struct ctx *c, struct txn *t)
 {
     struct txn_waiter *w = c->ev->waiter;
+    bool lacks = false;
     w->part_errors = arena_zalloc(w->arena, (size_t)c->ev->add.n, sizeof *w->part_errors);
-    for (int32_t i = 0; i < c->ev->add.n; i++)
+    for (int32_t i = 0; i < c->ev->add.n; i++) {
         w->part_errors[i] = txn_meta_has(&t->now, &c->ev->add.parts[i]) ? 0 : KERR_TRANSACTION_ABORTABLE;
-    answer(c, w, 0);
+        lacks |= w->part_errors[i] != 0;
+    }
+    if (lacks) answer_proven(c, t, 0);
+    else answer(c, w, 0);
 }
 static int16_t add_error(const struct txn *t, const struct txn_event *ev)
 {
-    if (t->now.producer_id != ev->add.producer_id) return KERR_INVALID_PRODUCER_ID_MAPPING;
+    if (!is_known(t) || t->now.producer_id != ev->add.producer_id) return KERR_INVALID_PRODUCER_ID_MAPPING;
     if (t->now.epoch != ev->add.producer_epoch) return KERR_PRODUCER_FENCED;
     bool ends = t->now.state == TXN_PREPARE_COMMIT || t->now.state == TXN_PREPARE_ABORT;
     return ends ? KERR_CONCURRENT_TRANSACTIONS : 0;
@@ -332,12 +366,11 @@ static void on_add(struct ctx *c)
     const struct txn_event *ev = c->ev;
     struct txn *t = find(c->s, ev->id);
     bool busy = t && t->step != IDLE && !ev->add.verify_only;
-    int16_t error = !t     ? KERR_INVALID_PRODUCER_ID_MAPPING
-                    : busy ? KERR_CONCURRENT_TRANSACTIONS
-                           : add_error(t, ev);
+    int16_t error = busy ? KERR_CONCURRENT_TRANSACTIONS : add_error(t, ev);
     /* Brokers send the requests of all producers on one connection, so a stuck change must hold none. */
     if (busy && ev->add.waits && ev->mono_ms < t->busy_since_ms + PATIENCE_MS) hold(c, t);
-    else if (error) refuse(c, error);
+    else if (error == KERR_CONCURRENT_TRANSACTIONS) refuse(c, error);
+    else if (error) refuse_producer(c, t, ev->add.producer_id, ev->add.producer_epoch, error);
     else if (ev->add.verify_only) verify(c, t);
     else if (has_all(t, ev) && !must_prove(c, ev->add.version)) answer(c, ev->waiter, 0);
     else {
@@ -350,14 +383,15 @@ static void answer_all(struct ctx *c, struct list *l, int16_t error)
 {
     while (!list_empty(l)) answer(c, LIST_ENTRY(list_pop_front(l), struct txn_waiter, turn), error);
 }
-/* Those that were held, in one record. */
-static void add_held(struct ctx *c, struct txn *t)
+/* Those that were held, in one record. `failure` is the error of the change that they have waited for. */
+static void add_held(struct ctx *c, struct txn *t, int16_t failure)
 {
     struct txn_meta n = txn_meta_copy(&t->now);
     heap_cancel(&c->s->patience, &t->patience);
     while (!list_empty(&t->held)) {
         struct txn_waiter *w = LIST_ENTRY(list_pop_front(&t->held), struct txn_waiter, turn);
         int16_t error = add_error(t, w->ev);
+        if (error && failure && c->s->config.replicated) error = failure; /* nothing was proven */
         if (error || (has_all(t, w->ev) && !must_prove(c, w->ev->add.version))) {
             answer(c, w, error);
             continue;
@@ -367,6 +401,7 @@ static void add_held(struct ctx *c, struct txn *t)
     }
     if (list_empty(&t->joined)) txn_meta_free(&n);
     else change(c, t, &n, NULL);
+    if (!is_known(t)) forget(c->s, t);
 }
 
 /* ---- EndTxn ---- */
@@ -401,11 +436,12 @@ static void on_end(struct ctx *c)
     const struct txn_event *ev = c->ev;
     struct txn *t = find(c->s, ev->id);
     bool again = t && asks_again(t, ev), bumps = ev->end.version >= VERSION_BUMPS;
-    if (!t) refuse(c, KERR_INVALID_PRODUCER_ID_MAPPING);
-    else if (t->step != IDLE) refuse(c, KERR_CONCURRENT_TRANSACTIONS);
-    else if (t->now.producer_id != ev->end.producer_id && !again) refuse(c, KERR_INVALID_PRODUCER_ID_MAPPING);
+    if (t && t->step != IDLE) refuse(c, KERR_CONCURRENT_TRANSACTIONS);
+    else if (!t || (t->now.producer_id != ev->end.producer_id && !again))
+        answer_proven(c, t, KERR_INVALID_PRODUCER_ID_MAPPING);
     else if (t->now.epoch != ev->end.producer_epoch && !(again && has_ended(t)))
-        refuse(c, KERR_PRODUCER_FENCED); /* late ones too, which would end the next transaction */
+        /* Late ones too, which would end the next transaction. */
+        refuse_producer(c, t, ev->end.producer_id, ev->end.producer_epoch, KERR_PRODUCER_FENCED);
     else {
         enum txn_state s = t->now.state, same = ev->end.commit ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT;
         bool open = s == TXN_ONGOING && !again,
@@ -422,12 +458,7 @@ static void on_end(struct ctx *c)
             answer(c, ev->waiter, 0);
         } else if (again && s == TXN_COMPLETE_ABORT) {
             refuse(c, KERR_PRODUCER_FENCED); /* its time was up; clients can recover from this error */
-        } else if (c->s->config.replicated) {
-            /* This error is fatal, and a replaced coordinator may have missed the transaction's begin. */
-            struct txn_meta n = txn_meta_copy(&t->now);
-            t->refuses = true;
-            change(c, t, &n, ev->waiter);
-        } else refuse(c, KERR_INVALID_TXN_STATE);
+        } else answer_proven(c, t, KERR_INVALID_TXN_STATE);
     }
 }
 
@@ -450,7 +481,7 @@ static void on_describe(struct ctx *c)
 {
     struct txn_waiter *w = c->ev->waiter;
     const struct txn *t = find(c->s, c->ev->id);
-    if (!t) {
+    if (!is_known(t)) {
         refuse(c, KERR_TRANSACTIONAL_ID_NOT_FOUND);
         return;
     }
@@ -463,7 +494,8 @@ static void on_list(struct ctx *c)
 {
     struct txn_waiter *w = c->ev->waiter;
     w->views = arena_zalloc(w->arena, c->s->txns.n, sizeof *w->views);
-    MAP_FOREACH(it, struct txn, t, &c->s->txns) view(w, t, false, &w->views[w->views_n++]);
+    MAP_FOREACH(it, struct txn, t, &c->s->txns)
+    if (is_known(t)) view(w, t, false, &w->views[w->views_n++]);
     answer(c, w, 0);
 }
 
@@ -482,7 +514,8 @@ static void failed(struct ctx *c, struct txn *t, int err)
         return;
     }
     t->fence_failed |= t->fences;
-    t->fences = t->refuses = false;
+    t->fences = false;
+    t->refusal = 0;
     txn_meta_free(&t->next);
     t->step = IDLE;
     if (w) w->producer_id = w->producer_epoch = -1;
@@ -498,18 +531,19 @@ static void on_appended(struct ctx *c)
     if (!t) return; /* a tombstone's */
     if (c->ev->appended.error) {
         failed(c, t, c->ev->appended.error);
-        if (t->step == IDLE) add_held(c, t);
+        if (t->step == IDLE) add_held(c, t, append_error(c->ev->appended.error));
         return;
     }
     struct txn_waiter *w = t->waiter;
     /* After a fence, the client asks again, and has its turn then. */
-    int16_t error = t->fences ? KERR_CONCURRENT_TRANSACTIONS : t->refuses ? KERR_INVALID_TXN_STATE : 0;
+    int16_t error = t->fences ? KERR_CONCURRENT_TRANSACTIONS : t->refusal;
     txn_meta_free(&t->now);
     t->now = t->next;
     t->next = (struct txn_meta){0};
     t->waiter = NULL;
     t->step = IDLE;
-    t->fences = t->fence_failed = t->refuses = false;
+    t->fences = t->fence_failed = false;
+    t->refusal = 0;
     watch_time(c, t);
     struct txn_meta told = t->now;
     if (t->now.state == TXN_PREPARE_COMMIT || t->now.state == TXN_PREPARE_ABORT) {
@@ -522,7 +556,7 @@ static void on_appended(struct ctx *c)
         w->producer_epoch = error ? -1 : told.epoch;
         answer(c, w, error);
     }
-    if (t->step == IDLE) add_held(c, t);
+    if (t->step == IDLE) add_held(c, t, 0);
 }
 static void on_marked(struct ctx *c)
 {

@@ -33,7 +33,7 @@ struct txn {
     struct list joined;        /* struct txn_waiter: their partitions are part of this change, too */
     struct list held;          /* struct txn_waiter: TXN_ADD until the change is over */
     struct heap_node patience; /* of who is held */
-    bool refuses;              /* it only proves the state for which an EndTxn is refused */
+    int16_t refusal;           /* it only proves the state for which the waiter gets this error */
     bool fences;               /* it ends a transaction that somebody else has begun */
     bool fence_failed;         /* the epoch was bumped for a fence that was not written */
     struct heap_node timer;    /* of its transaction, or until UNWRITTEN is tried again */

@@ -216,6 +216,87 @@ TEST(a_coordinator_that_may_be_replaced_proves_that_nothing_was_begun)
     CHECK_INT(add(r, 7, 2, 0, 2), 0);
     end(r);
 }
+TEST(a_coordinator_that_may_be_replaced_proves_that_it_has_missed_no_epoch_or_id)
+{
+    struct rig *r = rig();
+    r->s.config.replicated = true;
+    init(r, -1, -1);
+    CHECK_STR(init(r, -1, -1), "0 7/1");
+    for (int replaced = 1; replaced >= 0; replaced--) {
+        r->refuses = replaced;
+        CHECK_INT(add(r, 7, 2, 0, 2), replaced ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_PRODUCER_FENCED);
+        CHECK_INT(add(r, 8, 0, 0, 2),
+                  replaced ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_INVALID_PRODUCER_ID_MAPPING);
+        CHECK_STR(finish(r, 7, 2, true, 2), replaced ? "15 -1/-1" : "90 -1/-1");
+        CHECK_STR(finish(r, 8, 0, true, 2), replaced ? "15 -1/-1" : "49 -1/-1");
+        CHECK_STR(init(r, 7, 2), replaced ? "15 -1/-1" : "90 -1/-1");
+        CHECK_STR(init(r, 8, 0), replaced ? "15 -1/-1" : "90 -1/-1");
+    }
+
+    int written_n = r->log_n;
+    CHECK_INT(add(r, 7, 0, 0, 2), KERR_PRODUCER_FENCED);
+    CHECK_STR(finish(r, 7, 0, true, 2), "90 -1/-1");
+    CHECK_INT(r->log_n, written_n);
+    again(r);
+    CHECK_INT(add(r, 7, 1, 0, 2), 0);
+    end(r);
+}
+TEST(a_coordinator_that_may_be_replaced_proves_that_an_id_is_unknown)
+{
+    struct rig *r = rig();
+    struct adds held;
+    r->s.config.replicated = true;
+    r->refuses = true;
+    CHECK_INT(add(r, 7, 0, 0, 2), KERR_COORDINATOR_NOT_AVAILABLE);
+    CHECK_STR(finish(r, 7, 0, true, 2), "15 -1/-1");
+    r->refuses = false;
+    CHECK_INT(add(r, 7, 0, 0, 2), KERR_INVALID_PRODUCER_ID_MAPPING);
+    CHECK_STR(finish(r, -1, -1, false, 2), "49 -1/-1");
+    CHECK_INT(r->s.txns.n, 0);
+
+    /* While the tombstone is written. */
+    struct txn_waiter w = {.arena = &r->arena};
+    struct txn_event ev = {.type = TXN_END, .waiter = &w, .id = slice_cstr("x"), .end = {7, 0, true, 2}};
+    struct txn_effects e;
+    ev.mono_ms = r->now;
+    txn_effects_init(&e);
+    CHECK_INT(txn_step(&r->s, &ev, &e), 0);
+    CHECK_STR(state(r), "none");
+    CHECK_STR(init(r, -1, -1), "51 -1/-1");
+    add_later(r, &held, -1, -1, 0);
+    CHECK_INT(held.w.error, -99);
+    r->refuses = true;
+    effects(r, &e);
+    txn_effects_fini(&e);
+    CHECK_INT(held.w.error, KERR_COORDINATOR_NOT_AVAILABLE);
+    CHECK_INT(r->s.txns.n, 0);
+
+    r->refuses = false;
+    again(r);
+    CHECK_STR(state(r), "none");
+    CHECK_STR(init(r, -1, -1), "0 7/0");
+    end(r);
+}
+TEST(a_coordinator_that_may_be_replaced_proves_that_a_partition_was_not_added)
+{
+    struct rig *r = rig();
+    const struct txn_part parts[] = {{slice_cstr("t"), 0}, {slice_cstr("t"), 1}};
+    struct txn_event ev = {
+        .type = TXN_ADD, .waiter = &r->w, .id = slice_cstr("x"), .add = {7, 0, parts, 2, true, 0}};
+    r->s.config.replicated = true;
+    init(r, -1, -1);
+    add(r, 7, 0, 0, 0);
+    r->refuses = true;
+    step(r, &ev);
+    CHECK_INT(r->w.error, KERR_COORDINATOR_NOT_AVAILABLE);
+    CHECK(!r->w.part_errors);
+    r->refuses = false;
+    step(r, &ev);
+    CHECK_INT(r->w.error, 0);
+    CHECK_INT(r->w.part_errors[0], 0);
+    CHECK_INT(r->w.part_errors[1], KERR_TRANSACTION_ABORTABLE);
+    end(r);
+}
 TEST(with_version_2_each_transaction_has_an_epoch)
 {
     struct rig *r = rig();

@@ -85,7 +85,7 @@ struct record_scan {
     int err;
     bool stream_bad; /* err is that of the compressed stream, not of the records in it */
     size_t at, have;
-    uint8_t buf[8192];
+    uint8_t buf[64 << 10]; /* zlib is slower within 32 KiB of a call's start */
 };
 int record_scan_init(struct record_scan *s, struct kp_unpack *u, const uint8_t *batch,
                      const struct batch_head *h, size_t max_out) MUST_USE;

@@ -129,6 +129,36 @@ TEST(a_scan_sees_the_outline_of_every_record)
     kp_unpack_free(u);
 }
 
+TEST(a_scan_reads_each_field_across_the_end_of_its_buffer)
+{
+    static struct record_scan s;
+    static const uint8_t zeros[sizeof s.buf];
+    struct record_header header = {slice_of(zeros, 70), slice_of(zeros, 70)};
+    struct kp_unpack *u = kp_unpack_new();
+    for (size_t room = 0; room < 400; room++) {
+        struct batch_builder b;
+        struct batch_head h = {0};
+        struct record_outline o;
+        struct kp_writer w;
+        kp_writer_init(&w, 0);
+        batch_builder_init(&b);
+        b.codec = KP_CODEC_LZ4;
+        batch_add(&b, 0, KP_EMPTY, slice_of(zeros, sizeof zeros - room), NULL, 0);
+        batch_add(&b, 1 << 20, slice_of(zeros, 71), slice_of(zeros, 72), &header, 1);
+        CHECK_INT(batch_finish(&b, &w), 0);
+        CHECK_INT(batch_head_parse(kp_writer_slice(&w), &h), 0);
+
+        CHECK_INT(record_scan_init(&s, u, w.p, &h, 1 << 20), 0);
+        CHECK(record_scan_next(&s, &o) && record_scan_next(&s, &o));
+        CHECK(o.time_delta_ms == 1 << 20 && o.key_bytes == 71 && o.value_bytes == 72 && o.headers_n == 1);
+        CHECK(!record_scan_next(&s, &o));
+        CHECK_INT(s.err, 0);
+        batch_builder_fini(&b);
+        kp_writer_fini(&w);
+    }
+    kp_unpack_free(u);
+}
+
 TEST(cut_and_damaged_batches_are_refused_or_read_within_bounds)
 {
     struct prng prng;

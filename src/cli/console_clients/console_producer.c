@@ -26,7 +26,7 @@
 #define RECORD_OVERHEAD_BYTES 7
 /* An idempotent librdkafka sends each partition one batch in a round trip, so batches must grow early. */
 #define BULK_BYTES (128 << 10)
-#define BULK_BATCH_BYTES (512 << 10)
+#define BULK_BATCH_BYTES 1000000
 #define SPREAD_BYTES (1 << 20) /* so much input is spread over the partitions as if batches had not grown */
 #define PROPAGATION_MS_MAX (INT32_MAX / 1000) /* librdkafka converts it to microseconds in an int */
 
@@ -495,7 +495,7 @@ static int batches_enlarge(struct console_producer *p)
     if (!p->connected || p->lost ||
         !rk_topic_number(p->rk, p->topic, "max.message.bytes", METADATA_WAIT_MS_MAX, &limit))
         return 0;
-    int64_t bytes = min_i64(limit / 2, BULK_BATCH_BYTES);
+    int64_t bytes = min_i64(limit - limit / 6, BULK_BATCH_BYTES); /* snappy can add a sixth */
     if (bytes <= p->batch_bytes) return 0;
     await_deliveries(p);
     if (rk_signal || p->lost) return 0;

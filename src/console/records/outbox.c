@@ -6,7 +6,7 @@
 #include "kp/compress.h"
 #include "os/blocking.h"
 
-#define BATCH_BYTES (512 << 10)
+#define BATCH_BYTES 990000 /* one for each round trip; below the default limit of every Kafka release */
 #define TIMEOUT_MS 8000
 #define LEADERS_MAX 32
 #define SEND_BYTES (2 << 20) /* also what one partition gets of the records without a key */

@@ -38,6 +38,14 @@ struct producer_request {
 };
 
 /* ---- batches ---- */
+static bool batch_takes(const struct producer *p, const struct batch_builder *b,
+                        const struct producer_record *r)
+{
+    size_t bytes = batch_builder_bytes(b) + r->key.n + r->value.n;
+    for (int32_t i = 0; i < r->headers_n; i++) bytes += r->headers[i].name.n + r->headers[i].value.n;
+    return !p->conf.batch_bytes || bytes < p->conf.batch_bytes;
+}
+
 static void batch_encode(const struct producer *p, struct producer_queue *q)
 {
     int64_t now_ms = os_wall_ms(p->client->shard->os);
@@ -52,8 +60,7 @@ static void batch_encode(const struct producer *p, struct producer_queue *q)
         const struct producer_record *r = &e->record;
         batch_add(&b, r->time_ms < 0 ? now_ms : r->time_ms, r->key, r->value, r->headers, r->headers_n);
         q->batch_last = e;
-        if (q->oversize || b.count == q->count_max ||
-            (p->conf.batch_bytes && batch_builder_bytes(&b) >= p->conf.batch_bytes))
+        if (q->oversize || b.count == q->count_max || (e->next && !batch_takes(p, &b, &e->next->record)))
             break;
     }
     b.codec = q->oversize ? p->conf.oversize_codec : p->conf.codec;

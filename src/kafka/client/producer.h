@@ -38,10 +38,11 @@ struct producer_conf {
     int16_t acks;              /* 0, 1, or -1 for all in-sync replicas */
     int32_t broker_timeout_ms; /* how long the leader waits for its followers */
     int64_t timeout_ms;        /* for one request with its retries; 0 means the client's timeout */
-    /* A batch is closed when it reaches this size, and halved if the broker rejects it as too large. With 0,
-     * a partition's records form a single batch, so that all or none of them are written. */
+    /* A batch takes no further record whose contents would bring it to this size. It is halved if the broker
+     * rejects it as too large. With 0, a partition's records form a single batch, so that all or none of them
+     * are written. */
     size_t batch_bytes;
-    int codec; /* KP_CODEC_*; it may be changed at any time */
+    int codec;          /* KP_CODEC_*; it may be changed at any time */
     int oversize_codec; /* if set, a single record that is rejected as too large is sent again with it */
     /* Optional; called for each written batch. It must not call the producer. base_offset is -1 if the
      * broker does not report it: with acks 0, and for some duplicates. */

@@ -243,6 +243,19 @@ TEST(batches_are_closed_at_their_size_and_halved_if_too_large_unless_they_are_at
     teardown();
 }
 
+TEST(a_batch_ends_before_a_record_that_does_not_fit)
+{
+    static char large[1000];
+    memset(large, 'c', sizeof large);
+    setup(PRODUCER_AT_LEAST_ONCE, false);
+    producer.conf.batch_bytes = sizeof large;
+    letters_add(0, "ab");
+    producer_add(&producer, &(struct producer_record){.time_ms = -1, .value = slice_of(large, sizeof large)});
+    CHECK_INT(letters_write(0, "de"), 0);
+    CHECK_STR(strbuf_cstr(&acknowledged), "0:0+2 0:2+1 0:3+2 ");
+    teardown();
+}
+
 TEST(a_change_of_leader_ends_the_flush_at_most_once_or_with_a_fixed_broker)
 {
     for (int fixed = 0; fixed < 2; fixed++) {

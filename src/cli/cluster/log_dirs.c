@@ -137,8 +137,9 @@ static int describe(struct admin *a, struct id_set *asked, const char *topics, j
     struct strbuf json;
     strbuf_init(&json);
     int code = 1;
-    if (caller_metadata(&a->c, NULL, 0, &meta, &a->why)) {
-        snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.TimeoutException");
+    int rc = caller_metadata(&a->c, NULL, 0, &meta, &a->why);
+    if (rc) {
+        admin_note_failure(a, rc);
         (void)admin_uncaught(a);
         goto out;
     }
@@ -165,10 +166,8 @@ static int describe(struct admin *a, struct id_set *asked, const char *topics, j
         kp_describe_log_dirs_request_init(&req);
         req.topics_n = -1;
         strbuf_reset(&a->why);
-        int rc = caller_call(&a->c, query.v[i], KP_API_DESCRIBE_LOG_DIRS, -1, &req, &resp, &a->why);
-        if (rc)
-            snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.%s",
-                     rc == ERR_UNSUPPORTED_VERSION ? "UnsupportedVersionException" : "TimeoutException");
+        rc = caller_call(&a->c, query.v[i], KP_API_DESCRIBE_LOG_DIRS, -1, &req, &resp, &a->why);
+        if (rc) admin_note_failure(a, rc);
         else if (resp.error_code) rc = admin_fail_code(a, resp.error_code, (struct slice){0});
         if (rc) {
             (void)admin_uncaught(a);

@@ -130,13 +130,23 @@ void admin_close(struct admin *a)
     strbuf_fini(&a->why);
 }
 
+int16_t admin_failure_code(int rc)
+{
+    int16_t code = err_kafka(rc);
+    bool is_final = rc == err_of_kafka(code) && !client_error_passes(rc);
+    return is_final ? code : (int16_t)KERR_REQUEST_TIMED_OUT;
+}
+
+void admin_note_failure(struct admin *a, int rc)
+{
+    exception_of(admin_failure_code(rc), a->exception);
+}
+
 int admin_call(struct admin *a, int16_t key, int16_t version_max, const void *req, void *resp)
 {
     strbuf_reset(&a->why);
     int rc = caller_call(&a->c, CALLER_ANY_NODE, key, version_max, req, resp, &a->why);
-    if (rc)
-        snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.%s",
-                 rc == ERR_UNSUPPORTED_VERSION ? "UnsupportedVersionException" : "TimeoutException");
+    if (rc) admin_note_failure(a, rc);
     return rc;
 }
 

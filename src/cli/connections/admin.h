@@ -54,6 +54,11 @@ int admin_quorum(struct admin *a, struct kp_describe_quorum_response *out) MUST_
 /* Notes a failure of our own or of the broker; they return a negative ERR_*. */
 int admin_fail(struct admin *a, const char *exception, const char *fmt, ...) PRINTF_LIKE(3, 4);
 int admin_fail_code(struct admin *a, int16_t code, struct slice message);
+/* The error code for a call that has failed with rc. As in Java's admin client, a refusal keeps its code, and
+ * whatever could be retried ends as a timeout. */
+int16_t admin_failure_code(int rc);
+/* Sets the exception for such a call, which has left its reason in a->why. */
+void admin_note_failure(struct admin *a, int rc);
 /* The Java class of an error code. */
 void exception_of(int16_t code, char out[128]);
 /* "[time] ERROR exception: why\n (logger)" to stderr. */

@@ -51,7 +51,7 @@ int admin_configure(struct admin *a, enum admin_resource type, struct slice reso
     int rc = node == CALLER_ANY_NODE
                  ? admin_decide(a, KP_API_INCREMENTAL_ALTER_CONFIGS, &q, &resp, configure_code)
                  : caller_call(&a->c, node, KP_API_INCREMENTAL_ALTER_CONFIGS, -1, &q, &resp, &a->why);
-    if (rc) snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.TimeoutException");
+    if (rc) admin_note_failure(a, rc);
     for (int32_t i = 0; rc == 0 && i < resp.responses_n; i++)
         if (resp.responses[i].error_code)
             rc = admin_fail_code(a, resp.responses[i].error_code, resp.responses[i].error_message);

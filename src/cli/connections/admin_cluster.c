@@ -92,8 +92,7 @@ int admin_decide(struct admin *a, int16_t key, const void *req, void *resp, int1
         strbuf_reset(&a->why);
         rc = caller_call(&a->c, node, key, -1, req, resp, &a->why);
         if (rc) {
-            snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.%s",
-                     rc == ERR_UNSUPPORTED_VERSION ? "UnsupportedVersionException" : "TimeoutException");
+            admin_note_failure(a, rc);
             return rc;
         }
         int16_t error = code(resp);

@@ -361,11 +361,13 @@ int16_t group_delete(struct admin *a, struct slice id)
     struct kp_delete_groups_response resp;
     int32_t node;
     strbuf_reset(&a->why);
-    if (caller_group_coordinator(&a->c, id, &node, &a->why)) return KERR_COORDINATOR_NOT_AVAILABLE;
+    int rc = caller_group_coordinator(&a->c, id, &node, &a->why);
+    if (rc) return admin_failure_code(rc);
     kp_delete_groups_request_init(&req);
     req.groups_names = &id;
     req.groups_names_n = 1;
-    if (group_call(a, node, KP_API_DELETE_GROUPS, -1, &req, &resp)) return KERR_REQUEST_TIMED_OUT;
+    rc = group_call(a, node, KP_API_DELETE_GROUPS, -1, &req, &resp);
+    if (rc) return admin_failure_code(rc);
     return resp.results_n == 1 ? resp.results[0].error_code : (int16_t)KERR_UNKNOWN_SERVER_ERROR;
 }
 
@@ -428,7 +430,8 @@ static int16_t delete_parts(struct admin *a, struct slice group, struct deletion
     struct kp_offset_delete_response resp;
     int32_t node;
     strbuf_reset(&a->why);
-    if (caller_group_coordinator(&a->c, group, &node, &a->why)) return KERR_COORDINATOR_NOT_AVAILABLE;
+    int rc = caller_group_coordinator(&a->c, group, &node, &a->why);
+    if (rc) return admin_failure_code(rc);
     kp_offset_delete_request_init(&req);
     req.group_id = group;
     req.topics = arena_zalloc(&a->c.arena, (size_t)n + 1, sizeof *req.topics);
@@ -442,7 +445,8 @@ static int16_t delete_parts(struct admin *a, struct slice group, struct deletion
         struct kp_offset_delete_request_topic *t = &req.topics[req.topics_n - 1];
         t->partitions[t->partitions_n++].partition_index = v[i].part;
     }
-    if (group_call(a, node, KP_API_OFFSET_DELETE, -1, &req, &resp)) return KERR_REQUEST_TIMED_OUT;
+    rc = group_call(a, node, KP_API_OFFSET_DELETE, -1, &req, &resp);
+    if (rc) return admin_failure_code(rc);
     for (int32_t i = 0; i < resp.topics_n; i++)
         for (int32_t k = 0; k < resp.topics[i].partitions_n; k++)
             for (int32_t j = 0; j < n; j++)

@@ -110,8 +110,6 @@ int group_call(struct admin *a, int32_t node, int16_t key, int16_t version_max, 
         rc = s.name.p ? coordinator_find(a, &s) : 0;
         if (rc) break;
     }
-    if (rc)
-        exception_of(rc == ERR_UNSUPPORTED_VERSION ? KERR_UNSUPPORTED_VERSION : KERR_REQUEST_TIMED_OUT,
-                     a->exception);
+    if (rc) admin_note_failure(a, rc);
     return rc;
 }

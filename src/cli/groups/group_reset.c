@@ -86,8 +86,10 @@ static int partitions_count(struct admin *a, struct slice topic, int32_t *n)
     struct kp_metadata_response m;
     strbuf_reset(&a->why);
     int rc = caller_metadata(&a->c, &topic, 1, &m, &a->why);
-    if (rc)
-        return admin_fail(a, "org.apache.kafka.common.errors.TimeoutException", "%s", strbuf_cstr(&a->why));
+    if (rc) {
+        admin_note_failure(a, rc);
+        return rc;
+    }
     int16_t code = m.topics_n == 1 ? m.topics[0].error_code : (int16_t)KERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (code) return admin_fail_code(a, code, slice_cstr(group_error_text(code)));
     *n = m.topics[0].partitions_n;

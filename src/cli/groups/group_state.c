@@ -125,7 +125,7 @@ int group_describe(struct admin *a, struct slice id, struct group_state *out)
     strbuf_reset(&a->why);
     int rc = caller_group_coordinator(&a->c, id, &out->coordinator, &a->why);
     if (rc) {
-        snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.TimeoutException");
+        admin_note_failure(a, rc);
         return rc;
     }
     struct kp_consumer_group_describe_request modern;
@@ -513,8 +513,10 @@ int group_list(struct admin *a, const struct slice *states, int32_t states_n, co
         lists_classic |= types[i].n == 7 && strncasecmp((const char *)types[i].p, "classic", 7) == 0;
     strbuf_reset(&a->why);
     int rc = caller_metadata(&a->c, NULL, 0, &m, &a->why);
-    if (rc)
-        return admin_fail(a, "org.apache.kafka.common.errors.TimeoutException", "%s", strbuf_cstr(&a->why));
+    if (rc) {
+        admin_note_failure(a, rc);
+        return rc;
+    }
     resp = take(a, m.brokers_n, sizeof *resp);
     for (int32_t i = 0; i < m.brokers_n && rc == 0; i++) {
         rc = group_call(a, m.brokers[i].node_id, KP_API_LIST_GROUPS, -1, &req, &resp[i]);

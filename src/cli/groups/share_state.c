@@ -19,7 +19,7 @@ int share_coordinator(struct admin *a, struct slice id, int32_t *node)
 {
     strbuf_reset(&a->why);
     int rc = caller_group_coordinator(&a->c, id, node, &a->why);
-    if (rc) exception_of(err_kafka(rc), a->exception);
+    if (rc) admin_note_failure(a, rc);
     return rc;
 }
 

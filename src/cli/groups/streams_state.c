@@ -34,7 +34,7 @@ int streams_state_get(struct admin *a, struct slice id, bool with_description, s
     *out = (struct streams_state){.group.id = id};
     strbuf_reset(&a->why);
     int rc = caller_group_coordinator(&a->c, id, &out->group.coordinator, &a->why);
-    if (rc) exception_of(KERR_REQUEST_TIMED_OUT, a->exception);
+    if (rc) admin_note_failure(a, rc);
     else rc = group_call(a, out->group.coordinator, KP_API_STREAMS_GROUP_DESCRIBE, -1, &req, &resp);
     if (rc) return rc;
     if (resp.groups_n != 1) return admin_fail_code(a, KERR_UNKNOWN_SERVER_ERROR, KP_EMPTY);

@@ -120,7 +120,7 @@ static int find_leaders(struct admin *a, struct targets *t)
     int rc = caller_metadata(&a->c, names, names_n, &meta, &a->why);
     free(names);
     if (rc) {
-        snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.TimeoutException");
+        admin_note_failure(a, rc);
         return rc;
     }
     for (int32_t i = 0; i < t->n; i++) {
@@ -163,9 +163,7 @@ static void ask_leader(struct admin *a, struct targets *t, int32_t leader)
     }
     strbuf_reset(&a->why);
     int rc = caller_call(&a->c, leader, KP_API_DELETE_RECORDS, -1, &req, &resp, &a->why);
-    if (rc)
-        snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.%s",
-                 rc == ERR_UNSUPPORTED_VERSION ? "UnsupportedVersionException" : "TimeoutException");
+    if (rc) admin_note_failure(a, rc);
     for (int32_t i = 0; i < t->n; i++) {
         struct target *x = &t->v[i];
         if (x->leader != leader) continue;

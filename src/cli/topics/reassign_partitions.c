@@ -43,8 +43,9 @@ static void find_placed(struct admin *a, const struct slice *topics, int32_t top
     *out = (struct layout){0};
     if (!topics_n) return;
     strbuf_reset(&a->why);
-    if (caller_metadata(&a->c, topics, topics_n, &m, &a->why)) {
-        snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.TimeoutException");
+    int rc = caller_metadata(&a->c, topics, topics_n, &m, &a->why);
+    if (rc) {
+        admin_note_failure(a, rc);
         reassign_die_of(a);
     }
     size_t n = 0;
@@ -87,7 +88,7 @@ static void describe_dirs(struct admin *a, int32_t broker, struct kp_describe_lo
     q.topics_n = -1;
     strbuf_reset(&a->why);
     int rc = caller_call(&a->c, broker, KP_API_DESCRIBE_LOG_DIRS, -1, &q, out, &a->why);
-    if (rc) snprintf(a->exception, sizeof a->exception, "org.apache.kafka.common.errors.TimeoutException");
+    if (rc) admin_note_failure(a, rc);
     else if (out->error_code) rc = admin_fail_code(a, out->error_code, (struct slice){0});
     if (rc) reassign_die_of(a);
 }

@@ -85,8 +85,7 @@ static int find_topics(struct topics *t, bool exclude_internal)
     }
     int32_t asked_n = text ? plain_names(&t->a.c.arena, text, &asked) : -1;
     rc = caller_metadata(&t->a.c, asked, asked_n, &t->meta, &t->a.why);
-    if (rc)
-        snprintf(t->a.exception, sizeof t->a.exception, "org.apache.kafka.common.errors.TimeoutException");
+    if (rc) admin_note_failure(&t->a, rc);
     t->names = arena_zalloc(&t->a.c.arena, (size_t)(rc ? 0 : t->meta.topics_n), sizeof *t->names);
     for (int32_t i = 0; rc == 0 && i < t->meta.topics_n; i++) {
         const struct kp_metadata_response_topic *m = &t->meta.topics[i];

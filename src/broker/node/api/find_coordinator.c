@@ -112,19 +112,27 @@ static void answer_find(void *arg)
     API_REPLY(r, find_coordinator, &out);
 }
 
+/* A key that is denied or invalid does not create the coordinators' topic. */
+static bool needs_topic(struct req *r, int8_t type, struct slice key)
+{
+    if (type == KEY_GROUP) return api_may(r, ACL_DESCRIBE, ACL_GROUP, key);
+    if (type == KEY_TRANSACTION) return api_may(r, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, key);
+    return type == KEY_SHARE && is_share_key(key) &&
+           api_may(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
+}
+
 void api_find_coordinator(struct req *r)
 {
     struct broker *b = req_broker(r);
     struct finding *f = arena_zalloc(&r->arena, 1, sizeof *f);
     f->r = r;
     if (!API_READ(r, find_coordinator, &f->in)) return;
-    bool kept = f->in.key_type == KEY_GROUP || f->in.key_type == KEY_TRANSACTION;
-    if (f->in.key_type == KEY_SHARE)
-        kept = f->in.coordinator_keys_n > 0 && is_share_key(f->in.coordinator_keys[0]) &&
-               api_may(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, slice_cstr(ACL_CLUSTER_NAME));
-    if (!kept || image_topic(&b->image, slice_cstr(topic_of(f->in.key_type)))) {
-        answer_find(f);
-        return;
-    }
-    coordinator_topic_create(r, topic_of(f->in.key_type), answer_find, f);
+    const char *topic = topic_of(f->in.key_type);
+    const struct slice *keys = r->version >= 4 ? f->in.coordinator_keys : &f->in.key;
+    int32_t keys_n = r->version >= 4 ? f->in.coordinator_keys_n : 1;
+    bool missing = !image_topic(&b->image, slice_cstr(topic)), creates = false;
+    for (int32_t i = 0; missing && !creates && i < keys_n; i++)
+        creates = needs_topic(r, f->in.key_type, keys[i]);
+    if (creates) coordinator_topic_create(r, topic, answer_find, f);
+    else answer_find(f);
 }

@@ -187,10 +187,12 @@ static void answer_proven(struct ctx *c, struct txn *t, int16_t error)
     }
 }
 
-/* Refuses a request with another producer id or epoch. Epochs only grow, so an older one needs no proof. */
+/* Refuses a request with another producer id or epoch. Epochs only grow, so one below a written epoch needs
+ * no proof. */
 static void refuse_producer(struct ctx *c, struct txn *t, int64_t id, int16_t epoch, int16_t error)
 {
-    if (t && t->now.producer_id == id && epoch < t->now.epoch) refuse(c, error);
+    bool is_written = t && !t->fences && !t->fence_failed;
+    if (is_written && t->now.producer_id == id && epoch < t->now.epoch) refuse(c, error);
     else answer_proven(c, t, error);
 }
 
@@ -367,7 +369,8 @@ static void on_add(struct ctx *c)
     struct txn *t = find(c->s, ev->id);
     bool busy = t && t->step != IDLE && !ev->add.verify_only;
     int16_t error = busy ? KERR_CONCURRENT_TRANSACTIONS : add_error(t, ev);
-    /* Brokers send the requests of all producers on one connection, so a stuck change must hold none. */
+    /* Brokers send the requests of all producers on one connection, so none waits long for another's change.
+     */
     if (busy && ev->add.waits && ev->mono_ms < t->busy_since_ms + PATIENCE_MS) hold(c, t);
     else if (error == KERR_CONCURRENT_TRANSACTIONS) refuse(c, error);
     else if (error) refuse_producer(c, t, ev->add.producer_id, ev->add.producer_epoch, error);

@@ -241,6 +241,24 @@ TEST(a_coordinator_that_may_be_replaced_proves_that_it_has_missed_no_epoch_or_id
     CHECK_INT(add(r, 7, 1, 0, 2), 0);
     end(r);
 }
+TEST(a_timeout_that_was_not_written_fences_nobody)
+{
+    struct rig *r = rig();
+    r->s.config.replicated = true;
+    r->s.config.version = 0;
+    init(r, -1, -1);
+    add(r, 7, 0, 0, 0);
+    r->refuses = true;
+    r->now += 5000;
+    step(r, &(struct txn_event){.type = TXN_TICK});
+    CHECK_INT(add(r, 7, 0, 0, 0), KERR_COORDINATOR_NOT_AVAILABLE);
+    r->refuses = false;
+    CHECK_INT(add(r, 7, 0, 0, 0), KERR_PRODUCER_FENCED);
+    r->now += 500;
+    step(r, &(struct txn_event){.type = TXN_TICK});
+    CHECK_STR(state(r), "CompleteAbort");
+    end(r);
+}
 TEST(a_coordinator_that_may_be_replaced_proves_that_an_id_is_unknown)
 {
     struct rig *r = rig();

@@ -492,8 +492,7 @@ static int batches_enlarge(struct console_producer *p)
     char text[24];
     int64_t limit;
     p->may_enlarge = false;
-    if (!p->connected || p->lost ||
-        !rk_topic_number(p->rk, p->topic, "max.message.bytes", METADATA_WAIT_MS_MAX, &limit))
+    if (!p->connected || p->lost || !rk_topic_batch_bytes_max(p->rk, p->topic, METADATA_WAIT_MS_MAX, &limit))
         return 0;
     int64_t bytes = min_i64(limit - limit / 6, BULK_BATCH_BYTES); /* snappy can add a sixth */
     if (bytes <= p->batch_bytes) return 0;

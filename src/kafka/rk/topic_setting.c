@@ -18,14 +18,17 @@ static const char *setting_find(rd_kafka_event_t *event, const char *name)
     return NULL;
 }
 
-bool rk_topic_number(rd_kafka_t *rk, const char *topic, const char *name, int wait_ms, int64_t *out)
+bool rk_topic_batch_bytes_max(rd_kafka_t *rk, const char *topic, int wait_ms, int64_t *out)
 {
     rd_kafka_ConfigResource_t *resource = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic);
     if (!resource) return false;
     rd_kafka_queue_t *results = rd_kafka_queue_new(rk);
     rd_kafka_DescribeConfigs(rk, &resource, 1, NULL, results);
     rd_kafka_event_t *event = rd_kafka_queue_poll(results, wait_ms);
-    bool found = text_i64(slice_cstr(setting_find(event, name)), out);
+    int64_t segment_bytes;
+    bool found = text_i64(slice_cstr(setting_find(event, "max.message.bytes")), out);
+    if (found && text_i64(slice_cstr(setting_find(event, "segment.bytes")), &segment_bytes))
+        *out = min_i64(*out, segment_bytes);
     rd_kafka_event_destroy(event);
     rd_kafka_queue_destroy(results);
     rd_kafka_ConfigResource_destroy(resource);

@@ -1,4 +1,4 @@
-/* Reads a topic's setting over the connections of a librdkafka client. */
+/* Reads a topic's settings over the connections of a librdkafka client. */
 #ifndef MOLDAU_RK_TOPIC_SETTING_H
 #define MOLDAU_RK_TOPIC_SETTING_H
 
@@ -6,8 +6,8 @@
 
 #include <librdkafka/rdkafka.h>
 
-/* Returns false if the setting is no number, if the client may not read it, or if no response comes in time.
- */
-bool rk_topic_number(rd_kafka_t *rk, const char *topic, const char *name, int wait_ms, int64_t *out) MUST_USE;
+/* The size of the largest batch that the topic takes. Returns false if the client may not read its settings,
+ * if they lack max.message.bytes, or if no response comes in time. */
+bool rk_topic_batch_bytes_max(rd_kafka_t *rk, const char *topic, int wait_ms, int64_t *out) MUST_USE;
 
 #endif

@@ -358,7 +358,7 @@ static struct toml *number(struct reader *r)
         if (whole(s, &t->u.whole)) return t;
         t->type = TOML_REAL;
         if (real(s, &t->u.real)) return t;
-        if (n >= 8 && (raw[4] == '-' || raw[2] == ':')) return fail(r, "dates and times are not supported");
+        if (n >= 5 && (raw[4] == '-' || raw[2] == ':')) return fail(r, "dates and times are not supported");
     }
     return fail(r, "invalid value; strings must be quoted");
 }

@@ -11,6 +11,7 @@ TEST(invalid_files_are_refused_with_their_line)
         {"[cluster]\nlocal.port = 1\n[cluster.local.tls]\n", ""},
         {"[cluster.local.tls]\n[cluster]\n[cluster.local]\n", ""},
         {"[cluster.local]\n[cluster]\nlocal.port = 1\n", "3: nothing can be added to that table here"},
+        {"a = 07:32\n", "1: dates and times are not supported"},
         {"[user]\n[user]\n", "2: this section appears twice"},
         {"user = { }\n[user.ann]\n", "2: nothing can be added to a table in { }"},
         {"\"\"\"port\"\"\" = 1\n", "1: a name cannot stand in triple quotes"},

@@ -238,6 +238,8 @@ void conf_report_init(struct conf_report *out, const struct conf *c);
 void conf_report_fini(struct conf_report *r);
 /* "" or a sentence for a name that is no setting and of no known family. */
 void conf_warn_unknown(struct slice name, struct strbuf *warnings);
+/* Whether the name is a broker's setting, or belongs to a family of names that a plug-in reads. */
+bool conf_name_is_known(struct slice name);
 /* Fills in moldau's defaults, checks what concerns several settings, and parses listeners and voters. To be
  * called after loading, and again after a dynamic change of listeners. Without controller.quorum.voters and
  * controller.quorum.bootstrap.servers, and with process.roles absent or both roles, the node is solo: node.id

@@ -27,8 +27,6 @@ const enum conf_id *conf_family(enum conf_id id, int *n);
 /* Recomputes the value in force of one setting. */
 void conf_refresh(struct conf *c, enum conf_id id);
 struct conf_extra *conf_extra_find(const struct conf *c, struct slice name);
-/* Whether the name is a broker's setting, or belongs to a family of names that a plug-in reads. */
-bool conf_name_is_known(struct slice name);
 /* Checks that concern several settings. */
 int conf_local_retention_check(const struct conf *c, struct strbuf *err) MUST_USE;
 void conf_check_cross(const struct conf *c, struct strbuf *errors);

@@ -25,7 +25,8 @@
 #include <strings.h>
 
 enum { OP_SET = 0, OP_DELETE = 1, OP_APPEND = 2, OP_SUBTRACT = 3 };
-#define CHANGES_MAX 10000 /* of one request, as in Kafka */
+#define CHANGES_MAX 10000     /* of one request, as in Kafka */
+#define UNKNOWN_NAMES_MAX 100 /* of brokers in one request; each is compared with every setting's name */
 #define CORDONED_LOG_DIRS "cordoned.log.dirs"
 
 struct change {
@@ -454,10 +455,8 @@ static int range_check(const struct conf *node, struct change c, struct strbuf *
 
 /* An Apache Kafka controller stores a broker's settings unchecked, and protects no topic. Only the broker
  * itself knows the names of its log directories. */
-static int change_check_here(struct req *r, int8_t type, struct slice resource, struct change c,
-                             struct strbuf *why)
+static int change_check_here(struct req *r, struct slice resource, struct change c, struct strbuf *why)
 {
-    if (type != RESOURCE_BROKER || (c.op != OP_SET && c.op != OP_APPEND)) return 0;
     const struct broker *b = req_broker(r);
     int64_t id;
     if (!text_i64(resource, &id)) id = -1;
@@ -478,15 +477,30 @@ static int change_check_here(struct req *r, int8_t type, struct slice resource, 
     return slice_eq_cstr(c.name, CORDONED_LOG_DIRS) ? cordons_check(b, c.value, why) : 0;
 }
 
+/* unknown_n counts the unknown names of brokers' settings in all resources of the request. */
+static int resource_check_here(struct req *r, const struct alter_resource *x, int32_t *unknown_n,
+                               struct strbuf *why)
+{
+    int rc = 0;
+    for (const struct change *c = x->changes; rc == 0 && c < x->changes + x->n; c++) {
+        if (x->type != RESOURCE_BROKER || (c->op != OP_SET && c->op != OP_APPEND)) continue;
+        if (*unknown_n > UNKNOWN_NAMES_MAX ||
+            (!conf_name_is_known(c->name) && ++*unknown_n > UNKNOWN_NAMES_MAX)) {
+            strbuf_printf(why, "A request may set at most %d unknown settings of brokers.",
+                          UNKNOWN_NAMES_MAX);
+            return ERR_POLICY_VIOLATION;
+        }
+        rc = change_check_here(r, x->name, *c, why);
+    }
+    return rc;
+}
+
 static int32_t resources_refused(struct req *r, const struct alter_resource *v, int32_t n)
 {
     struct strbuf why = {0};
-    int32_t refused = 0;
+    int32_t refused = 0, unknown_n = 0;
     for (const struct alter_resource *x = v; x < v + n; x++) {
-        int rc = 0;
-        for (int32_t k = 0; rc == 0 && k < x->n; k++)
-            rc = change_check_here(r, x->type, x->name, x->changes[k], &why);
-        refused += rc || x->type == RESOURCE_BROKER_LOGGER;
+        refused += resource_check_here(r, x, &unknown_n, &why) || x->type == RESOURCE_BROKER_LOGGER;
         strbuf_reset(&why);
     }
     strbuf_fini(&why);
@@ -553,13 +567,10 @@ bool api_configs_stay_here(struct req *r)
 }
 
 /* Returns whether this node refuses the resource without asking the controller. */
-static bool alter_refused_here(struct altering *al, struct alter_resource *x)
+static bool alter_refused_here(struct altering *al, struct alter_resource *x, int32_t *unknown_n)
 {
-    struct strbuf why;
-    int rc = 0;
-    strbuf_init(&why);
-    for (int32_t i = 0; rc == 0 && i < x->n; i++)
-        rc = change_check_here(al->r, x->type, x->name, x->changes[i], &why);
+    struct strbuf why = {0};
+    int rc = resource_check_here(al->r, x, unknown_n, &why);
     if (rc && !x->error) {
         x->error = err_kafka(rc);
         x->message = keep(&al->r->arena, &why);
@@ -583,13 +594,14 @@ static void alter(struct altering *al)
 {
     struct broker *b = req_broker(al->r);
     bool local = al->n > 0;
+    int32_t unknown_n = 0;
     alter_mark_twice(al);
     for (int32_t i = 0; i < al->n; i++) {
         struct alter_resource *x = &al->v[i];
         if (!x->twice) x->error = configs_denied(al->r, ACL_ALTER_CONFIGS, x->type, x->name);
         /* Kafka refuses a broker's settings without a message. */
         if (x->error) x->message = slice_cstr(x->type == RESOURCE_BROKER ? NULL : kafka_error_text(x->error));
-        local &= alter_refused_here(al, x) || x->type == RESOURCE_BROKER_LOGGER;
+        local &= alter_refused_here(al, x, &unknown_n) || x->type == RESOURCE_BROKER_LOGGER;
     }
     if (local) {
         al->op.who = api_who(al->r);

@@ -59,7 +59,7 @@ static bool only_controllers_answer(struct req *r)
 {
     const struct conf *c = &req_broker(r)->conf;
     if (r->conn->listener->controller || (conf_alone(c) && (c->solo || !changes_voters(r)))) return false;
-    return kp_api_find(r->key)->forwardable && !api_configs_stay_here(r);
+    return kp_api_find(r->key)->forwardable;
 }
 
 /* The first message of a ZooKeeper client looks like Produce 0. Its protocol version, 0, and the last
@@ -85,7 +85,8 @@ void api_handle(struct req *r)
         int16_t least = r->key == KP_API_PRODUCE ? KP_PRODUCE_FIRST : h->min;
         if (r->version >= least && r->version <= h->max) {
             if (!only_controllers_answer(r)) h->handle(r);
-            else if (!protected_refuse_deletion(r) && !protected_refuse_settings(r)) api_forward(r);
+            else if (!protected_refuse_deletion(r) && !protected_refuse_settings(r) && !api_configs_split(r))
+                api_forward(r);
             return;
         }
         if (is_of_zookeeper(r)) {

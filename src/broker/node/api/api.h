@@ -19,11 +19,15 @@ void api_handle(struct req *r);
 bool api_admit(struct req *r) MUST_USE;
 /* The same for a handler that has decoded whether the request names a node as its sender. */
 bool api_classify(struct req *r, bool claims_node) MUST_USE;
-/* Returns whether r alters settings and needs no controller: it changes log levels, which are each broker's
- * own, or cordons a directory that this broker does not have. */
-bool api_configs_stay_here(struct req *r);
+/* For a request that is about to be forwarded. The broker itself answers for log levels, and for the settings
+ * that it refuses. If r has such a part, this forwards only the rest, responds and returns true. */
+bool api_configs_split(struct req *r);
 /* Hands it to the active controller, whose answer becomes its own (envelope.c). */
 void api_forward(struct req *r);
+/* The same with another body. `merge` reads the body of the controller's response, and writes r's own without
+ * sending it. It returns an error if it cannot. */
+void api_forward_part(struct req *r, struct slice body, int (*merge)(void *arg, struct kp_reader *in),
+                      void *arg);
 /* Initializes ask with an Envelope that holds a request in the name of r's client. The caller sets call.resp
  * and done. */
 struct controller_ask;

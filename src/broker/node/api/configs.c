@@ -38,8 +38,9 @@ struct alter_resource {
     struct slice name;
     struct change *changes;
     int32_t n;
-    bool twice;   /* named by another entry, too */
-    bool replace; /* AlterConfigs: what is not named goes back to its default */
+    bool twice;     /* named by another entry, too */
+    bool replace;   /* AlterConfigs: what is not named goes back to its default */
+    bool forwarded; /* the controller answers for it, and this broker for others */
     int16_t error;
     struct slice message;
 };
@@ -495,18 +496,6 @@ static int resource_check_here(struct req *r, const struct alter_resource *x, in
     return rc;
 }
 
-static int32_t resources_refused(struct req *r, const struct alter_resource *v, int32_t n)
-{
-    struct strbuf why = {0};
-    int32_t refused = 0, unknown_n = 0;
-    for (const struct alter_resource *x = v; x < v + n; x++) {
-        refused += resource_check_here(r, x, &unknown_n, &why) || x->type == RESOURCE_BROKER_LOGGER;
-        strbuf_reset(&why);
-    }
-    strbuf_fini(&why);
-    return refused;
-}
-
 static struct alter_resource *resources_of_incremental(const struct kp_incremental_alter_configs_request *in,
                                                        struct arena *a)
 {
@@ -538,45 +527,52 @@ static struct alter_resource *resources_of_legacy(const struct kp_alter_configs_
     return v;
 }
 
-/* Returns the resources of a request that alters settings, in a. Any other request has none. */
-static struct alter_resource *resources_peek(struct req *r, struct arena *a, int32_t *n)
+/* Decodes a request that is about to be forwarded. Returns false unless it alters settings. */
+static bool alter_peek(struct req *r, struct altering *al)
 {
     struct kp_incremental_alter_configs_request in;
     struct kp_alter_configs_request legacy;
-    *n = 0;
+    struct arena *a = &r->arena;
     if (r->key == KP_API_INCREMENTAL_ALTER_CONFIGS &&
         kp_incremental_alter_configs_request_read(api_reader(r), a, r->version, &in) == 0) {
-        *n = in.resources_n;
-        return resources_of_incremental(&in, a);
+        *al = (struct altering){.r = r,
+                                .v = resources_of_incremental(&in, a),
+                                .n = in.resources_n,
+                                .validate_only = in.validate_only,
+                                .incremental = true};
+        return true;
     }
     if (r->key != KP_API_ALTER_CONFIGS ||
         kp_alter_configs_request_read(api_reader(r), a, r->version, &legacy))
-        return NULL;
-    *n = legacy.resources_n;
-    return resources_of_legacy(&legacy, a);
+        return false;
+    *al = (struct altering){.r = r,
+                            .v = resources_of_legacy(&legacy, a),
+                            .n = legacy.resources_n,
+                            .validate_only = legacy.validate_only};
+    return true;
 }
 
-bool api_configs_stay_here(struct req *r)
-{
-    struct arena a = {0};
-    int32_t n;
-    const struct alter_resource *v = resources_peek(r, &a, &n);
-    bool all = n > 0 && resources_refused(r, v, n) == n;
-    arena_fini(&a);
-    return all;
-}
-
-/* Returns whether this node refuses the resource without asking the controller. */
-static bool alter_refused_here(struct altering *al, struct alter_resource *x, int32_t *unknown_n)
+/* Returns whether this node answers for the resource without asking the controller. */
+static bool alter_stays_here(struct altering *al, struct alter_resource *x, int32_t *unknown_n)
 {
     struct strbuf why = {0};
     int rc = resource_check_here(al->r, x, unknown_n, &why);
-    if (rc && !x->error) {
+    if (rc) {
         x->error = err_kafka(rc);
         x->message = keep(&al->r->arena, &why);
     }
     strbuf_fini(&why);
-    return rc != 0;
+    return rc || x->type == RESOURCE_BROKER_LOGGER;
+}
+
+/* A denial replaces any other error. */
+static void alter_authorize(struct altering *al, struct alter_resource *x)
+{
+    int16_t denied = x->twice ? 0 : configs_denied(al->r, ACL_ALTER_CONFIGS, x->type, x->name);
+    if (!denied) return;
+    x->error = denied;
+    /* Kafka refuses a broker's settings without a message. */
+    x->message = slice_cstr(x->type == RESOURCE_BROKER ? NULL : kafka_error_text(denied));
 }
 
 static void alter_mark_twice(struct altering *al)
@@ -589,19 +585,15 @@ static void alter_mark_twice(struct altering *al)
     }
 }
 
-/* Sends it to the controller, unless api_configs_stay_here holds. */
 static void alter(struct altering *al)
 {
     struct broker *b = req_broker(al->r);
     bool local = al->n > 0;
     int32_t unknown_n = 0;
     alter_mark_twice(al);
-    for (int32_t i = 0; i < al->n; i++) {
-        struct alter_resource *x = &al->v[i];
-        if (!x->twice) x->error = configs_denied(al->r, ACL_ALTER_CONFIGS, x->type, x->name);
-        /* Kafka refuses a broker's settings without a message. */
-        if (x->error) x->message = slice_cstr(x->type == RESOURCE_BROKER ? NULL : kafka_error_text(x->error));
-        local &= alter_refused_here(al, x, &unknown_n) || x->type == RESOURCE_BROKER_LOGGER;
+    for (struct alter_resource *x = al->v; x < al->v + al->n; x++) {
+        local &= alter_stays_here(al, x, &unknown_n);
+        alter_authorize(al, x);
     }
     if (local) {
         al->op.who = api_who(al->r);
@@ -613,7 +605,8 @@ static void alter(struct altering *al)
 static bool alter_too_many(struct altering *al)
 {
     int64_t n = 0;
-    for (int32_t i = 0; i < al->n; i++) n += al->v[i].twice || al->v[i].error ? 0 : al->v[i].n;
+    for (int32_t i = 0; i < al->n; i++)
+        n += al->v[i].twice || al->v[i].error || al->v[i].forwarded ? 0 : al->v[i].n;
     for (int32_t i = 0; n > CHANGES_MAX && i < al->n; i++) {
         if (al->v[i].error) continue;
         al->v[i].error = KERR_POLICY_VIOLATION;
@@ -649,7 +642,7 @@ static void alter_build(struct ctl_op *op, struct broker *zero, struct ctl_now *
     bool has_broker = alter_has_broker(al);
     for (int32_t i = 0; i < al->n; i++) {
         struct alter_resource *x = &al->v[i];
-        if (x->error) continue;
+        if (x->error || x->forwarded) continue;
         int rc = x->twice ? ERR_INVALID_REQUEST : 0;
         if (rc) strbuf_add_cstr(&why, "Each resource must appear at most once.");
         else rc = alter_apart(zero, al, x, has_broker, rs, &why);
@@ -664,17 +657,10 @@ static void alter_build(struct ctl_op *op, struct broker *zero, struct ctl_now *
     strbuf_fini(&why);
 }
 
-static void alter_done(struct ctl_op *op, struct shard *home)
+static void alter_response_write(const struct altering *al)
 {
-    (void)home;
-    struct altering *al = CONTAINER_OF(op, struct altering, op);
     struct req *r = al->r;
-    if (api_passed_back(r, op)) return;
-    for (int32_t i = 0; op->err && i < al->n; i++) {
-        if (al->v[i].error) continue;
-        al->v[i].error = err_kafka(op->err);
-        al->v[i].message = ctl_op_why(op);
-    }
+    req_begin(r);
     if (al->incremental) {
         struct kp_incremental_alter_configs_response out;
         kp_incremental_alter_configs_response_init(&out);
@@ -683,7 +669,7 @@ static void alter_done(struct ctl_op *op, struct shard *home)
         for (int32_t i = 0; i < al->n; i++)
             out.responses[i] = (struct kp_incremental_alter_configs_response_alter_configs_resource){
                 al->v[i].error, al->v[i].message, al->v[i].type, al->v[i].name};
-        API_REPLY(r, incremental_alter_configs, &out);
+        kp_incremental_alter_configs_response_write(&r->out, r->version, &out);
         return;
     }
     struct kp_alter_configs_response out;
@@ -693,15 +679,97 @@ static void alter_done(struct ctl_op *op, struct shard *home)
     for (int32_t i = 0; i < al->n; i++)
         out.responses[i] = (struct kp_alter_configs_response_resource){al->v[i].error, al->v[i].message,
                                                                        al->v[i].type, al->v[i].name};
-    API_REPLY(r, alter_configs, &out);
+    kp_alter_configs_response_write(&r->out, r->version, &out);
+}
+
+static void alter_done(struct ctl_op *op, struct shard *home)
+{
+    (void)home;
+    struct altering *al = CONTAINER_OF(op, struct altering, op);
+    if (api_passed_back(al->r, op)) return;
+    for (int32_t i = 0; op->err && i < al->n; i++) {
+        if (al->v[i].error) continue;
+        al->v[i].error = err_kafka(op->err);
+        al->v[i].message = ctl_op_why(op);
+    }
+    alter_response_write(al);
+    req_reply(al->r);
+}
+
+/* ---- a request of which only a part is forwarded ---- */
+
+/* The two APIs have messages of the same shape. */
+#define PART_FUNCTIONS(api)                                                                                  \
+    static void part_write_##api(const struct altering *al, struct kp_writer *w)                             \
+    {                                                                                                        \
+        struct kp_##api##_request q;                                                                         \
+        int rc = kp_##api##_request_read(api_reader(al->r), &al->r->arena, al->r->version, &q);              \
+        ASSERT(rc == 0); /* alter_peek has read it */                                                        \
+        q.resources_n = 0;                                                                                   \
+        for (int32_t i = 0; i < al->n; i++)                                                                  \
+            if (al->v[i].forwarded) q.resources[q.resources_n++] = q.resources[i];                           \
+        kp_##api##_request_write(w, al->r->version, &q);                                                     \
+    }                                                                                                        \
+    static int part_merge_##api(void *arg, struct kp_reader *in)                                             \
+    {                                                                                                        \
+        struct altering *al = arg;                                                                           \
+        struct kp_##api##_response got;                                                                      \
+        int rc = kp_##api##_response_read(in, &al->r->arena, al->r->version, &got);                          \
+        for (int32_t i = 0, k = 0; rc == 0 && i < al->n; i++) {                                              \
+            if (!al->v[i].forwarded) continue;                                                               \
+            if (k >= got.responses_n) return ERR_FORMAT;                                                     \
+            al->v[i] = (struct alter_resource){.type = got.responses[k].resource_type,                       \
+                                               .name = got.responses[k].resource_name,                       \
+                                               .error = got.responses[k].error_code,                         \
+                                               .message = got.responses[k].error_message};                   \
+            k++;                                                                                             \
+        }                                                                                                    \
+        if (rc == 0) alter_response_write(al);                                                               \
+        return rc;                                                                                           \
+    }
+PART_FUNCTIONS(alter_configs)
+PART_FUNCTIONS(incremental_alter_configs)
+
+bool api_configs_split(struct req *r)
+{
+    struct altering peeked;
+    if (!alter_peek(r, &peeked)) return false;
+    int32_t unknown_n = 0, forwarded_n = 0;
+    for (struct alter_resource *x = peeked.v; x < peeked.v + peeked.n; x++)
+        forwarded_n += x->forwarded = !alter_stays_here(&peeked, x, &unknown_n);
+    if (forwarded_n == peeked.n) return false;
+
+    struct altering *al = arena_alloc(&r->arena, sizeof *al);
+    *al = peeked;
+    alter_mark_twice(al);
+    for (struct alter_resource *x = al->v; x < al->v + al->n; x++) {
+        forwarded_n -= x->forwarded && x->twice; /* the controller might see only one of them */
+        x->forwarded &= !x->twice;
+        if (!x->forwarded) alter_authorize(al, x);
+    }
+    al->op.who = api_who(r);
+    alter_build(&al->op, req_broker(r), NULL, NULL);
+    if (!forwarded_n) {
+        alter_done(&al->op, r->net->shard);
+        return true;
+    }
+
+    struct kp_writer body;
+    kp_writer_init(&body, r->body.n);
+    if (al->incremental) part_write_incremental_alter_configs(al, &body);
+    else part_write_alter_configs(al, &body);
+    api_forward_part(r, kp_writer_slice(&body),
+                     al->incremental ? part_merge_incremental_alter_configs : part_merge_alter_configs, al);
+    kp_writer_fini(&body);
+    return true;
 }
 
 bool protected_refuse_settings(struct req *r)
 {
     struct broker *b = req_broker(r);
-    struct altering al = {
-        .r = r, .validate_only = true, .incremental = r->key == KP_API_INCREMENTAL_ALTER_CONFIGS};
-    if (!protect_file_has_any(&b->conf) || !(al.v = resources_peek(r, &r->arena, &al.n))) return false;
+    struct altering al;
+    if (!protect_file_has_any(&b->conf) || !alter_peek(r, &al)) return false;
+    al.validate_only = true;
     alter_mark_twice(&al);
     struct strbuf why = {0};
     bool any = false, has_broker = alter_has_broker(&al);

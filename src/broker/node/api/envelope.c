@@ -28,6 +28,8 @@ struct forward {
     struct kp_envelope_response out;
     struct timer timer;
     int64_t until_ms;
+    int (*merge)(void *arg, struct kp_reader *in); /* NULL: the response is passed on as it is */
+    void *arg;
 };
 
 static int16_t envelope_code(const struct client_call *c)
@@ -49,6 +51,21 @@ static void reply_when_applied(struct timer *t, struct shard *home)
     if (home->broker->image.offset >= f->out.metadata_offset || os_mono_ms(home->os) >= f->until_ms)
         req_reply(f->r);
     else timer_set_ms(home, t, APPLY_LOOK_MS);
+}
+
+static int response_write(struct forward *f)
+{
+    struct req *r = f->r;
+    if (f->merge) {
+        struct kp_reader in = kp_reader_of(f->out.response_data);
+        kp_read_i32(&in); /* correlation */
+        if (kp_response_header_version(kp_api_find(r->key), r->version) >= 1) kp_skip_tags(&in);
+        return in.err ? in.err : f->merge(f->arg, &in);
+    }
+    kp_writer_init(&r->out, f->out.response_data.n + 4);
+    kp_write_i32(&r->out, 0); /* length, known at the end */
+    kp_write_raw(&r->out, f->out.response_data);
+    return 0;
 }
 
 static void answered(struct controller_ask *x, struct shard *home)
@@ -73,9 +90,10 @@ static void answered(struct controller_ask *x, struct shard *home)
         req_kill(r, why);
         return;
     }
-    kp_writer_init(&r->out, f->out.response_data.n + 4);
-    kp_write_i32(&r->out, 0); /* length, known at the end */
-    kp_write_raw(&r->out, f->out.response_data);
+    if (response_write(f)) {
+        req_kill(r, "the controller's response to a forwarded request is malformed");
+        return;
+    }
     f->timer.fire = reply_when_applied;
     f->until_ms = os_mono_ms(home->os) + APPLY_WAIT_MS;
     reply_when_applied(&f->timer, home);
@@ -152,9 +170,17 @@ void api_envelope_ask(struct req *r, int16_t key, int16_t version, struct slice 
 
 void api_forward(struct req *r)
 {
+    api_forward_part(r, r->body, NULL, NULL);
+}
+
+void api_forward_part(struct req *r, struct slice body, int (*merge)(void *arg, struct kp_reader *in),
+                      void *arg)
+{
     struct forward *f = arena_zalloc(&r->arena, 1, sizeof *f);
     f->r = r;
-    api_envelope_ask(r, r->key, r->version, r->body, &f->ask);
+    f->merge = merge;
+    f->arg = arg;
+    api_envelope_ask(r, r->key, r->version, body, &f->ask);
     r->cleanup = put_away;
     r->cleanup_arg = f;
     f->ask.call.resp = &f->out;

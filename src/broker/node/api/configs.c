@@ -698,6 +698,15 @@ static void alter_done(struct ctl_op *op, struct shard *home)
 
 /* ---- a request of which only a part is forwarded ---- */
 
+/* Runs after the controller has responded. If none does, the whole request fails, and must change nothing. */
+static void part_do_here(struct altering *al)
+{
+    for (struct alter_resource *x = al->v; x < al->v + al->n; x++)
+        if (!x->forwarded) alter_authorize(al, x);
+    al->op.who = api_who(al->r);
+    alter_build(&al->op, req_broker(al->r), NULL, NULL);
+}
+
 /* The two APIs have messages of the same shape. */
 #define PART_FUNCTIONS(api)                                                                                  \
     static void part_write_##api(const struct altering *al, struct kp_writer *w)                             \
@@ -715,6 +724,7 @@ static void alter_done(struct ctl_op *op, struct shard *home)
         struct altering *al = arg;                                                                           \
         struct kp_##api##_response got;                                                                      \
         int rc = kp_##api##_response_read(in, &al->r->arena, al->r->version, &got);                          \
+        if (rc == 0) part_do_here(al);                                                                       \
         for (int32_t i = 0, k = 0; rc == 0 && i < al->n; i++) {                                              \
             if (!al->v[i].forwarded) continue;                                                               \
             if (k >= got.responses_n) return ERR_FORMAT;                                                     \
@@ -745,11 +755,9 @@ bool api_configs_split(struct req *r)
     for (struct alter_resource *x = al->v; x < al->v + al->n; x++) {
         forwarded_n -= x->forwarded && x->twice; /* the controller might see only one of them */
         x->forwarded &= !x->twice;
-        if (!x->forwarded) alter_authorize(al, x);
     }
-    al->op.who = api_who(r);
-    alter_build(&al->op, req_broker(r), NULL, NULL);
     if (!forwarded_n) {
+        part_do_here(al);
         alter_done(&al->op, r->net->shard);
         return true;
     }

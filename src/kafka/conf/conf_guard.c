@@ -45,12 +45,13 @@ static const char *guard_nearest(const char *name)
 {
     const struct conf_def *nearest = NULL;
     size_t limit = EDITS_MAX + 1;
-    for (enum conf_id id = 0; id < CONF_TOPIC_END; id++) {
-        const struct conf_def *d = conf_def(id);
-        size_t edits = spelling_distance(slice_cstr(name), slice_of(d->name, d->name_n), limit);
+    const struct slice given = slice_cstr(name);
+    for (const struct conf_def *d = conf_def(0), *end = d + CONF_TOPIC_END; d < end; d++) {
+        if (d->name_n > given.n + EDITS_MAX || given.n > d->name_n + EDITS_MAX) continue;
+        size_t edits = spelling_distance(given, slice_of(d->name, d->name_n), limit);
         if (edits == limit || !is_guard(d->name)) continue;
         limit = edits;
-        nearest = id < CONF_BROKER_COUNT ? d : conf_def_synonym(d, 0, NULL);
+        nearest = d->id < CONF_BROKER_COUNT ? d : conf_def_synonym(d, 0, NULL);
     }
     return nearest ? nearest->name : NULL;
 }
@@ -162,7 +163,8 @@ bool conf_guard_is_missed(struct slice name, const char *env_prefix, struct strb
     char *plain = xstrndup(name.p, name.n);
     for (char *p = plain; *p; p++) *p = *p == '_' || *p == '-' ? '.' : (char)tolower((unsigned char)*p);
 
-    const char *prefixed = guard_nearest(plain) ? NULL : prefixed_guard_meant(plain);
+    const char *prefixed = prefixed_guard_meant(plain);
+    if (prefixed && guard_nearest(plain)) prefixed = NULL;
     const char *guard = prefixed ? prefixed : guard_meant(plain);
     const struct conf_def *nearest = guard && !*guard ? conf_def_nearest(slice_cstr(plain)) : NULL;
     free(plain);

@@ -25,8 +25,9 @@
 #include <strings.h>
 
 enum { OP_SET = 0, OP_DELETE = 1, OP_APPEND = 2, OP_SUBTRACT = 3 };
-#define CHANGES_MAX 10000     /* of one request, as in Kafka */
-#define UNKNOWN_NAMES_MAX 100 /* of brokers in one request; each is compared with every setting's name */
+#define CHANGES_MAX 10000 /* of one request, as in Kafka */
+#define TOO_MANY_CHANGES "Unable to perform excessively large batch operation."
+#define UNKNOWN_NAMES_BYTES_MAX (64 << 10)
 #define CORDONED_LOG_DIRS "cordoned.log.dirs"
 
 struct change {
@@ -478,17 +479,28 @@ static int change_check_here(struct req *r, struct slice resource, struct change
     return slice_eq_cstr(c.name, CORDONED_LOG_DIRS) ? cordons_check(b, c.value, why) : 0;
 }
 
-/* unknown_n counts the unknown names of brokers' settings in all resources of the request. */
-static int resource_check_here(struct req *r, const struct alter_resource *x, int32_t *unknown_n,
+/* The unknown names of brokers' settings in a request. Each is compared with every setting's name. */
+struct unknown_names {
+    size_t n, bytes;
+};
+
+static bool unknown_names_exceed(const struct unknown_names *u)
+{
+    return u->n > CHANGES_MAX || u->bytes > UNKNOWN_NAMES_BYTES_MAX;
+}
+
+static int resource_check_here(struct req *r, const struct alter_resource *x, struct unknown_names *unknown,
                                struct strbuf *why)
 {
     int rc = 0;
     for (const struct change *c = x->changes; rc == 0 && c < x->changes + x->n; c++) {
         if (x->type != RESOURCE_BROKER || (c->op != OP_SET && c->op != OP_APPEND)) continue;
-        if (*unknown_n > UNKNOWN_NAMES_MAX ||
-            (!conf_name_is_known(c->name) && ++*unknown_n > UNKNOWN_NAMES_MAX)) {
-            strbuf_printf(why, "A request may set at most %d unknown settings of brokers.",
-                          UNKNOWN_NAMES_MAX);
+        if (!unknown_names_exceed(unknown) && !conf_name_is_known(c->name)) {
+            unknown->n++;
+            unknown->bytes += c->name.n;
+        }
+        if (unknown_names_exceed(unknown)) {
+            strbuf_add_cstr(why, TOO_MANY_CHANGES);
             return ERR_POLICY_VIOLATION;
         }
         rc = change_check_here(r, x->name, *c, why);
@@ -553,10 +565,10 @@ static bool alter_peek(struct req *r, struct altering *al)
 }
 
 /* Returns whether this node answers for the resource without asking the controller. */
-static bool alter_stays_here(struct altering *al, struct alter_resource *x, int32_t *unknown_n)
+static bool alter_stays_here(struct altering *al, struct alter_resource *x, struct unknown_names *unknown)
 {
     struct strbuf why = {0};
-    int rc = resource_check_here(al->r, x, unknown_n, &why);
+    int rc = resource_check_here(al->r, x, unknown, &why);
     if (rc) {
         x->error = err_kafka(rc);
         x->message = keep(&al->r->arena, &why);
@@ -589,10 +601,10 @@ static void alter(struct altering *al)
 {
     struct broker *b = req_broker(al->r);
     bool local = al->n > 0;
-    int32_t unknown_n = 0;
+    struct unknown_names unknown = {0};
     alter_mark_twice(al);
     for (struct alter_resource *x = al->v; x < al->v + al->n; x++) {
-        local &= alter_stays_here(al, x, &unknown_n);
+        local &= alter_stays_here(al, x, &unknown);
         alter_authorize(al, x);
     }
     if (local) {
@@ -610,7 +622,7 @@ static bool alter_too_many(struct altering *al)
     for (int32_t i = 0; n > CHANGES_MAX && i < al->n; i++) {
         if (al->v[i].error) continue;
         al->v[i].error = KERR_POLICY_VIOLATION;
-        al->v[i].message = slice_cstr("Unable to perform excessively large batch operation.");
+        al->v[i].message = slice_cstr(TOO_MANY_CHANGES);
     }
     return n > CHANGES_MAX;
 }
@@ -744,9 +756,10 @@ bool api_configs_split(struct req *r)
 {
     struct altering peeked;
     if (!alter_peek(r, &peeked)) return false;
-    int32_t unknown_n = 0, forwarded_n = 0;
+    struct unknown_names unknown = {0};
+    int32_t forwarded_n = 0;
     for (struct alter_resource *x = peeked.v; x < peeked.v + peeked.n; x++)
-        forwarded_n += x->forwarded = !alter_stays_here(&peeked, x, &unknown_n);
+        forwarded_n += x->forwarded = !alter_stays_here(&peeked, x, &unknown);
     if (forwarded_n == peeked.n) return false;
 
     struct altering *al = arena_alloc(&r->arena, sizeof *al);

@@ -362,12 +362,16 @@ static void auditor_note(void *arg, int64_t offset, size_t number)
 static void auditor_fetched(struct probe *c, const void *resp)
 {
     const struct kp_fetch_response *r = resp;
+    int64_t before = auditor.position;
     (void)c;
     if (r && !r->error_code && !r->responses[0].partitions[0].error_code) {
         records_each(r->responses[0].partitions[0].records.s, NULL, auditor_note);
         auditor.done = auditor.position >= r->responses[0].partitions[0].high_watermark;
     }
-    auditor_again();
+    /* A response has one segment, and a tiered topic may have hundreds. */
+    if (auditor.position > before && !auditor.done)
+        world_at(world.now_ns + 100 * SIM_MS, auditor_go, NULL, 0);
+    else auditor_again();
 }
 
 static void auditor_go(void *arg, uint64_t tag)

@@ -445,6 +445,17 @@ enum mishap {
     MISHAPS_N
 };
 
+/* Whether some node has min.insync.replicas=1 for the table. */
+static bool table_commits_alone(const struct table *t)
+{
+    EACH_NODE(n)
+    {
+        const struct part *p = table_replica(t, n);
+        if (p && p->cfg.min_insync_replicas == 1) return true;
+    }
+    return false;
+}
+
 static void mishap_strike(struct peer *n, enum mishap what)
 {
     if (what == TABLES_RUNNING) {
@@ -461,11 +472,14 @@ static void mishap_strike(struct peer *n, enum mishap what)
     }
     if (world.failed) return;
 
+    bool commits_alone = table_commits_alone(&tables[AGING]);
     enum ending ending = node_end(n);
     if (what == TABLES_RUNNING && ending != STOPPED) unjudged = n;
     bool all_stop = what != OLD_COPY && world_below(4) == 0;
     if (all_stop && ending != STOPPED)
-        table_change(&tables[PAIR]); /* its one eligible replica must be whole */
+        table_change(&tables[PAIR]);                    /* its one eligible replica must be whole */
+    if (all_stop && ending != STOPPED && commits_alone) /* then so must that of the others */
+        EACH_TABLE(t) if (t->replicas == REPLICAS && t != &tables[OFFSETS]) table_change(t);
     if (all_stop) EACH_NODE(other) node_stop(other);
     if (world.failed) return;
     if (what == TABLES || what == TABLES_AGAIN) tables_harm(n, ending != STOPPED);

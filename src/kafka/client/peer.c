@@ -303,6 +303,13 @@ void peer_time_out(struct client_peer *p, struct client_call *call)
     } else peer_break(p, ERR_REQUEST_TIMED_OUT, "timed out"); /* its other calls go elsewhere */
 }
 
+void client_note_up(struct client *c, int32_t node)
+{
+    struct client_peer *p = peer_of(c, node);
+    if (p && p->state == PEER_CONNECTING)
+        timer_set(c->shard, &p->timer, p->step_ns + min_i64(HEDGE_MS, connect_ms(p)) * 1000000);
+}
+
 /* ---- connecting ---- */
 #define GREETING_VERSION 4 /* 5 adds nothing that we send, and older brokers would need a second request */
 

@@ -19,6 +19,7 @@ static void teach(struct broker *b, struct nodes *n)
         for (int k = 0; k < ib->endpoints_n; k++)
             for (int lane = 0; lane < LANES_N && slice_eq(ib->endpoints[k].listener, listener); lane++)
                 client_teach(n->clients[lane], ib->id, ib->endpoints[k].host, ib->endpoints[k].port);
+        for (int lane = 0; lane < LANES_N && !ib->fenced; lane++) client_note_up(n->clients[lane], ib->id);
     }
     n->seen = b->image.brokers_version;
 }
@@ -134,6 +135,7 @@ void node_call_free(struct node_call *n)
 void nodes_image_changed(struct broker *b)
 {
     if (!b->nodes) return;
+    if (b->nodes->seen != b->image.brokers_version) teach(b, b->nodes);
     LIST_FOREACH(l, &b->nodes->calls) expire_if_fenced(b, &LIST_ENTRY(l, struct node_call, link)->call);
 }
 

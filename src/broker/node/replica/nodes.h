@@ -37,7 +37,8 @@ struct node_call {
 };
 void node_call(struct broker *b, int32_t node, struct node_call *n);
 void node_call_free(struct node_call *n);
-/* Ends the calls to fenced brokers, so that their callers turn to the new leaders. */
+/* Ends the calls to fenced brokers, so that their callers turn to the new leaders, and renews the attempts to
+ * connect to those that are back. */
 void nodes_image_changed(struct broker *b);
 bool nodes_awaits(const struct broker *b, int32_t node);
 void nodes_free(struct broker *b);

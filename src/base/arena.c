@@ -96,6 +96,13 @@ void *arena_zalloc(struct arena *a, size_t n, size_t size)
     return p;
 }
 
+void *arena_grown(struct arena *a, void *v, size_t n, size_t size)
+{
+    if (n & (n - 1)) return v;
+    void *larger = arena_zalloc(a, max_size(2 * n, 1), size);
+    return n ? memcpy(larger, v, n * size) : larger;
+}
+
 char *arena_strndup(struct arena *a, const void *s, size_t n)
 {
     char *d = arena_alloc(a, n + 1);
@@ -115,11 +122,13 @@ char *arena_printf(struct arena *a, const char *fmt, ...)
     va_list ap, ap2;
     va_start(ap, fmt);
     va_copy(ap2, ap);
-    int n = vsnprintf(NULL, 0, fmt, ap);
+    char small[256];
+    int n = vsnprintf(small, sizeof small, fmt, ap);
     va_end(ap);
     ASSERT(n >= 0);
     char *s = arena_alloc(a, (size_t)n + 1);
-    vsnprintf(s, (size_t)n + 1, fmt, ap2);
+    if ((size_t)n < sizeof small) memcpy(s, small, (size_t)n + 1);
+    else vsnprintf(s, (size_t)n + 1, fmt, ap2);
     va_end(ap2);
     return s;
 }

@@ -23,6 +23,8 @@ void arena_reset(struct arena *a);
 void *arena_alloc(struct arena *a, size_t n) __attribute__((returns_nonnull));
 /* Zeroed array; overflow of n * size ends the process (callers check counts against input size first). */
 void *arena_zalloc(struct arena *a, size_t n, size_t size) __attribute__((returns_nonnull));
+/* Returns the array v with room for one element more than its n. It may move. Call it for each new element. */
+void *arena_grown(struct arena *a, void *v, size_t n, size_t size) __attribute__((returns_nonnull));
 char *arena_strndup(struct arena *a, const void *s, size_t n);
 struct slice arena_slice_dup(struct arena *a, struct slice s);
 char *arena_printf(struct arena *a, const char *fmt, ...) PRINTF_LIKE(2, 3);

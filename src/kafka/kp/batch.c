@@ -317,6 +317,8 @@ void batch_add_at(struct batch_builder *b, int32_t delta, int64_t time_ms, struc
         n += varbytes_bytes(headers[i].name) + varbytes_bytes(headers[i].value);
     ASSERT(n <= INT32_MAX);
     struct kp_writer *w = &b->records;
+    size_t whole = varint_bytes((int64_t)n) + n;
+    if (w->cap - w->n < whole) kp_writer_grow(w, whole);
     kp_write_varint(w, (int32_t)n);
     size_t start = w->n;
     kp_write_i8(w, 0);

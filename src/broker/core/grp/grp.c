@@ -15,18 +15,15 @@
 
 void grp_effects_init(struct grp_effects *e)
 {
-    *e = (struct grp_effects){.deadline_ms = INT64_MAX};
-    arena_init(&e->arena);
+    memset(e, 0, offsetof(struct grp_effects, scratch));
+    e->deadline_ms = INT64_MAX;
+    arena_init_with(&e->arena, e->scratch, sizeof e->scratch);
 }
 
 void grp_effects_fini(struct grp_effects *e)
 {
-    free(e->notes);
-    free(e->replies);
-    free(e->records);
-    free(e->appends);
     arena_fini(&e->arena);
-    *e = (struct grp_effects){0};
+    memset(e, 0, offsetof(struct grp_effects, scratch));
 }
 
 void grp_reply(struct grp_ctx *c, struct grp_waiter *w, const void *response)
@@ -34,7 +31,7 @@ void grp_reply(struct grp_ctx *c, struct grp_waiter *w, const void *response)
     struct grp_effects *e = c->e;
     if (w == &c->s->nobody) return;
     w->member = NULL;
-    e->replies = grown_z(e->replies, e->replies_n, &e->replies_cap, sizeof *e->replies);
+    e->replies = arena_grown(&e->arena, e->replies, e->replies_n, sizeof *e->replies);
     e->replies[e->replies_n++] = (struct grp_reply){w, response};
 }
 
@@ -45,7 +42,7 @@ void grp_note(struct grp_ctx *c, enum grp_note_kind kind, struct slice group, co
     char *client = m ? arena_printf(&e->arena, "%.*s%.*s", (int)m->client_id.n, (const char *)m->client_id.p,
                                     (int)m->client_host.n, (const char *)m->client_host.p)
                      : "";
-    e->notes = grown_z(e->notes, e->notes_n, &e->notes_cap, sizeof *e->notes);
+    e->notes = arena_grown(&e->arena, e->notes, e->notes_n, sizeof *e->notes);
     e->notes[e->notes_n++] = (struct grp_note){.kind = kind,
                                                .group = arena_slice_dup(&e->arena, group),
                                                .client = slice_cstr(client),
@@ -89,7 +86,7 @@ void grp_write_end(struct grp_ctx *c, struct grp_waiter *w, void *response)
     op->response = response;
     op->request = c->ev->type;
     list_push_back(&c->s->ops, &op->link);
-    e->appends = grown_z(e->appends, e->appends_n, &e->appends_cap, sizeof *e->appends);
+    e->appends = arena_grown(&e->arena, e->appends, e->appends_n, sizeof *e->appends);
     e->appends[e->appends_n++] = (struct grp_append){.token = op->token,
                                                      .first = op->records_first,
                                                      .n = e->records_n - op->records_first,

@@ -201,15 +201,16 @@ struct grp_note {
 };
 struct grp_effects {
     struct grp_note *notes;
-    size_t notes_n, notes_cap;
+    size_t notes_n;
     struct grp_reply *replies;
-    size_t replies_n, replies_cap;
+    size_t replies_n;
     struct batch_pair *records; /* value.p == NULL: tombstone; all in the arena */
-    size_t records_n, records_cap;
+    size_t records_n;
     struct grp_append *appends;
-    size_t appends_n, appends_cap;
+    size_t appends_n;
     int64_t deadline_ms; /* of mono_ms: step GRP_TICK then; INT64_MAX: never */
     struct arena arena;
+    uint8_t scratch[512]; /* the arena's first memory, so the struct cannot be moved */
 };
 
 struct grp_shard;

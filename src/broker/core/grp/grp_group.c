@@ -12,17 +12,17 @@
 #include "grp/grp_kind.h"
 #include <stdlib.h>
 
+static const uint8_t empty[1]; /* as the metadata of most offsets is */
+
 struct slice grp_own(struct slice s)
 {
     if (!s.p) return s;
-    uint8_t *p = xmalloc(s.n + 1);
-    if (s.n) memcpy(p, s.p, s.n);
-    return slice_of(p, s.n);
+    return slice_of(s.n ? memcpy(xmalloc(s.n), s.p, s.n) : empty, s.n);
 }
 
 void grp_disown(struct slice *s)
 {
-    free((void *)(uintptr_t)s->p);
+    if (s->p != empty) free((void *)(uintptr_t)s->p);
     *s = (struct slice){0};
 }
 

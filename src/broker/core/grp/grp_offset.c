@@ -258,9 +258,13 @@ static bool offset_is(const struct grp_offset *o, int64_t offset)
 static void position_describe(const struct grp_offset *o, int64_t kept, struct strbuf *out)
 {
     const struct grp_offset_value *old = o ? newest(o) : NULL;
-    if (old && old->offset != kept && out->n < RESET_TEXT_BYTES_MAX)
-        strbuf_printf(out, "%.*s,%d,%lld ", (int)o->topic.n, (const char *)o->topic.p, o->partition,
-                      (long long)old->offset);
+    if (!old || old->offset == kept || out->n >= RESET_TEXT_BYTES_MAX) return;
+    strbuf_add(out, o->topic.p, o->topic.n);
+    strbuf_add_char(out, ',');
+    strbuf_add_i64(out, o->partition);
+    strbuf_add_char(out, ',');
+    strbuf_add_i64(out, old->offset);
+    strbuf_add_char(out, ' ');
 }
 
 static void commit_describe(const struct grp_shard *s, const struct grp_group *g,

@@ -2,7 +2,6 @@
  * value's fields. Versions as Kafka 4.4 writes them: groups 3, offsets 1 with an expiry and else 3 or 4 (with
  * a topic id). */
 #include "grp/grp_consumer.h"
-#include "base/grow.h"
 #include "grp/share_int.h"
 #include "grp/streams_int.h"
 #include "kp/group_metadata_record.h"
@@ -15,7 +14,7 @@ void grp_record_add(struct grp_ctx *c, struct grp_group *g, const struct kp_writ
 {
     struct grp_effects *e = c->e;
     grp_write(c, g);
-    e->records = grown_z(e->records, e->records_n, &e->records_cap, sizeof *e->records);
+    e->records = arena_grown(&e->arena, e->records, e->records_n, sizeof *e->records);
     struct slice v = {0};
     if (value) v = arena_slice_dup(&e->arena, kp_writer_slice(value));
     e->records[e->records_n++] = (struct batch_pair){arena_slice_dup(&e->arena, kp_writer_slice(key)), v};

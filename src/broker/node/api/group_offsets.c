@@ -189,7 +189,6 @@ void api_offset_commit(struct req *r)
         c->g.calls[0].ev.type = GRP_OFFSET_COMMIT;
         c->g.calls[0].ev.offset_commit = &c->known;
         if (looks_like_reset(r, &c->in)) c->g.calls[0].ev.who = api_who(r);
-        group_request_client(r, &c->g.calls[0].ev);
         group_request_send(&c->g, 0, c->in.group_id);
     }
     group_request_sent(&c->g);

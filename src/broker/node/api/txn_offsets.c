@@ -123,7 +123,6 @@ void api_txn_offset_commit(struct req *r)
     x->g.calls[0].adds = r->version >= 5;
     x->g.calls[0].ev.type = GRP_TXN_OFFSET_COMMIT;
     x->g.calls[0].ev.txn_offset_commit = &x->known;
-    group_request_client(r, &x->g.calls[0].ev);
     group_request_send(&x->g, 0, x->in.group_id);
     group_request_sent(&x->g);
 }

@@ -12,8 +12,8 @@
  *   l  late: each sync, wherever its file is, takes 3 ms longer
  *   anything else: no fault
  *
- * With $FAULTY_LOG set, each open that f, n or d refuses is reported on standard error, so that a test can
- * wait for it. */
+ * With $FAULTY_LOG set, each open that f, n or d refuses and each late sync is reported on standard error, so
+ * that a test can wait for it. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -172,7 +172,9 @@ ssize_t sendfile(int to, int fd, off_t *off, size_t n)
 }
 static char mode_of_sync(int fd)
 {
-    if (control && *control == 'l') usleep(3000);
+    bool late = control && *control == 'l';
+    if (late && getenv("FAULTY_LOG")) dprintf(2, "faulty: delaying a sync\n");
+    if (late) usleep(3000);
     if (mode_of_fd(fd) == 'h') dprintf(2, "faulty: holding a sync\n");
     while (mode_of_fd(fd) == 'h') usleep(10000);
     return mode_of_fd(fd);

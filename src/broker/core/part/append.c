@@ -211,6 +211,7 @@ static void part_flush(struct part *p)
     if (log_faulted(p->log)) return;
     part_advance(p); /* no room for the last does not undo those before */
     bool sync = p->home->sync == PART_SYNC_ALWAYS;
+    int waiters_n = 0;
     /* Those who are told may append anew, which is for the next flush; and so is what was appended by those
      * who were refused. */
     int64_t written = log_flushed_offset(p->log);
@@ -222,10 +223,12 @@ static void part_flush(struct part *p)
             part_wait_in_order(&p->wait_sync, a);
             p->in_wide_request |= a->has_siblings;
             if (!a->patient) p->urgent_below = a->last_offset + 1;
+            waiters_n += !a->patient;
             sync = true;
         } else part_wait_replicas(p, a);
     }
     if (sync) part_make_durable(p);
+    part_count_waiters(p, waiters_n);
     part_flush_schedule(p);
     part_fire_watches(p);
 }

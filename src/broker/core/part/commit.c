@@ -267,6 +267,11 @@ void part_make_durable(struct part *p)
     part_start_sync(p);
 }
 
+void part_count_waiters(struct part *p, int n)
+{
+    if (p->committing || list_linked(&p->in_commit)) commit_of(p)->seat.waiters_n += n;
+}
+
 void part_note_durable(struct part *p, int64_t offset, int64_t seg, int64_t pos)
 {
     if (offset < p->durable_offset) return;
@@ -437,7 +442,8 @@ static bool has_work(const struct commit *c)
 
 static void answer(struct commit *c)
 {
-    bool starts = has_work(c) && (c->urgent || !c->seat.paced);
+    enum writer_takes takes = c->seat.takes;
+    bool starts = has_work(c) && (takes == WRITER_TAKES_ALL || (takes == WRITER_TAKES_URGENT && c->urgent));
     int64_t pos = starts ? start_round(c) : -1;
     bool has_more = pos < 0 && has_work(c);
     c->urgent = c->urgent && !list_empty(&c->asked);
@@ -454,7 +460,8 @@ static void talk_to_writer(struct commit *c)
         else if (!c->busy && has_work(c) && c->told < (c->urgent ? URGED : WISHED)) {
             c->told = c->urgent ? URGED : WISHED;
             writer_wish(&c->seat, c->urgent, c->wide);
-        } else return;
+        } else if (c->state == ON && writer_lacks_count(&c->seat)) writer_wish(&c->seat, c->urgent, false);
+        else return;
     }
 }
 

@@ -1,5 +1,6 @@
 #include "part/writer.h"
 #include "log/journal.h"
+#include "part/gather.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,6 +28,7 @@ struct writer {
     bool urgent;   /* one of the wishes is */
     bool busy;     /* the job runs */
     int64_t paced_until_ns;
+    struct gather gather;
     struct timer pace;
     struct os_job job;
     int rc;
@@ -38,6 +40,7 @@ struct wish {
     struct writer *writer;
     int place;
     bool urgent, everybody;
+    int64_t new_waiters_n;
 };
 
 /* A start reads no more of a file. */
@@ -202,25 +205,32 @@ static void called(struct os_msg *m, void *owner)
 {
     struct writer_seat *s = CONTAINER_OF(m, struct writer_seat, msg);
     (void)owner;
+    s->reports = s->gather_planned;
     s->called(s);
+}
+
+static int64_t writer_now_ns(const struct writer *w)
+{
+    return os_mono_ns(w->home->shard->os);
 }
 
 static bool is_paced(const struct writer *w)
 {
-    return !w->urgent && os_mono_ns(w->home->shard->os) < w->paced_until_ns;
+    return !w->urgent && writer_now_ns(w) < w->paced_until_ns;
 }
 
-/* Calls those who wish, unless the call is paced, and those whose frames have been written. */
-static void call_seats(struct writer *w, bool paced, bool written)
+/* Calls those whose frames have been written, and those who wish if the call takes all records. */
+static void call_seats(struct writer *w, enum writer_takes takes, bool written)
 {
     unsigned whom = 0;
-    w->urgent = false;
+    if (takes != WRITER_TAKES_NONE) w->urgent = false;
     timer_cancel(w->home->shard, &w->pace);
     for (int i = 0; i < SEATS_MAX; i++) {
         struct place *p = &w->places[i];
-        if (p->has_frame ? !written : !p->wishes || paced) continue;
+        if (p->has_frame ? !written : !p->wishes || takes != WRITER_TAKES_ALL) continue;
         p->has_frame = p->wishes = false;
-        p->seat->paced = paced;
+        p->seat->takes = takes;
+        p->seat->gather_planned = gather_is_planned(&w->gather);
         whom |= 1u << i;
         w->awaited_n++;
     }
@@ -250,23 +260,29 @@ static void write_done(struct os_job *j, void *owner)
     (void)owner;
     w->busy = false;
     tell_opened(w);
-    call_seats(w, is_paced(w), true);
+    gather_sync_ended(&w->gather, writer_now_ns(w));
+    if (w->gather.until_ns) call_seats(w, WRITER_TAKES_NONE, true);
+    else call_seats(w, is_paced(w) ? WRITER_TAKES_URGENT : WRITER_TAKES_ALL, true);
 }
 
 static void go_on(struct writer *w)
 {
     struct shard *s = w->home->shard;
     bool has_frame = false, wished = false;
+    int64_t waiters_n = 0;
     if (w->busy || w->awaited_n) return;
     for (int i = 0; i < SEATS_MAX; i++) {
+        if (w->places[i].has_frame) waiters_n += w->places[i].seat->framed_waiters_n;
         has_frame |= w->places[i].has_frame;
         wished |= w->places[i].wishes && !w->places[i].has_frame;
     }
-    if (wished && (has_frame || !is_paced(w))) call_seats(w, false, false);
+    if (wished && gather_holds(&w->gather, writer_now_ns(w))) timer_set(s, &w->pace, w->gather.until_ns);
+    else if (wished && (has_frame || !is_paced(w))) call_seats(w, WRITER_TAKES_ALL, false);
     else if (wished) timer_set(s, &w->pace, w->paced_until_ns);
     else if (has_frame) {
         w->busy = true;
-        w->paced_until_ns = os_mono_ns(s->os) + PACE_NS;
+        w->paced_until_ns = writer_now_ns(w) + PACE_NS;
+        gather_sync_began(&w->gather, writer_now_ns(w), waiters_n);
         w->job = (struct os_job){.run = write_run, .done = write_done, .durability = true, .visits = true};
         os_submit(s->os, &w->job);
     }
@@ -287,6 +303,7 @@ static void wish_there(struct os_msg *m, void *owner)
     for (int i = 0; x.everybody && !x.writer->busy && i < SEATS_MAX; i++)
         x.writer->places[i].wishes |= x.writer->places[i].is_open;
     x.writer->urgent |= x.urgent;
+    gather_count(&x.writer->gather, writer_now_ns(x.writer), x.new_waiters_n);
     go_on(x.writer);
 }
 
@@ -298,8 +315,15 @@ void writer_wish(struct writer_seat *s, bool urgent, bool everybody)
                        .writer = s->writer,
                        .place = place_of(s),
                        .urgent = urgent,
-                       .everybody = everybody};
+                       .everybody = everybody,
+                       .new_waiters_n = s->waiters_n - s->told_waiters_n};
+    s->told_waiters_n = s->waiters_n;
     send_to_writer(s, &x->msg);
+}
+
+bool writer_lacks_count(const struct writer_seat *s)
+{
+    return s->reports && s->told_waiters_n < s->waiters_n;
 }
 
 static void answer_there(struct os_msg *m, void *owner)
@@ -311,6 +335,7 @@ static void answer_there(struct os_msg *m, void *owner)
     p->has_frame = s->pos >= 0;
     p->wishes = s->has_more; /* the answer covers a wish that crossed the call */
     w->awaited_n--;
+    gather_count(&w->gather, writer_now_ns(w), s->new_waiters_n);
     go_on(w);
 }
 
@@ -318,6 +343,10 @@ void writer_answer(struct writer_seat *s, int64_t pos, bool has_more)
 {
     s->pos = pos;
     s->has_more = has_more;
+    s->framed_waiters_n = s->waiters_n;
+    s->new_waiters_n = s->waiters_n - s->told_waiters_n;
+    if (!has_more) s->waiters_n = 0;
+    s->told_waiters_n = s->waiters_n;
     s->msg.run = answer_there;
     send_to_writer(s, &s->msg);
 }

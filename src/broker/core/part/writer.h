@@ -6,7 +6,8 @@
  *   the writer:        `-> calls all who wish -'      `-> writes all frames, and syncs once -'
  *
  * A seat composes its frame only when it is called, so the frame has all that came during the previous sync.
- * Wishes that are not urgent get a sync only every few milliseconds.
+ * Wishes that are not urgent get a sync only every few milliseconds. A sync may also wait briefly for the
+ * senders that the previous one has answered (gather.h).
  *
  * Invariants
  * 1. A call is answered in the turn in which it arrives. Between an answer and the next call, the seat's
@@ -18,6 +19,8 @@
 #include "part/part.h"
 
 #define WRITER_WHY_BYTES 96
+
+enum writer_takes { WRITER_TAKES_ALL, WRITER_TAKES_URGENT, WRITER_TAKES_NONE };
 
 struct writer;
 struct writer_seat {
@@ -35,14 +38,19 @@ struct writer_seat {
     char why[WRITER_WHY_BYTES];
     /* Set by an opening that has succeeded. */
     uint64_t run;
-    char *path; /* borrowed from the writer; also after a failure that will not pass */
-    bool paced; /* of a call: only urgent records should be in the frame */
+    char *path;              /* borrowed from the writer; also after a failure that will not pass */
+    enum writer_takes takes; /* of a call: which records are a reason for a frame */
+    int64_t waiters_n;       /* for the next frame (gather.h); the seat adds to it */
 
     /* Private. */
     struct os_msg msg;
     struct writer *writer;
     int64_t pos;
     bool has_more;
+    bool gather_planned;                     /* of a call */
+    int64_t framed_waiters_n, new_waiters_n; /* of an answer */
+    bool reports;                            /* the seat's own copy of gather_planned */
+    int64_t told_waiters_n;
 };
 
 /* Makes the file, unless it exists. `opened` follows, and may be called within this call. */
@@ -51,8 +59,10 @@ void writer_open(struct writer_seat *s);
  * the other seats are called too: parts of the same request are on their way there, and should not need a
  * second sync. */
 void writer_wish(struct writer_seat *s, bool urgent, bool everybody);
-/* pos: where the frame goes in the seat's region; -1: there is none, and has_more says whether records that
- * are not urgent still wait. */
+/* Returns true if the seat should wish again, also during its round, because waiters_n has grown. */
+bool writer_lacks_count(const struct writer_seat *s);
+/* pos: where the frame goes in the seat's region; -1: there is none, and has_more says whether records still
+ * wait. */
 void writer_answer(struct writer_seat *s, int64_t pos, bool has_more);
 /* After all loops have ended. */
 void writers_free(struct parts *ps);

@@ -428,6 +428,8 @@ static void note_success(struct follow *x, int64_t bytes)
         x->turn_ends_at = 0;
         f->served_n++;
         f->has_progress |= part_copied(x->part);
+        if (!f->has_progress && !f->is_counted) part_count_waiters(x->part, 1);
+        f->is_counted = true;
     }
     if (bytes || x->behind) {
         list_remove(&x->in_due); /* throttled partitions take turns in that order */
@@ -488,7 +490,7 @@ static void answered(struct client_call *call, int rc)
     client_cancel(&f->nudge);
 
     f->response_bytes = 0;
-    f->has_progress = false;
+    f->has_progress = f->is_counted = false;
     for (int32_t i = 0; rc == 0 && i < f->resp.responses_n; i++)
         for (int32_t k = 0; k < f->resp.responses[i].partitions_n; k++)
             f->response_bytes += (int64_t)f->resp.responses[i].partitions[k].records.s.n;

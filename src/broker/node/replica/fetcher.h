@@ -27,6 +27,7 @@ struct fetcher {
     fetcher_route_cb *route;
     int lent_n;        /* see follow.lender */
     bool has_progress; /* the last response brought records that need no sync */
+    bool is_counted; /* the last response, by part_count_waiters */
     bool waits_for_sync;
     struct list due;   /* struct follow: those that the next request has to look at */
     struct client_session session;

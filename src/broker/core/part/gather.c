@@ -1,0 +1,53 @@
+#include "part/gather.h"
+
+#define DISTRUST_MAX 2047
+#define DISTRUST_PER_SKIP 4
+#define LENIENT_WAITS 64
+
+void gather_sync_began(struct gather *g, int64_t now_ns, int64_t waiters_n)
+{
+    g->until_ns = 0;
+    g->began_ns = now_ns;
+    g->served_n = waiters_n;
+}
+
+void gather_sync_ended(struct gather *g, int64_t now_ns)
+{
+    int64_t took_ns = now_ns - g->began_ns;
+    int64_t usual_ns = min_i64(took_ns, g->took_ns); /* one stall says little about the next sync */
+    g->took_ns = took_ns;
+    g->missing_n = g->served_n;
+    g->delayed = false;
+    if (g->skipped_n) g->skipped_n--;
+    else if (g->served_n) g->until_ns = now_ns + min_i64(usual_ns, GATHER_NS_MAX);
+}
+
+void gather_count(struct gather *g, int64_t now_ns, int64_t new_waiters_n)
+{
+    if (now_ns < g->until_ns) g->missing_n -= new_waiters_n;
+}
+
+bool gather_holds(struct gather *g, int64_t now_ns)
+{
+    if (!g->until_ns) return false;
+    bool has_most = g->missing_n * 4 <= g->served_n;
+    bool has_enough = g->lenient_n ? has_most : g->missing_n <= 0;
+    if (!has_enough && now_ns < g->until_ns) return g->delayed = true;
+
+    g->until_ns = 0;
+    if (!g->delayed) return false;
+    if (has_enough) {
+        g->distrust = g->distrust * 15 / 16;
+        g->lenient_n -= g->lenient_n > 0;
+    } else {
+        g->distrust = (int)min_i64(2 * g->distrust + 1, DISTRUST_MAX);
+        g->skipped_n = g->distrust / DISTRUST_PER_SKIP;
+        g->lenient_n = has_most ? LENIENT_WAITS : 0; /* a few of the waiters may have been passers-by */
+    }
+    return false;
+}
+
+bool gather_is_planned(const struct gather *g)
+{
+    return !g->skipped_n;
+}

@@ -1,11 +1,11 @@
 /* The small writes that a shard has made last, kept in memory. Consumers, followers and the journal read them
- * back within milliseconds, and a system call costs far more than copying a few hundred bytes. */
+ * back within milliseconds, and a system call costs more than copying them. */
 #ifndef MOLDAU_LOG_CACHE_H
 #define MOLDAU_LOG_CACHE_H
 
 #include "os/os.h"
 
-#define LOG_CACHE_WRITE_BYTES_MAX ((int64_t)8 << 10)
+#define LOG_CACHE_WRITE_BYTES_MAX ((int64_t)20 << 10) /* more than a full batch of Java's */
 
 /* Starts zeroed, which disables it. */
 struct log_cache {

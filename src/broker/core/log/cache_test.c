@@ -4,7 +4,7 @@
 
 TEST_MAIN
 
-#define RING_BYTES (4 * LOG_CACHE_WRITE_BYTES_MAX)
+#define RING_BYTES ((int64_t)64 << 10)
 
 struct file {
     struct log_cached cached;

@@ -227,6 +227,7 @@ static void part_flush(struct part *p)
             sync = true;
         } else part_wait_replicas(p, a);
     }
+    gather_count(&p->gather, os_mono_ns(p->home->shard->os), waiters_n);
     if (sync) part_make_durable(p);
     part_count_waiters(p, waiters_n);
     part_flush_schedule(p);

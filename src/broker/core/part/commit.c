@@ -251,7 +251,7 @@ static bool journal_takes(const struct commit *c, const struct part *p, struct t
 void part_make_durable(struct part *p)
 {
     struct commit *c = log_faulted(p->log) ? NULL : commit_of(p);
-    if (p->committing) return;
+    if (p->committing || part_sync_gathers(p)) return;
     if (c && (list_empty(&p->wait_sync) || part_durable(p) < p->urgent_below)) c->urgent = true;
     if (c) c->wide |= p->in_wide_request;
     p->in_wide_request = false;

@@ -1,4 +1,5 @@
-/* Pure core: whether the next sync of a journal should wait for the senders that the last one has answered.
+/* Pure core: whether the next sync of a journal or a partition should wait for the senders that the last one
+ * has answered.
  *
  * Senders that wait for their responses fall into two groups. While one is synced, the other waits, so each
  * write takes two syncs. If the next sync waits until the first group has sent again, one sync serves both.

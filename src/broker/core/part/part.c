@@ -191,6 +191,7 @@ static void part_free(struct part *p)
 {
     p->magic = 0;
     timer_cancel(p->home->shard, &p->flush_timer);
+    timer_cancel(p->home->shard, &p->gather_timer);
     free(p->isr);
     free(p->old_files);
     log_free(p->log);
@@ -293,7 +294,7 @@ static void part_check(const struct part *p)
     LIST_FOREACH(n, &p->watches) ASSERT(!is_due(p, LIST_ENTRY(n, struct part_watch, link)));
     /* Who waits has something to wait for. */
     ASSERT(list_empty(&p->wait_sync) || p->syncer || p->committing || list_linked(&p->in_commit) ||
-           list_linked(&p->in_syncs));
+           list_linked(&p->in_syncs) || timer_armed(&p->gather_timer));
     part_commit_check(p);
 }
 

@@ -9,6 +9,7 @@
 #include "conf/conf.h"
 #include "kp/batch.h"
 #include "log/log.h"
+#include "part/gather.h"
 #include "part/health.h"
 #include "part/producers.h"
 #include "part/trash.h"
@@ -92,6 +93,8 @@ struct part {
     int64_t awaited_below;
     int64_t urgent_below;     /* the end of the last append that waits for a sync, and is not patient */
     bool in_wide_request;     /* an append with siblings has come since the journal was last asked */
+    struct gather gather;     /* for the syncs that appends wait for */
+    struct timer gather_timer;
     int64_t sync_began_ns;    /* of the latest one */
     struct timer flush_timer; /* flush.ms: armed while records wait for it */
     int64_t flush_target;     /* it has fired, and everything below this is being synced; otherwise 0 */

@@ -61,6 +61,8 @@ void part_release_synced(struct part *p);
 void part_drop_below_start(struct part *p);
 /* Whether a start after a power loss would find its directory and its first segment. */
 bool part_is_anchored(const struct part *p);
+/* Returns true if the partition first waits for more appends (gather.h). part_make_durable then follows. */
+bool part_sync_gathers(struct part *p);
 /* Whether a sync of its files takes a single call, and so does the one that is running. */
 bool part_sync_is_single(const struct part *p);
 /* Returns how many bytes of a segment lie beyond the last sync, whether or not the journal has them. */

@@ -201,6 +201,33 @@ void part_release_synced(struct part *p)
     if (p->follow && p->home->copy_synced) p->home->copy_synced(p);
 }
 
+/* ---- waiting for the senders that the last sync has answered ---- */
+static void gather_timer_fire(struct timer *t, struct shard *s)
+{
+    struct part *p = CONTAINER_OF(t, struct part, gather_timer);
+    (void)s;
+    if (!p->doomed && part_durable(p) < log_flushed_offset(p->log)) part_make_durable(p);
+}
+
+bool part_sync_gathers(struct part *p)
+{
+    struct shard *s = p->home->shard;
+    if (!gather_holds(&p->gather, os_mono_ns(s->os))) {
+        timer_cancel(s, &p->gather_timer);
+        return false;
+    }
+    p->gather_timer.fire = gather_timer_fire;
+    timer_set(s, &p->gather_timer, p->gather.until_ns);
+    return true;
+}
+
+static int waiters_n(const struct part *p)
+{
+    int n = 0;
+    LIST_FOREACH(l, &p->wait_sync) n += !LIST_ENTRY(l, struct part_append, link)->patient;
+    return n;
+}
+
 /* ---- flush.messages and flush.ms ---- */
 #define FLUSH_MS_MAX ((int64_t)365 * 86400000) /* anything longer means never */
 #define FLUSH_POLL_MS 10
@@ -328,6 +355,7 @@ static void sync_done(struct os_job *j, void *owner)
         if (y->kept) part_note_snapshot(p, y->target, active ? y->pos : 0);
         if (y->epochs_kept) log_note_epochs_synced(p->log, y->epoch);
         part_pay(p, false);
+        if (y->lane == SYNC_FOR_ACK) gather_sync_ended(&p->gather, os_mono_ns(y->os));
         part_release_synced(p);
         if (!list_empty(&p->wait_sync)) part_make_durable(p);
         if (drop_waited) part_drop_below_start(p);
@@ -376,6 +404,7 @@ void part_start_sync(struct part *p)
     y->pauses_ns = min_i64(max_i64(os_mono_ns(y->os) - p->sync_began_ns, 0) / PAUSES_DIVISOR, PAUSES_NS_MAX);
     if (part_journal_is_full(p)) y->pauses_ns = 0;
     p->sync_began_ns = os_mono_ns(y->os);
+    if (lane == SYNC_FOR_ACK) gather_sync_began(&p->gather, p->sync_began_ns, waiters_n(p));
     y->target = log_flushed_offset(l);
     y->pos = log_active_segment(l)->size - log_pending_bytes(l);
     strbuf_init(&y->producers);

@@ -16,6 +16,7 @@ import rounds
 from broker import MOLDAU, sh, until
 from cluster import PEER, Cluster
 from commands import order, spent
+from disk import disk_mb_s
 from failover import UNSET_TIMEOUTS
 from messages import Asker
 from messaging import Load, java_clients
@@ -153,17 +154,21 @@ def steady() -> None:
 
 
 def synced() -> None:
-    """Few producers wait for moldau's disk, and many share its syncs. Apache Kafka does not sync."""
+    """Few producers wait for moldau's disk, and many share its syncs. Apache Kafka does not sync. The floor is the disk alone."""
     rows: Rows = {}
+    producers, depth = (1, 4, 16, 64, 256), 5
+    for conns in producers:
+        touch_memory()
+        note(rows, "floor", {f"{conns} producers (MB/s)": disk_mb_s(conns * depth, PARTITIONS)})
     for name in systems(floor=False):
         s = System(name, log_retention_check_interval_ms=2000, log_initial_task_delay_ms=0, log_segment_delete_delay_ms=0)
         s.create({"t": PARTITIONS}, segment_bytes=128 << 20, retention_bytes=128 << 20)
         if name == "kafka":
             s.warm("produce", KAFKA_WARM_SECONDS, topic="t", acks=-1, batch=4096, conns=16)
-        for conns in 1, 4, 16, 64, 256:
+        for conns in producers:
             os.sync()
             touch_memory()
-            got = s.load("produce", topic="t", acks=-1, batch=16384, conns=conns, seconds=SECONDS, limit=2000)
+            got = s.load("produce", topic="t", acks=-1, batch=16384, conns=conns, depth=depth, seconds=SECONDS, limit=2000)
             note(rows, name, {f"{conns} producers (MB/s)": got["mb_s"], f"{conns} producers (CPU seconds a GB)": got["cpu_s_gb"]})
         s.stop()
     rounds.table("acks=all, 16 KB batches; only moldau syncs", rows.items())

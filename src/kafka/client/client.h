@@ -123,9 +123,9 @@ void client_learn(struct client *c, const struct kp_metadata_response *m);
 void client_teach(struct client *c, int32_t node, struct slice host, uint16_t port);
 /* Makes the next call to a node use a new connection, to the next of its name's addresses. */
 void client_redial(struct client *c, int32_t node);
-/* The node is known to be up. If an attempt to connect to it is under way, that ends after a second of
- * silence, and another follows: its first packets may have gone to a machine that was down, and the system
- * repeats them ever more rarely. */
+/* The node is known to be up. If an attempt to connect to it is under way, that fails after a second of
+ * silence at most, so that the next call can make another: its first packets may have gone to a machine that
+ * was down, and the system repeats them ever more rarely. */
 void client_note_up(struct client *c, int32_t node);
 /* Which of the nodes is the controller now; -1: none, and calls to it wait. */
 void client_teach_controller(struct client *c, int32_t node);

@@ -306,8 +306,9 @@ void peer_time_out(struct client_peer *p, struct client_call *call)
 void client_note_up(struct client *c, int32_t node)
 {
     struct client_peer *p = peer_of(c, node);
-    if (p && p->state == PEER_CONNECTING)
-        timer_set(c->shard, &p->timer, p->step_ns + min_i64(HEDGE_MS, connect_ms(p)) * 1000000);
+    if (!p || p->state != PEER_CONNECTING) return;
+    int64_t due_ns = p->step_ns + HEDGE_MS * 1000000ll;
+    if (!timer_armed(&p->timer) || due_ns < p->timer.node.key) timer_set(c->shard, &p->timer, due_ns);
 }
 
 /* ---- connecting ---- */

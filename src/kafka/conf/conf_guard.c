@@ -109,7 +109,12 @@ static const char *prefixed_guard_meant(const char *name)
     if (!dot || spelling_distance(slice_of(name, (size_t)(dot - name)), slice_cstr("listener"),
                                   EDITS_MAX + 1) > EDITS_MAX)
         return NULL;
-    for (; dot && !guard; dot = strchr(dot + 1, '.')) guard = guard_meant(dot + 1);
+    /* No setting has more words than this, and trying every dot of a long name would hold up the loop. */
+    enum { WORDS_MAX = 12 };
+    int words_n = 0;
+    for (const char *c = dot; *c; c++) words_n += *c == '.';
+    for (; dot && !guard; dot = strchr(dot + 1, '.'))
+        if (words_n-- <= WORDS_MAX) guard = guard_meant(dot + 1);
     return guard;
 }
 

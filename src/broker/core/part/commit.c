@@ -251,6 +251,7 @@ static bool journal_takes(const struct commit *c, const struct part *p, struct t
 void part_make_durable(struct part *p)
 {
     struct commit *c = log_faulted(p->log) ? NULL : commit_of(p);
+    /* Before the journal is asked, which would take the first few appends and keep the senders apart. */
     if (p->committing || part_sync_gathers(p)) return;
     if (c && (list_empty(&p->wait_sync) || part_durable(p) < p->urgent_below)) c->urgent = true;
     if (c) c->wide |= p->in_wide_request;
@@ -267,9 +268,11 @@ void part_make_durable(struct part *p)
     part_start_sync(p);
 }
 
-void part_count_waiters(struct part *p, int n)
+bool part_count_waiters(struct part *p, int n)
 {
-    if (p->committing || list_linked(&p->in_commit)) commit_of(p)->seat.waiters_n += n;
+    bool journaled = p->committing || list_linked(&p->in_commit);
+    if (journaled) commit_of(p)->seat.waiters_n += n;
+    return journaled;
 }
 
 void part_note_durable(struct part *p, int64_t offset, int64_t seg, int64_t pos)

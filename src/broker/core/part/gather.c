@@ -2,6 +2,7 @@
 
 #define DISTRUST_MAX 2047
 #define DISTRUST_PER_SKIP 4
+#define COST_MAX 8
 #define LENIENT_WAITS 64
 
 void gather_sync_began(struct gather *g, int64_t now_ns, int64_t waiters_n)
@@ -40,7 +41,10 @@ bool gather_holds(struct gather *g, int64_t now_ns)
         g->distrust = g->distrust * 15 / 16;
         g->lenient_n -= g->lenient_n > 0;
     } else {
-        g->distrust = (int)min_i64(2 * g->distrust + 1, DISTRUST_MAX);
+        /* Timers have steps of a millisecond, so the wait may have cost several syncs of a fast disk. */
+        int64_t waited_ns = now_ns - (g->began_ns + g->took_ns);
+        int64_t cost = min_i64(max_i64(waited_ns / max_i64(g->took_ns, 1), 1), COST_MAX);
+        g->distrust = (int)min_i64((g->distrust + cost) * (1 + cost), DISTRUST_MAX);
         g->skipped_n = g->distrust / DISTRUST_PER_SKIP;
         g->lenient_n = has_most ? LENIENT_WAITS : 0; /* a few of the waiters may have been passers-by */
     }

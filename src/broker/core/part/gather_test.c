@@ -14,6 +14,7 @@ struct load {
     int sync_us;
     int pause_us;   /* a sender writes again after a response within this time */
     int spacing_us; /* the mean time between writes of others, who do not wait for responses; 0: none */
+    int absences;   /* one in so many pauses is up to 20 ms long; 0: none is */
     bool bursts;    /* the senders write only when all have their responses */
 };
 
@@ -71,9 +72,11 @@ static void sync_end(struct model *m)
         if (m->senders[i].state == SYNCING) m->senders[i].state = ANSWERED;
         answered_n += m->senders[i].state == ANSWERED;
     }
-    for (int i = 0; i < m->load.senders_n && (!m->load.bursts || answered_n == m->load.senders_n); i++)
-        if (m->senders[i].state == ANSWERED)
-            m->senders[i] = (struct sender){PAUSING, draw_ns(m, m->load.pause_us)};
+    for (int i = 0; i < m->load.senders_n && (!m->load.bursts || answered_n == m->load.senders_n); i++) {
+        if (m->senders[i].state != ANSWERED) continue;
+        bool absent = m->load.absences && prng_below(&m->prng, (uint64_t)m->load.absences) == 0;
+        m->senders[i] = (struct sender){PAUSING, draw_ns(m, absent ? 20000 : m->load.pause_us)};
+    }
     m->syncing_n = 0;
     m->ends_ns = INT64_MAX;
 }
@@ -142,6 +145,14 @@ TEST(other_loads_lose_little)
                   most);
         }
     }
+}
+
+TEST(senders_that_are_sometimes_late_do_not_slow_down_the_others)
+{
+    for (int n = 2; n <= 20; n *= 3)
+        for (int absences = 4; absences <= 1000; absences *= 2)
+            CHECK(ratio((struct load){.senders_n = n, .sync_us = 150, .pause_us = 80, .absences = absences}) <
+                  1.04);
 }
 
 TEST(a_stall_does_not_lengthen_the_wait)

@@ -376,8 +376,9 @@ int part_copy(struct part *p, struct slice records, int64_t leader_high_watermar
 /* Whether what was copied is as safe as moldau.ack.sync and flush.messages require of an acknowledgement. If
  * not, it soon will be. */
 bool part_copied(struct part *p);
-/* So many more senders wait for the sync that was just asked for, and will then send again (gather.h). */
-void part_count_waiters(struct part *p, int n);
+/* So many more senders wait for the sync that was just asked for, and will then send again (gather.h).
+ * Returns false, and counts none, unless that is a sync of the journal. */
+bool part_count_waiters(struct part *p, int n);
 /* Cuts a follower's log so that it ends at or before offset. ERR_BUSY: work on its files is under way, or
  * cut_offset was set, and checkpoints have to be written first; try again soon. Blocking, but it reads
  * little. */

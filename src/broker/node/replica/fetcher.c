@@ -428,8 +428,7 @@ static void note_success(struct follow *x, int64_t bytes)
         x->turn_ends_at = 0;
         f->served_n++;
         f->has_progress |= part_copied(x->part);
-        if (!f->has_progress && !f->is_counted) part_count_waiters(x->part, 1);
-        f->is_counted = true;
+        if (!f->has_progress && !f->is_counted) f->is_counted = part_count_waiters(x->part, 1);
     }
     if (bytes || x->behind) {
         list_remove(&x->in_due); /* throttled partitions take turns in that order */

@@ -3,6 +3,7 @@
 #define DISTRUST_MAX 2047
 #define DISTRUST_PER_SKIP 4
 #define COST_MAX 8
+#define MEAN_OF_SYNCS 8
 #define LENIENT_WAITS 64
 
 void gather_sync_began(struct gather *g, int64_t now_ns, int64_t waiters_n)
@@ -14,13 +15,12 @@ void gather_sync_began(struct gather *g, int64_t now_ns, int64_t waiters_n)
 
 void gather_sync_ended(struct gather *g, int64_t now_ns)
 {
-    int64_t took_ns = now_ns - g->began_ns;
-    int64_t usual_ns = min_i64(took_ns, g->took_ns); /* one stall says little about the next sync */
-    g->took_ns = took_ns;
+    int64_t took_ns = min_i64(now_ns - g->began_ns, GATHER_NS_MAX);
+    g->usual_ns += (took_ns - g->usual_ns) / (g->usual_ns ? MEAN_OF_SYNCS : 1);
     g->missing_n = g->served_n;
     g->delayed = false;
     if (g->skipped_n) g->skipped_n--;
-    else if (g->served_n) g->until_ns = now_ns + min_i64(usual_ns, GATHER_NS_MAX);
+    else if (g->served_n) g->until_ns = now_ns + g->usual_ns;
 }
 
 void gather_count(struct gather *g, int64_t now_ns, int64_t new_waiters_n)
@@ -35,6 +35,7 @@ bool gather_holds(struct gather *g, int64_t now_ns)
     bool has_enough = g->lenient_n ? has_most : g->missing_n <= 0;
     if (!has_enough && now_ns < g->until_ns) return g->delayed = true;
 
+    int64_t waited_ns = now_ns - (g->until_ns - g->usual_ns);
     g->until_ns = 0;
     if (!g->delayed) return false;
     if (has_enough) {
@@ -42,8 +43,7 @@ bool gather_holds(struct gather *g, int64_t now_ns)
         g->lenient_n -= g->lenient_n > 0;
     } else {
         /* Timers have steps of a millisecond, so the wait may have cost several syncs of a fast disk. */
-        int64_t waited_ns = now_ns - (g->began_ns + g->took_ns);
-        int64_t cost = min_i64(max_i64(waited_ns / max_i64(g->took_ns, 1), 1), COST_MAX);
+        int64_t cost = min_i64(max_i64(waited_ns / max_i64(g->usual_ns, 1), 1), COST_MAX);
         g->distrust = (int)min_i64((g->distrust + cost) * (1 + cost), DISTRUST_MAX);
         g->skipped_n = g->distrust / DISTRUST_PER_SKIP;
         g->lenient_n = has_most ? LENIENT_WAITS : 0; /* a few of the waiters may have been passers-by */

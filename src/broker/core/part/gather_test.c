@@ -155,18 +155,20 @@ TEST(senders_that_are_sometimes_late_do_not_slow_down_the_others)
                   1.04);
 }
 
-TEST(a_stall_does_not_lengthen_the_wait)
+static int64_t wait_ns_after(struct gather *g, int64_t *now_ns, int64_t sync_ns)
 {
-    const int64_t ms = 1000000;
+    gather_sync_began(g, *now_ns, 3);
+    *now_ns += sync_ns;
+    gather_sync_ended(g, *now_ns);
+    return g->until_ns - *now_ns;
+}
+
+TEST(a_stall_hardly_lengthens_the_wait)
+{
+    const int64_t usual_ns = 200 * US, stall_ns = 2000000 * US;
     struct gather g = {0};
-    int64_t now = 0;
-    static const struct {
-        int64_t sync_ms, wait_ms;
-    } rounds[] = {{2, 0}, {2, 2}, {2000, 2}, {2000, GATHER_NS_MAX / 1000000}, {1, 1}};
-    for (size_t i = 0; i < NELEMS(rounds); i++) {
-        gather_sync_began(&g, now, 3);
-        now += rounds[i].sync_ms * ms;
-        gather_sync_ended(&g, now);
-        CHECK_INT(g.until_ns - now, rounds[i].wait_ms * ms);
-    }
+    int64_t now_ns = 0;
+    CHECK_INT(wait_ns_after(&g, &now_ns, usual_ns), usual_ns);
+    CHECK(wait_ns_after(&g, &now_ns, stall_ns) < 5 * usual_ns);
+    for (int i = 0; i < 100; i++) CHECK(wait_ns_after(&g, &now_ns, stall_ns) <= GATHER_NS_MAX);
 }

@@ -8,6 +8,9 @@
 
 void gather_sync_began(struct gather *g, int64_t now_ns, int64_t waiters_n)
 {
+    /* Otherwise a light load would use up the skips, and each of its rare backlogs would meet a wait. */
+    bool is_busy = now_ns - g->ended_ns < g->usual_ns;
+    if (g->skipped_n && is_busy) g->skipped_n--;
     g->until_ns = 0;
     g->began_ns = now_ns;
     g->served_n = waiters_n;
@@ -19,8 +22,8 @@ void gather_sync_ended(struct gather *g, int64_t now_ns)
     g->usual_ns += (took_ns - g->usual_ns) / (g->usual_ns ? MEAN_OF_SYNCS : 1);
     g->missing_n = g->served_n;
     g->delayed = false;
-    if (g->skipped_n) g->skipped_n--;
-    else if (g->served_n) g->until_ns = now_ns + g->usual_ns;
+    g->ended_ns = now_ns;
+    if (!g->skipped_n && g->served_n) g->until_ns = now_ns + g->usual_ns;
 }
 
 void gather_count(struct gather *g, int64_t now_ns, int64_t new_waiters_n)
@@ -35,7 +38,6 @@ bool gather_holds(struct gather *g, int64_t now_ns)
     bool has_enough = g->lenient_n ? has_most : g->missing_n <= 0;
     if (!has_enough && now_ns < g->until_ns) return g->delayed = true;
 
-    int64_t waited_ns = now_ns - (g->until_ns - g->usual_ns);
     g->until_ns = 0;
     if (!g->delayed) return false;
     if (has_enough) {
@@ -43,7 +45,7 @@ bool gather_holds(struct gather *g, int64_t now_ns)
         g->lenient_n -= g->lenient_n > 0;
     } else {
         /* Timers have steps of a millisecond, so the wait may have cost several syncs of a fast disk. */
-        int64_t cost = min_i64(max_i64(waited_ns / max_i64(g->usual_ns, 1), 1), COST_MAX);
+        int64_t cost = min_i64(max_i64((now_ns - g->ended_ns) / max_i64(g->usual_ns, 1), 1), COST_MAX);
         g->distrust = (int)min_i64((g->distrust + cost) * (1 + cost), DISTRUST_MAX);
         g->skipped_n = g->distrust / DISTRUST_PER_SKIP;
         g->lenient_n = has_most ? LENIENT_WAITS : 0; /* a few of the waiters may have been passers-by */

@@ -18,14 +18,14 @@
 struct gather {
     int64_t until_ns; /* the end of the wait; 0: there is none */
     /* Private. */
-    int64_t usual_ns;  /* a moving mean of the syncs' times */
-    int64_t began_ns;  /* of the last sync */
-    int64_t served_n;  /* its waiters */
-    int64_t missing_n; /* those of them that have not returned */
-    int distrust;      /* grows with each wait in vain */
-    int skipped_n;     /* so many more syncs start without a wait */
-    int lenient_n;     /* so many more waits end once most have returned */
-    bool delayed;      /* this wait has held somebody up */
+    int64_t usual_ns;           /* a moving mean of the syncs' times */
+    int64_t began_ns, ended_ns; /* of the last sync */
+    int64_t served_n;           /* its waiters */
+    int64_t missing_n;          /* those of them that have not returned */
+    int distrust;               /* grows with each wait in vain */
+    int skipped_n;              /* so many more syncs that closely follow another start without a wait */
+    int lenient_n;              /* so many more waits end once most have returned */
+    bool delayed;               /* this wait has held somebody up */
 };
 
 void gather_sync_began(struct gather *g, int64_t now_ns, int64_t waiters_n);

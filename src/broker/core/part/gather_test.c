@@ -155,6 +155,22 @@ TEST(senders_that_are_sometimes_late_do_not_slow_down_the_others)
                   1.04);
 }
 
+TEST(the_rare_backlogs_of_a_light_load_hardly_ever_wait)
+{
+    struct gather g = {0};
+    int64_t now_ns = 0;
+    int waits_n = 0;
+    for (int i = 1; i <= 100 * 1000; i++) {
+        gather_sync_began(&g, now_ns, 1);
+        gather_sync_ended(&g, now_ns += 200 * US);
+        bool has_backlog = i % 1000 == 0;
+        if (has_backlog && !gather_holds(&g, now_ns)) continue;
+        waits_n += has_backlog;
+        CHECK(!gather_holds(&g, now_ns += TIMER_NS));
+    }
+    CHECK(waits_n > 0 && waits_n <= 5);
+}
+
 static int64_t wait_ns_after(struct gather *g, int64_t *now_ns, int64_t sync_ns)
 {
     gather_sync_began(g, *now_ns, 3);

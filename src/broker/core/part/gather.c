@@ -8,9 +8,6 @@
 
 void gather_sync_began(struct gather *g, int64_t now_ns, int64_t waiters_n)
 {
-    /* Otherwise a light load would use up the skips, and each of its rare backlogs would meet a wait. */
-    bool is_busy = now_ns - g->ended_ns < g->usual_ns;
-    if (g->skipped_n && is_busy) g->skipped_n--;
     g->until_ns = 0;
     g->began_ns = now_ns;
     g->served_n = waiters_n;
@@ -18,12 +15,15 @@ void gather_sync_began(struct gather *g, int64_t now_ns, int64_t waiters_n)
 
 void gather_sync_ended(struct gather *g, int64_t now_ns)
 {
+    /* Only such syncs count. A light load would use up the skips, and each of its backlogs would wait. */
+    bool followed_closely = g->began_ns - g->ended_ns < g->usual_ns;
     int64_t took_ns = min_i64(now_ns - g->began_ns, GATHER_NS_MAX);
     g->usual_ns += (took_ns - g->usual_ns) / (g->usual_ns ? MEAN_OF_SYNCS : 1);
     g->missing_n = g->served_n;
     g->delayed = false;
     g->ended_ns = now_ns;
-    if (!g->skipped_n && g->served_n) g->until_ns = now_ns + g->usual_ns;
+    if (g->skipped_n) g->skipped_n -= followed_closely;
+    else if (g->served_n) g->until_ns = now_ns + g->usual_ns;
 }
 
 void gather_count(struct gather *g, int64_t now_ns, int64_t new_waiters_n)

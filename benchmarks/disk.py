@@ -26,7 +26,7 @@ def write_behind(files: list[int], share: bytes, rounds: int, journal: int) -> N
     for i in range(rounds):
         for fd in files:
             os.write(fd, share)
-        os.pwrite(journal, frame, i % (JOURNAL_BYTES // len(frame)) * len(frame))
+        os.pwrite(journal, frame, i % max(JOURNAL_BYTES // len(frame), 1) * len(frame))
         os.fdatasync(journal)
     for fd in files:
         os.fdatasync(fd)
@@ -35,7 +35,7 @@ def write_behind(files: list[int], share: bytes, rounds: int, journal: int) -> N
 def disk_mb_s(batches: int, partitions: int) -> float:
     """The better of both ways, if so many batches are in flight, and each sync takes them all."""
     partitions = min(partitions, batches)
-    share = os.urandom(batches // partitions * BATCH_BYTES)
+    share = os.urandom(batches * BATCH_BYTES // partitions)
     rounds = TOTAL_BYTES // (len(share) * partitions)
     seconds = []
     for journaled in False, True:

@@ -88,7 +88,7 @@ static double latency(struct load l, bool gathers)
     struct model m = {l, .other_ns = l.spacing_us ? 0 : INT64_MAX, .ends_ns = INT64_MAX,
                       .timer_ns = INT64_MAX};
     int64_t writes_n = 0, waited_ns = 0;
-    prng_init(&m.prng, 1);
+    prng_init(&m.prng, test_seed(1));
     for (int i = 0; i < l.senders_n; i++) m.senders[i].due_ns = i;
 
     for (int syncs_n = 0; syncs_n < SYNCS;) {

@@ -129,9 +129,10 @@ static void listen_to(struct kraft *k, const struct kraft_call *x, int rc, const
                 "are lost for good or have all moved, see `moldau storage recover-quorum`",
                 (long long)(now - k->heard_ms) / 1000);
     if (x->api != RAFT_FETCH && x->api != RAFT_FETCH_SNAPSHOT) return;
-    if (!rc && !a->error && a->epoch == st.epoch && a->leader_id >= 0 && a->leader_id == st.leader_id)
+    if (!rc && !a->error && a->epoch == st.epoch && a->leader_id >= 0 && a->leader_id == st.leader_id) {
         k->heard_ms = now;
-    if (k->heard_ms == now) k->ended.until_ms = 0; /* that leader has dealt with it */
+        k->ended.until_ms = 0; /* that leader has dealt with it */
+    }
     if (now - k->heard_ms < SILENT_MS) return;
     if (rc) snprintf(detail, sizeof detail, "%s", strbuf_cstr((struct strbuf *)&x->call.why));
     else if (a->leader_id >= 0 && a->leader_id != x->call.node)

@@ -121,6 +121,8 @@ int os_settle_marked(struct os *os, const char *dir, bool *was) MUST_USE;
 void os_prepare_mark(struct os *os, const char *dir);
 /* Removes a directory and what is in it (one level of files, or deeper). */
 int os_remove_tree(struct os *os, const char *path) MUST_USE;
+/* Empties a directory, or makes it. One that exists is never missing in between. */
+int os_make_empty_dir(struct os *os, const char *path) MUST_USE;
 
 /* ---- messages between shards ---- */
 /* Caller-owned; from os_post until run is called it belongs to the receiver. */

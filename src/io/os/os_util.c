@@ -220,10 +220,21 @@ static int remove_one(void *arg, const char *name, bool is_dir)
     return rc == ERR_NOENT ? 0 : rc;
 }
 
-int os_remove_tree(struct os *os, const char *path)
+static int remove_entries(struct os *os, const char *path)
 {
     struct remove_ctx x = {os, path};
-    int rc = os_list_dir(os, path, remove_one, &x);
+    return os_list_dir(os, path, remove_one, &x);
+}
+
+int os_make_empty_dir(struct os *os, const char *path)
+{
+    int rc = remove_entries(os, path);
+    return rc == ERR_NOENT ? os_mkdir(os, path) : rc;
+}
+
+int os_remove_tree(struct os *os, const char *path)
+{
+    int rc = remove_entries(os, path);
     if (rc) return rc;
     rc = os_rmdir(os, path);
     return rc && errno == ENOTDIR ? os_unlink(os, path) : rc; /* a link, whose directory is empty now */

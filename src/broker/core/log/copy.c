@@ -219,25 +219,11 @@ static int copy_file(struct os *os, const char *from, const char *to)
     return rc;
 }
 
-static int entry_refuse_cb(void *arg, const char *name, bool is_dir)
-{
-    (void)arg, (void)name, (void)is_dir;
-    return ERR_EXISTS;
-}
-
-/* An empty one stays, since a start after a crash resumes the move from it. */
-static int make_empty_dir(struct os *os, const char *dir)
-{
-    if (os_list_dir(os, dir, entry_refuse_cb, NULL) == 0) return 0;
-    int rc = os_remove_tree(os, dir);
-    return rc == 0 || rc == ERR_NOENT ? os_mkdir(os, dir) : rc;
-}
-
 static int copy_records(struct log_copy *c)
 {
     int rc = 0;
     if (!c->made) {
-        rc = make_empty_dir(c->os, c->to);
+        rc = os_make_empty_dir(c->os, c->to);
         c->made = rc == 0;
     }
     if (rc == 0 && c->to_fd < 0) {

@@ -299,6 +299,7 @@ static void step(struct mover *m)
     /* A truncation must not wait for the move, which begins anew afterwards. */
     if (x->copy && p->files_wanted) {
         drop_copy(m, log_copy_dir(x->copy));
+        mark(x, true);
         copy_release(x);
     }
     if (!x->copy && (p->cleaning || p->files_wanted)) {
@@ -405,9 +406,7 @@ void mover_stop(struct mover *m)
             x->copy ? xstrdup(log_copy_dir(x->copy)) : future_name(x->root, p->topic_id, p->topic, p->index);
         log_copy_free(x->copy);
         x->copy = NULL;
-        int rc = os_remove_tree(os, name);
-        if (rc == 0 || rc == ERR_NOENT) rc = os_mkdir(os, name);
-        if (rc)
+        if (os_make_empty_dir(os, name))
             logline(LOG_WARN, log_directory(p->log), "its move to %s was abandoned: %s", x->root, os_why());
         free(name);
     }

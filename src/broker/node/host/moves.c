@@ -130,9 +130,10 @@ static int resume_move(void *arg, const char *name, bool is_dir)
     if (known && unopened_find(&b->unopened, t->id, index)) return 0; /* the copy may be all that is left */
     struct part *p = known ? parts_find(&b->parts, t->id, index) : NULL;
     snprintf(path, sizeof path, "%s/%s", d->path, name);
-    if (os_remove_tree(b->shard->os, path))
+    bool resumes = p && p->dir != x->dir; /* then the directory stays, for a start after another crash */
+    if ((resumes ? os_make_empty_dir : os_remove_tree)(b->shard->os, path))
         logline(LOG_WARN, "storage", "cannot remove %s: %s", path, os_why());
-    else if (p) mover_request(&b->mover, p, x->dir, d->path);
+    else if (resumes) mover_request(&b->mover, p, x->dir, d->path);
     return 0;
 }
 

@@ -738,6 +738,20 @@ TEST(lists_append_and_subtract)
     strbuf_reset(&out);
     CHECK_INT(conf_list_subtract(d, slice_cstr("compact,delete"), slice_cstr("delete"), &out, &err), 0);
     CHECK_STR(strbuf_cstr(&out), "compact");
+    static const char *const cases[][4] = {/* old, change, appended, subtracted */
+                                           {"c,a,c", "b,a,b,d", "c,a,c,b,d", "c,c"},
+                                           {"c,a,c", "c", "c,a,c", "a"},
+                                           {"", "b,a,b", "b,a", ""},
+                                           {"ab,a", "", "ab,a", "ab,a"},
+                                           {"", "", "", ""}};
+    for (size_t i = 0; i < NELEMS(cases); i++) {
+        strbuf_reset(&out);
+        CHECK_INT(conf_list_append(d, slice_cstr(cases[i][0]), slice_cstr(cases[i][1]), &out, &err), 0);
+        CHECK_STR(strbuf_cstr(&out), cases[i][2]);
+        strbuf_reset(&out);
+        CHECK_INT(conf_list_subtract(d, slice_cstr(cases[i][0]), slice_cstr(cases[i][1]), &out, &err), 0);
+        CHECK_STR(strbuf_cstr(&out), cases[i][3]);
+    }
     CHECK_INT(
         conf_list_append(conf_def(CONF_TOPIC_RETENTION_MS), slice_cstr("1"), slice_cstr("1"), &out, &err),
         ERR_INVALID_CONFIG);

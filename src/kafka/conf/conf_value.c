@@ -390,33 +390,40 @@ static int list_only(const struct conf_def *d, const char *op, struct strbuf *er
     return ERR_INVALID_CONFIG;
 }
 
-static bool has_item(const struct slice *items, size_t n, struct slice item)
+static int by_text_and_place(const void *x, const void *y)
 {
-    for (size_t i = 0; i < n; i++)
-        if (slice_eq(items[i], item)) return true;
-    return false;
+    const struct slice *a = *(struct slice *const *)x, *b = *(struct slice *const *)y;
+    int order = slice_cmp(*a, *b);
+    return order ? order : (a > b) - (a < b);
 }
 
 /* The items of a, and those of b as well (keep) or without them (!keep). */
 static void list_combine(struct slice a, struct slice b, bool keep, struct strbuf *out)
 {
-    size_t an = conf_split(a, NULL), bn = conf_split(b, NULL), start = out->n;
-    struct slice *as = an ? xcalloc(an, sizeof *as) : NULL, *bs = bn ? xcalloc(bn, sizeof *bs) : NULL;
-    conf_split(a, as);
-    conf_split(b, bs);
+    size_t an = conf_split(a, NULL), n = an + conf_split(b, NULL), start = out->n;
+    struct slice *items = xcalloc(n + 1, sizeof *items), **sorted = xcalloc(n + 1, sizeof *sorted);
+    bool *dropped = xcalloc(n + 1, sizeof *dropped);
+    conf_split(a, items);
+    conf_split(b, items + an);
+    for (size_t i = 0; i < n; i++) sorted[i] = &items[i];
+    qsort(sorted, n, sizeof *sorted, by_text_and_place);
+
+    for (size_t first = 0, end = 0; first < n; first = end) {
+        while (end < n && slice_eq(*sorted[end], *sorted[first])) end++;
+        bool in_b = sorted[end - 1] >= items + an;
+        for (size_t i = first; i < end; i++)
+            dropped[sorted[i] - items] = keep ? i > first && sorted[i] >= items + an : in_b;
+    }
+
     strbuf_add(out, "", 0);
-    for (size_t i = 0; i < an; i++) {
-        if (!keep && has_item(bs, bn, as[i])) continue;
+    for (size_t i = 0; i < n; i++) {
+        if (dropped[i]) continue;
         if (out->n > start) strbuf_add_char(out, ',');
-        strbuf_add(out, as[i].p, as[i].n);
+        strbuf_add_slice(out, items[i]);
     }
-    for (size_t i = 0; keep && i < bn; i++) {
-        if (has_item(as, an, bs[i]) || has_item(bs, i, bs[i])) continue;
-        if (out->n > start) strbuf_add_char(out, ',');
-        strbuf_add(out, bs[i].p, bs[i].n);
-    }
-    free(as);
-    free(bs);
+    free(dropped);
+    free(sorted);
+    free(items);
 }
 
 int conf_list_append(const struct conf_def *d, struct slice old, struct slice add, struct strbuf *out,

@@ -64,6 +64,7 @@ struct client_peer {
     struct list queue; /* calls until it is ready */
     struct kp_writer out;
     size_t out_at;
+    bool out_has_envelope; /* with a client's request, which may have a password or a token */
     struct flight *flights;
     int flights_at, flights_n, flights_cap; /* a ring */
     /* the answer that is coming */
@@ -100,9 +101,9 @@ struct client {
     struct shard *shard;
     struct client_conf conf;
     int64_t connections_n; /* so far */
-    bool served; /* a server has answered more than a greeting or a login */
-    bool zookeeper; /* the last server that was greeted runs with ZooKeeper */
-    bool taught; /* nobody is asked who the nodes are */
+    bool served;           /* a server has answered more than a greeting or a login */
+    bool zookeeper;        /* the last server that was greeted runs with ZooKeeper */
+    bool taught;           /* nobody is asked who the nodes are */
     struct list peers;
     struct list waiting; /* calls without a peer: for a route, or for their next attempt */
     int32_t correlation;

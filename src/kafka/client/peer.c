@@ -17,6 +17,7 @@
 #include "auth/login.h"
 #include "base/backoff.h"
 #include "base/grow.h"
+#include "kp/envelope.h"
 #include "kp/header.h"
 #include "kp/alter_partition_reassignments.h"
 #include "kp/create_delegation_token.h"
@@ -65,6 +66,14 @@ static void step_begin(struct client_peer *p)
 }
 
 /* ---- sending ---- */
+static void out_clear(struct client_peer *p)
+{
+    if (p->out_has_envelope) explicit_bzero(p->out.p, p->out.n);
+    p->out_has_envelope = false;
+    p->out_at = 0;
+    kp_writer_reset(&p->out);
+}
+
 static void flush(struct client_peer *p)
 {
     struct os *os = p->client->shard->os;
@@ -80,8 +89,7 @@ static void flush(struct client_peer *p)
     }
     bool left = p->tls && tls_flush(p->tls, os, &p->sock) == ERR_BUSY;
     os_sock_interest(os, &p->sock, left ? OS_READABLE | OS_WRITABLE : OS_READABLE);
-    p->out_at = 0;
-    kp_writer_reset(&p->out);
+    out_clear(p);
     if (p->out.cap > KEEP_BYTES) {
         kp_writer_fini(&p->out);
         kp_writer_init(&p->out, 512);
@@ -122,6 +130,11 @@ static void write_call(struct client_peer *p, struct client_call *call, const st
     h.client_id = slice_cstr(c->conf.client_id);
     kp_request_header_put(&p->out, &h);
     if (call->complete) call->complete(call);
+    if (api->key == KP_API_ENVELOPE) { /* A buffer that grew halfway would leave a copy behind. */
+        const struct kp_envelope_request *q = call->req;
+        kp_writer_reserve(&p->out, q->request_data.n + q->request_principal.n + 64);
+        p->out_has_envelope = true;
+    }
     api->request->write(&p->out, version, call->req);
     ASSERT(!p->out.exts_n);
     kp_writer_patch_i32(&p->out, at, (int32_t)(p->out.n - at - 4));
@@ -199,8 +212,7 @@ static void close_peer(struct client_peer *p)
     p->told_metadata = p->near = p->hangs_up = false;
     p->head_n = 0;
     p->body = NULL;
-    p->out_at = 0;
-    kp_writer_reset(&p->out);
+    out_clear(p);
 }
 
 static void trouble_note(struct client_peer *p, const char *why)

@@ -55,7 +55,7 @@ bool key_has_secrets(int16_t key)
     return key == KP_API_SASL_AUTHENTICATE || key == KP_API_ALTER_USER_SCRAM_CREDENTIALS ||
            key == KP_API_INCREMENTAL_ALTER_CONFIGS || key == KP_API_ALTER_CONFIGS ||
            key == KP_API_ALTER_MIRROR || key == KP_API_RENEW_DELEGATION_TOKEN ||
-           key == KP_API_EXPIRE_DELEGATION_TOKEN;
+           key == KP_API_EXPIRE_DELEGATION_TOKEN || key == KP_API_ENVELOPE;
 }
 void net_wipe(const void *p, size_t n)
 {

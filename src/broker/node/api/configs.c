@@ -781,6 +781,7 @@ bool api_configs_split(struct req *r)
     else part_write_alter_configs(al, &body);
     api_forward_part(r, kp_writer_slice(&body),
                      al->incremental ? part_merge_incremental_alter_configs : part_merge_alter_configs, al);
+    explicit_bzero(body.p, body.n);
     kp_writer_fini(&body);
     return true;
 }

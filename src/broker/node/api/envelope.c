@@ -41,6 +41,8 @@ static int16_t envelope_code(const struct client_call *c)
 static void put_away(struct req *r)
 {
     struct forward *f = r->cleanup_arg;
+    struct slice copy = ((const struct kp_envelope_request *)f->ask.call.req)->request_data;
+    explicit_bzero((void *)(uintptr_t)copy.p, copy.n); /* it may have a password or a token */
     timer_cancel(r->net->shard, &f->timer);
     controller_ask_fini(&f->ask);
 }
@@ -137,7 +139,7 @@ static struct slice principal_data(struct req *r)
 static struct slice request_data(struct req *r, int16_t key, int16_t version, struct slice body)
 {
     struct kp_writer w;
-    kp_writer_init(&w, body.n + 64);
+    kp_writer_init(&w, r->client_id.n + body.n + 64);
     kp_write_i16(&w, key);
     kp_write_i16(&w, version);
     kp_write_i32(&w, r->correlation);
@@ -145,6 +147,7 @@ static struct slice request_data(struct req *r, int16_t key, int16_t version, st
     if (kp_request_header_version(kp_api_find(key), version) >= 2) kp_write_uvarint(&w, 0);
     kp_write_raw(&w, body);
     struct slice s = arena_slice_dup(&r->arena, kp_writer_slice(&w));
+    explicit_bzero(w.p, w.n);
     kp_writer_fini(&w);
     return s;
 }

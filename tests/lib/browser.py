@@ -15,6 +15,8 @@ SECONDS = 60
 class Browser:
     def __init__(self):
         self.folder = tempfile.mkdtemp(prefix="moldau-chromium-")
+        preloaded = self.folder + "/no_netlink.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", os.path.dirname(__file__) + "/no_netlink.h", "-o", preloaded], check=True)
         commands, self.to = os.pipe()
         self.answers, answers = os.pipe()
 
@@ -27,7 +29,7 @@ class Browser:
              "--disable-extensions", "--disable-background-networking", "--disable-component-update", "--hide-scrollbars",
              "--user-data-dir=" + self.folder, "about:blank"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=pipes, close_fds=False,
-            env=dict(os.environ, HOME=self.folder))
+            env=dict(os.environ, HOME=self.folder, LD_PRELOAD=preloaded))
         os.close(commands)
         os.close(answers)
         self.rest, self.n, self.events = b"", 0, []

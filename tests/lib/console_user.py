@@ -35,7 +35,7 @@ def sees(text):
     try:
         page.until(f"({FRONT}.innerText + document.getElementById('toast').innerText + (window.faded ?? '')).includes({json.dumps(text)})")
     except AssertionError:
-        raise AssertionError(f"{text!r} is not in {page.eval(FRONT + '.innerText')[:1500]!r}") from None
+        raise AssertionError(f"{text!r} is not in {page.eval(FRONT + '.innerText')[:1500]!r}; the browser says {page.complaints()[-3:]}") from None
 
 
 def control(name):

@@ -27,6 +27,7 @@
 /* An idempotent librdkafka sends each partition one batch in a round trip, so batches must grow early. */
 #define BULK_BYTES (128 << 10)
 #define BULK_BATCH_BYTES 1000000
+#define BULK_BATCH_RECORDS "100000" /* all of librdkafka's queue; its default is a tenth of that */
 #define SPREAD_BYTES (1 << 20) /* so much input is spread over the partitions as if batches had not grown */
 #define PROPAGATION_MS_MAX (INT32_MAX / 1000) /* librdkafka converts it to microseconds in an int */
 
@@ -501,6 +502,8 @@ static int batches_enlarge(struct console_producer *p)
 
     snprintf(text, sizeof text, "%lld", (long long)bytes);
     properties_set(p->props, "batch.size", text);
+    if (!properties_get(p->props, "batch.num.messages"))
+        properties_set(p->props, "batch.num.messages", BULK_BATCH_RECORDS);
     p->enlarged = true;
     client_close(p);
     return client_open(p, false);

@@ -195,6 +195,7 @@ static void give_up(struct mover *m, const char *why)
         logline(LOG_ERROR, log_directory(x->part->log),
                 "moving it to %s failed: %s; the partition stays where it is", x->root, why);
     if (x->copy) drop_copy(m, log_copy_dir(x->copy));
+    if (x->part->move && x->part->move != x) mark(x->part->move, true); /* it may have had the same name */
     end(m);
 }
 

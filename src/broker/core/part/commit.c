@@ -29,6 +29,7 @@
  * A partition is synced by itself (sync.c) if there is no journal, if a round cannot take its records, or if
  * they are large and a single sync of its own will do. */
 #include "part/part_int.h"
+#include "base/hash.h"
 #include "base/logline.h"
 #include "kp/batch.h"
 #include "log/journal.h"
@@ -66,7 +67,7 @@ struct commit {
     struct writer_seat seat;
     enum { NONE, MAKING, ON, OFF } state;
     int asked_n;
-    int64_t half_bytes, at; /* at: in the half that is written to */
+    int64_t half_bytes, at, end; /* at, end: in the half that is written to */
     int half;
     struct list asked, held[2]; /* struct part */
     struct list freeing;        /* those of held[!half] move here when their sync is started */
@@ -103,6 +104,15 @@ static void off(struct commit *c, const char *why)
     logline(LOG_WARN, c->seat.path, "journal disabled (%s); each partition is now synced separately", why);
 }
 
+/* The first half ends early, at random. Shards with equal loads would otherwise all sync their partitions at
+ * the same moments, and fill the disk's queue in spite of each one's pauses. */
+static int64_t first_end(const struct commit *c)
+{
+    uint64_t choices = (uint64_t)(c->half_bytes / 2 / JOURNAL_BLOCK_BYTES) + 1;
+    uint64_t unused = hash_u64(c->seat.run + (uint64_t)c->home->shard->id) % choices;
+    return c->half_bytes - (int64_t)unused * JOURNAL_BLOCK_BYTES;
+}
+
 static void opened(struct writer_seat *s)
 {
     struct commit *c = CONTAINER_OF(s, struct commit, seat);
@@ -111,6 +121,7 @@ static void opened(struct writer_seat *s)
         c->state = NONE;
         c->asked_n = 0;
     } else if (s->rc) off(c, s->why);
+    else c->end = first_end(c);
 }
 
 static void called(struct writer_seat *s);
@@ -173,6 +184,7 @@ static bool change_halves(struct commit *c)
     LIST_FOREACH(l, &c->held[c->half]) c->left_n++;
     c->half = !c->half;
     c->at = 0;
+    c->end = c->half_bytes;
     return true;
 }
 
@@ -406,7 +418,7 @@ static size_t round_gather(struct round *r)
         size_t with = bytes + (size_t)t.bytes + (p->journal_cut ? JOURNAL_CUT_BYTES : 0);
         if (taken) {
             int n = r->n + t.segs_n;
-            bool room = !c->full && (int64_t)journal_frame_bytes((size_t)n, with) <= c->half_bytes - c->at;
+            bool room = !c->full && (int64_t)journal_frame_bytes((size_t)n, with) <= c->end - c->at;
             if (r->n && (!room || with > round_bytes_max(c) || n > round_parts_max(c))) break;
             if (!room && !change_halves(c)) break;
         }
@@ -432,7 +444,7 @@ static int64_t start_round(struct commit *c)
 
     int64_t pos = c->half * c->half_bytes + c->at;
     c->at += (int64_t)journal_frame_bytes((size_t)r->n, bytes);
-    ASSERT(c->at <= c->half_bytes);
+    ASSERT(c->at <= c->end);
     round_compose(r);
     c->busy = true;
     return pos;
@@ -482,7 +494,7 @@ void parts_commit_check(const struct parts *ps)
     for (int i = 0; i < ps->roots_n; i++) {
         const struct commit *c = ps->roots[i].commit;
         if (!c) continue;
-        ASSERT(c->at >= 0 && c->at <= c->half_bytes);
+        ASSERT(c->at >= 0 && c->at <= c->end && c->end <= c->half_bytes);
         ASSERT(!c->busy || (c->round && c->round->n > 0));
         ASSERT(!c->called && (c->busy || c->full || c->told || list_empty(&c->asked)));
     }

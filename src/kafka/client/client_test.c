@@ -268,6 +268,23 @@ TEST(an_address_that_never_answers_gives_way_to_the_next_one)
     stop();
 }
 
+TEST(an_attempt_to_reach_a_node_that_is_up_stays_short_when_a_call_times_out)
+{
+    struct beat b;
+    start(1, false, 60000);
+    beat_init(&b, 5);
+    client_send(client, &b.call);
+    struct client_peer *p = b.call.peer;
+    CHECK_INT(p->state, PEER_CONNECTING);
+    p->id = 7;
+    client_note_up(client, 7);
+    CHECK_INT(p->timer.node.key - p->step_ns, 1000000000);
+    peer_time_out(p, &b.call);
+    CHECK_INT(p->timer.node.key - p->step_ns, 1000000000);
+    client_call_fini(&b.call);
+    stop();
+}
+
 static enum fate first_hangs_up(struct fake *f, const struct kp_request_header *h, struct kp_reader *r,
                                 struct kp_writer *w)
 {

@@ -275,6 +275,13 @@ static const char *timeout_reason(const struct client_peer *p)
     return p->credentials ? "timed out while getting the credentials" : "timed out";
 }
 
+/* Never prolongs the attempt. */
+static void connect_shorten(struct client_peer *p, int64_t ns)
+{
+    int64_t due_ns = p->step_ns + ns;
+    if (!timer_armed(&p->timer) || due_ns < p->timer.node.key) timer_set(p->client->shard, &p->timer, due_ns);
+}
+
 /* Fails a call that is still in the queue (invariant 3). */
 static void setup_outlasts(struct client_peer *p, struct client_call *call)
 {
@@ -284,7 +291,8 @@ static void setup_outlasts(struct client_peer *p, struct client_call *call)
     if (shakes || p->state == PEER_CONNECTING) {
         int64_t most_ns = min_i64(connect_ms(p), INT32_MAX) * 1000000;
         int64_t ns = min_i64(call_timeout_ns(call), most_ns) << (shakes ? min_i64(1 + p->stalls, 10) : 0);
-        timer_set(p->client->shard, &p->timer, p->step_ns + min_i64(ns, most_ns));
+        if (shakes) timer_set(p->client->shard, &p->timer, p->step_ns + min_i64(ns, most_ns));
+        else connect_shorten(p, ns);
     }
 
     trouble_note(p, timeout_reason(p));
@@ -318,9 +326,7 @@ void peer_time_out(struct client_peer *p, struct client_call *call)
 void client_note_up(struct client *c, int32_t node)
 {
     struct client_peer *p = peer_of(c, node);
-    if (!p || p->state != PEER_CONNECTING) return;
-    int64_t due_ns = p->step_ns + HEDGE_MS * 1000000ll;
-    if (!timer_armed(&p->timer) || due_ns < p->timer.node.key) timer_set(c->shard, &p->timer, due_ns);
+    if (p && p->state == PEER_CONNECTING) connect_shorten(p, HEDGE_MS * 1000000ll);
 }
 
 /* ---- connecting ---- */

@@ -1,7 +1,8 @@
 /* Runs in which one node at a time goes bad: a file is damaged, the node is away for long or put back from an
  * old copy, or a move between its directories is interrupted. Meanwhile partitions are emptied, and settings
- * differ and change. At last all nodes crash, and one returns with damaged log ends. After each mishap, and
- * without any command, all replicas must be in sync again and agree with the model of damaged_model.h. */
+ * differ and change. Then all nodes crash, and one returns with damaged log ends. Its last aborted
+ * transaction may be damaged afterwards. After each mishap, and without any command, all replicas must be in
+ * sync again and agree with the model of damaged_model.h. */
 #include "damaged_model.h"
 #include "disk_int.h"
 #include "node.h"
@@ -191,19 +192,24 @@ static void record_write(const struct table *t, uint32_t key, uint32_t value, in
     batch_builder_fini(&b);
 }
 
-static void transaction_end(const struct table *t)
+static void transaction_end_as(const struct table *t, bool is_commit)
 {
     int32_t partition = 0;
     struct kp_write_txn_markers_request_writable_txn_marker_topic topic = {slice_cstr(t->name), &partition,
                                                                            1};
     struct kp_write_txn_markers_request_writable_txn_marker marker = {.producer_id =
                                                                           open_producers[t - tables],
-                                                                      .transaction_result = world_below(2),
+                                                                      .transaction_result = is_commit,
                                                                       .topics = &topic,
                                                                       .topics_n = 1};
     if (!marker.producer_id) return;
     leader_call(t, KP_API_WRITE_TXN_MARKERS, 1, &(struct kp_write_txn_markers_request){&marker, 1});
     open_producers[t - tables] = 0;
+}
+
+static void transaction_end(const struct table *t)
+{
+    transaction_end_as(t, world_below(2));
 }
 
 static void records_delete(struct table *t)
@@ -543,6 +549,25 @@ static void all_crash(struct peer *n)
     agreement_await();
 }
 
+/* The inventory does not cover the active segment, so only the checkpoint's checksum shows this damage. */
+static void last_abort_harm(struct peer *n)
+{
+    struct table *t = &tables[EVENTS];
+    struct damage d;
+    EACH_TABLE(x) x->copies[n - cluster.nodes].harmed = x->copies[n - cluster.nodes].records_harmed = false;
+    open_producers[EVENTS] = ++serial;
+    record_write(t, serial, serial, open_producers[EVENTS]);
+    transaction_end_as(t, false);
+    agreement_await();
+    if (world.failed) return;
+
+    node_stop(n);
+    if (disk_harm_last_abort(n->machine->disk, "events-0", &d))
+        logline(LOG_INFO, "sim", "node %d: %s names another producer", n->id, d.path);
+    node_start(n);
+    agreement_await();
+}
+
 static void table_create(const struct table *t)
 {
     char retention_ms[12];
@@ -573,5 +598,7 @@ void damaged_run(void)
         tables_change(world_below(10));
         mishap(&cluster.nodes[world_below(REPLICAS)]);
     }
-    all_crash(&cluster.nodes[world_below(REPLICAS)]);
+    struct peer *n = &cluster.nodes[world_below(REPLICAS)];
+    all_crash(n);
+    if (!world.failed && world_below(2)) last_abort_harm(n);
 }

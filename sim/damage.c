@@ -191,3 +191,17 @@ bool disk_harm_end(struct disk *d, const char *folder, struct damage *out)
     disk_flip_back(out);
     return true;
 }
+
+bool disk_harm_last_abort(struct disk *d, const char *folder, struct damage *out)
+{
+    struct search s = {.folder = folder, .suffix = ".txnindex"};
+    choose(d, &s, out);
+    if (!s.n || s.v[s.n - 1].file->size < TXN_INDEX_ENTRY_BYTES) return false;
+    const struct found *x = &s.v[s.n - 1];
+    out->file = x->file;
+    out->pos = x->file->size - TXN_INDEX_ENTRY_BYTES + PRODUCER_ID_LAST_BYTE;
+    out->bit = (int)world_below(8);
+    memcpy(out->path, x->path, sizeof x->path);
+    disk_flip_back(out);
+    return true;
+}

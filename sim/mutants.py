@@ -86,7 +86,7 @@ CLUSTER_MUTANTS = [
     ("unrecorded-epoch-believed", "src/broker/core/log/recover.c", "!doubted && l->inventory.next_epoch > 0;", "false;", 60, "--damaged"),
     ("ruined-leader-awaited", "src/broker/core/ctl/elect.c", "!(led_ruined || alive(x, led))", "!alive(x, led)", 60, "--damaged"),
     ("epochs-believed", "src/broker/core/log/recover.c", "bool doubted = !log_inventory_has_epochs(l);", "bool doubted = false;", 100, "--damaged"),
-    ("aborts-believed", "src/broker/core/log/txn_index.c", "x->known_crc >= 0 && crc != x->known_crc", "false", 200, "--damaged"),
+    ("aborts-believed", "src/broker/core/log/txn_index.c", "x->known_crc >= 0 && crc != x->known_crc", "false", 20, "--damaged"),
     ("times-believed", "src/broker/core/part/scrub.c", "if (ended && (x->times_wrong", "if (ended && false && (x->times_wrong", 200, "--damaged"),
     ("idle-follower-unheard", "src/broker/core/part/replicas.c", "    part_note_presence(p);\n", "", 24, "--congested"),
     ("deletion-skips-followers", "src/broker/node/api/delete_records.c", "rc == 0 && low < t->offset", "false", 100, "--aging"),

@@ -116,6 +116,8 @@ bool disk_harm(struct disk *d, const struct disk *older, const char *folder, con
 void disk_remove_inventory(struct disk *d, const char *folder);
 /* Flips a bit in the last batch of a log: a high or low one of its leader epoch, or one of its checksum. */
 bool disk_harm_end(struct disk *d, const char *folder, struct damage *out);
+/* Changes the producer in the last entry of the newest transaction index. */
+bool disk_harm_last_abort(struct disk *d, const char *folder, struct damage *out);
 
 /* ---- machines ---- */
 struct machine {

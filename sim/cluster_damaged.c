@@ -1,7 +1,7 @@
 /* Runs in which one node at a time goes bad: a file is damaged, the node is away for long or put back from an
  * old copy, or a move between its directories is interrupted. Meanwhile partitions are emptied, and settings
- * differ and change. Then all nodes crash, and one returns with damaged log ends. Its last aborted
- * transaction may be damaged afterwards. After each mishap, and without any command, all replicas must be in
+ * differ and change. Then all nodes crash, and one returns with damaged log ends. Its indexes
+ * may be damaged afterwards. After each mishap, and without any command, all replicas must be in
  * sync again and agree with the model of damaged_model.h. */
 #include "damaged_model.h"
 #include "disk_int.h"
@@ -549,8 +549,9 @@ static void all_crash(struct peer *n)
     agreement_await();
 }
 
-/* The inventory does not cover the active segment, so only the checkpoint's checksum shows this damage. */
-static void last_abort_harm(struct peer *n)
+/* Index entries that look sound, which chance hardly ever makes. The inventory does not cover the active
+ * segment, so only the checkpoint's checksum shows the wrong producer. Only the scrubber finds the time. */
+static void indexes_harm(struct peer *n)
 {
     struct table *t = &tables[EVENTS];
     struct damage d;
@@ -564,6 +565,8 @@ static void last_abort_harm(struct peer *n)
     node_stop(n);
     if (disk_harm_last_abort(n->machine->disk, "events-0", &d))
         logline(LOG_INFO, "sim", "node %d: %s names another producer", n->id, d.path);
+    if (world_below(2) && disk_harm_sealed_time(n->machine->disk, "events-0", &d))
+        logline(LOG_INFO, "sim", "node %d: %s has an earlier time", n->id, d.path);
     node_start(n);
     agreement_await();
 }
@@ -600,5 +603,5 @@ void damaged_run(void)
     }
     struct peer *n = &cluster.nodes[world_below(REPLICAS)];
     all_crash(n);
-    if (!world.failed && world_below(2)) last_abort_harm(n);
+    if (!world.failed && world_below(2)) indexes_harm(n);
 }

@@ -58,6 +58,14 @@ static struct peer *victim_draw(uint64_t role)
     }
 }
 
+/* Its next process reaches the quorum at once, and no refused connection tells that the former has ended. */
+static void victim_choose_silent_voter(void)
+{
+    for (struct peer *n = cluster.nodes; n < cluster.nodes + cluster.n; n++)
+        if (n->broker && n->controller && n != check_controller() && cluster.controllers_n > 2) victim = n;
+    victim->machine->drops = true;
+}
+
 const char *lasting_begin(void)
 {
     static char text[100];
@@ -65,8 +73,10 @@ const char *lasting_begin(void)
      * first turn is the active controller's full disk. */
     bool full_controller = doom_is("full-controller");
     uint64_t turn = full_controller ? 0 : world.seed - 1;
-    victim = victim_draw(turn / FAULTS_N % 3);
+    uint64_t role = turn / FAULTS_N % 3;
+    victim = victim_draw(role);
     fault = (enum fault)(turn % FAULTS_N);
+    if (fault == CRASHING && role && world_below(4)) victim_choose_silent_voter();
     struct machine *m = victim->machine;
     int64_t *const until_ns[FAULTS_N] = {[FULL] = &m->full_until_ns,
                                          [FAILING] = &m->sick_until_ns,

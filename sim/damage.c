@@ -205,3 +205,20 @@ bool disk_harm_last_abort(struct disk *d, const char *folder, struct damage *out
     disk_flip_back(out);
     return true;
 }
+
+bool disk_harm_sealed_time(struct disk *d, const char *folder, struct damage *out)
+{
+    enum { ENTRY_BYTES = 12, MINUTES_BYTE = 5 };
+    struct search s = {.folder = folder, .suffix = ".timeindex"};
+    choose(d, &s, out);
+    for (int i = s.n - 2; i >= 0; i--) {
+        struct inode *f = s.v[i].file;
+        if (f->size < 2 * ENTRY_BYTES || !f->data[MINUTES_BYTE])
+            continue; /* the last has checks of its own */
+        *out = (struct damage){.file = f, .pos = MINUTES_BYTE, .bit = __builtin_ctz(f->data[MINUTES_BYTE])};
+        memcpy(out->path, s.v[i].path, sizeof out->path);
+        disk_flip_back(out);
+        return true;
+    }
+    return false;
+}

@@ -28,7 +28,7 @@ MUTANTS = [
     ("copy-not-synced", "src/broker/core/log/copy.c", "    if (rc == 0) rc = os_fdatasync(c->os, c->to_fd);\n", "", 400),
     ("stray-log-not-cleared", "src/broker/core/part/mover.c", "x->copy ? NULL : clear_place(m, x);", "NULL;", 100),
     ("move-not-finished", "src/broker/core/part/locate.c", "!e.in_named && dirs[named].moves &&", "false &&", 100),
-    ("short-write-not-cut", "src/broker/core/log/log.c", "    if (!wrote || (os_fstat(l->os, s->fd, &st) == 0 && st.size == s->size)) return 0;", "    (void)wrote, (void)st;\n    return 0;", 400),
+    ("short-write-not-cut", "src/broker/core/log/log.c", "    if (!wrote || (os_fstat(l->os, s->fd, &st) == 0 && st.size == s->size)) return 0;", "    (void)wrote, (void)st;\n    return 0;", 40),
     ("producers-not-taken-back", "src/broker/core/part/fault.c", "        if (a->producer_id >= 0)\n            producers_go_back(", "        if (a->producer_id < -1)\n            producers_go_back(", 80),
     ("refused-change-acknowledged", "src/broker/node/controller/controller.c", "if (rc) op->err = rc;", "if (rc) (void)0;", 80),
     ("unopened-for-good", "src/broker/node/host/partitions.c", "if (u->no_room) timer_set_ms(", "if (!u->no_room) timer_set_ms(", 80),

@@ -133,12 +133,27 @@ static void check_unopened(const struct broker *b)
             world_fail("%s-%d lacked space to open, and will not be tried again", u->topic, u->index);
     }
 }
+/* The next write usually covers the remains of a failed one, so clients would hardly ever notice them. */
+static void check_remains(const struct broker *b)
+{
+    MAP_FOREACH(it, struct part, p, &b->parts.map)
+    {
+        const struct log_seg *s = log_active_segment(p->log);
+        char name[32];
+        snprintf(name, sizeof name, "%020lld.log", (long long)s->base_offset);
+        const struct inode *f = disk_file(run.machine->disk, log_directory(p->log), name);
+        if (f && f->size > s->size && !log_faulted(p->log))
+            world_fail("%s/%s has bytes behind its last batch", log_directory(p->log), name);
+    }
+}
 static void watch(void *arg, uint64_t tag)
 {
     (void)arg;
     (void)tag;
-    for (int i = 0; run.machine->run && !run.machine->ended && i < run.machine->loops_n; i++)
+    for (int i = 0; run.machine->run && !run.machine->ended && i < run.machine->loops_n; i++) {
         check_unopened(&run.machine->run->brokers[i]);
+        check_remains(&run.machine->run->brokers[i]);
+    }
     if (!run.machine->run) rise(NULL, 0); /* it went down by itself: a clean stop came to its end */
     world_at(world.now_ns + 5 * SIM_S, watch, NULL, 0);
 }

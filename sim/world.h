@@ -118,6 +118,8 @@ void disk_remove_inventory(struct disk *d, const char *folder);
 bool disk_harm_end(struct disk *d, const char *folder, struct damage *out);
 /* Changes the producer in the last entry of the newest transaction index. */
 bool disk_harm_last_abort(struct disk *d, const char *folder, struct damage *out);
+/* Makes the first time in the index of a sealed segment earlier, so that the entries stay in order. */
+bool disk_harm_sealed_time(struct disk *d, const char *folder, struct damage *out);
 
 /* ---- machines ---- */
 struct machine {

@@ -283,9 +283,11 @@ void backups_take(const struct history *h)
     for (int i = 0; i < 2; i++)
         t.processes[i].writer =
             (struct backup_writer){.store = t.store, .pack_bytes = 200 + world_below(8000)};
-    for (int i = 0; i < RUNS && !world.failed; i++) {
+    for (int i = 0, who = 0; i < RUNS && !world.failed; i++) {
+        /* A process keeps its turn for a while, so that the points that the other one knows can expire. */
+        if (t.stall && world_below(3) == 0) who = !who;
         t.may_stall = true;
-        process_run(&t, &t.processes[t.stall && world_below(4) == 0]);
+        process_run(&t, &t.processes[who]);
         store_check(&t, 10);
     }
     /* Without faults, a new process must succeed. */

@@ -158,10 +158,11 @@ int mirror_survey(struct admin *a, const struct kp_describe_mirrors_response_des
             t->partitions[k] = progress_of(out, t->copy->topic_id, k);
         judge_topic(out, t);
     }
-    /* Topics may be missing that nobody here knows of. */
-    if (mirror->state != MIRROR_ACTIVE || mirror->checked_ms_ago < 0 || !mirror->reached)
+    /* Topics may be missing that no leader here knows of. */
+    if (mirror->state != MIRROR_ACTIVE || mirror->checked_ms_ago < 0 || !mirror->reached ||
+        mirror->incomplete)
         out->lag.records = -1;
-    if (!mirror->copies_n && out->lag.records < 0) out->lag.ms = -1;
+    if (out->lag.records < 0 && !out->lag.ms) out->lag.ms = -1;
     return 0;
 }
 

@@ -30,12 +30,13 @@ void mirror_gauges_take(struct mirror_gauges *g, struct strbuf *out)
     for (size_t k = 0; g->n && k < NELEMS(series); k++) {
         gauges_head(out, series[k].name, series[k].type, series[k].help);
         for (const struct mirror_gauge *m = g->v; m < g->v + g->n; m++) {
+            bool age_unknown = m->age_unknown || (m->lag_unknown && !m->lag_ms);
             const double values[NELEMS(series)] = {(double)m->partitions,
                                                    m->paused,
                                                    (double)m->problems,
                                                    (double)m->copied_bytes,
                                                    m->lag_unknown ? -1 : (double)m->lag,
-                                                   m->age_unknown ? -1 : (double)m->lag_ms / 1000};
+                                                   age_unknown ? -1 : (double)m->lag_ms / 1000};
             if (values[k] < 0) continue;
             strbuf_printf(out, "%s{mirror=\"", series[k].name);
             strbuf_add_label(out, slice_cstr(m->name));

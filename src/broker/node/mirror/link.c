@@ -257,6 +257,8 @@ static void add_gauges(struct broker *b, struct mirror_gauges *g)
         sum->problems += l->waits && b->shard->id == 0;
         sum->copied_bytes += l->copied_bytes;
         for (size_t i = 0; i < l->summary.problems.n; i++) sum->problems += l->summary.problems.s[i] == '\n';
+        if (b->shard->id == 0 && mirrors_coordinator(&b->image) == b->node->id)
+            sum->lag_unknown |= !l->summary.ended_ms || !l->summary.reached || l->summary.incomplete;
         MAP_FOREACH(at, struct part, p, &b->parts.map)
         {
             if (!copy_progress(l, p, &x)) continue;

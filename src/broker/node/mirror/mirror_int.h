@@ -22,6 +22,7 @@ struct mirrors {
 struct summary {
     int64_t ended_ms; /* monotonic; 0: no round has ended */
     bool reached;     /* the source answered */
+    bool incomplete;  /* it has a partition that no copy follows */
     bool told;        /* the problems are in the log */
     struct strbuf problems, notes;
     struct strbuf behind; /* why it could not be promoted; only after a round with sync */
@@ -71,8 +72,8 @@ struct link {
     struct cursors cursors;
     struct map commits;   /* struct seen_commit */
     int64_t unpaid_bytes; /* of the response that is being taken */
-    int64_t paid_ns; /* the throttle allows the next fetch then */
-    int32_t lagging; /* partitions in the cluster that share the throttle */
+    int64_t paid_ns;      /* the throttle allows the next fetch then */
+    int32_t lagging;      /* partitions in the cluster that share the throttle */
     int64_t copied_bytes;
     int64_t producer_floor; /* the producer ids below it have been reserved */
     struct change *reserving;

@@ -585,6 +585,18 @@ static void judge_partition(const struct plan_topic *t, int32_t index, struct st
         strbuf_add_cstr(why, "the source's leader has not confirmed its last records yet");
 }
 
+static bool topic_is_lacking(const struct plan_topic *t)
+{
+    return t->source && (!t->follows || t->partitions_n < t->source->partitions_n);
+}
+
+bool plan_lacks_copies(const struct plan *p)
+{
+    for (int i = 0; i < p->topics_n; i++)
+        if (topic_is_lacking(&p->topics[i])) return true;
+    return false;
+}
+
 int64_t plan_verdict(const struct plan *p, struct strbuf *why)
 {
     struct strbuf reason = {0};
@@ -593,7 +605,7 @@ int64_t plan_verdict(const struct plan *p, struct strbuf *why)
     strbuf_add_slice(why, text_take_until(&problems, '\n'));
     for (int i = 0; i < p->topics_n && !why->n; i++) {
         const struct plan_topic *t = &p->topics[i];
-        if (t->source && (!t->follows || t->partitions_n < t->source->partitions_n))
+        if (topic_is_lacking(t))
             strbuf_printf(why, "Topic %.*s has not been created in full yet.", TEXT(t->name));
         for (int32_t k = 0; k < t->partitions_n && !why->n; k++) {
             judge_partition(t, k, &reason);

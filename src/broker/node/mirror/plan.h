@@ -49,10 +49,10 @@ struct plan {
     struct plan_topic **by_id; /* the owned ones, after plan_match */
     int owned_n;
     int64_t wall_ms;
-    bool sync;        /* a promotion may follow this round */
+    bool sync;          /* a promotion may follow this round */
     bool acls_uncopied; /* so a new copy might lack a denial, or have a revoked right */
-    bool defers;      /* a change of an ACL waits for the next round */
-    int64_t *revoked; /* hashes of the copied ACLs that were removed at the source */
+    bool defers;        /* a change of an ACL waits for the next round */
+    int64_t *revoked;   /* hashes of the copied ACLs that were removed at the source */
     int32_t revoked_n;
     int64_t *copied; /* hashes of the copied ACLs that it still has */
     int32_t copied_n;
@@ -93,6 +93,8 @@ bool plan_is_confirmed(const struct plan_partition *x);
 struct plan_topic *plan_find_id(const struct plan *p, struct uuid id);
 /* Fills out with the topics that must be stopped for good, and with how current the others are. */
 void plan_stops(struct plan *p, struct kp_alter_imports_request *out);
+/* Whether the source has a partition that no copy follows. */
+bool plan_lacks_copies(const struct plan *p);
 /* Says in why what keeps the mirror from being promoted now, if anything. Returns a checksum of the source's
  * end offsets. */
 int64_t plan_verdict(const struct plan *p, struct strbuf *why);

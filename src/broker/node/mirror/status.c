@@ -265,6 +265,7 @@ static void describe_mirror(struct broker *b, const struct mirror *m, struct mir
     if (!l || !l->summary.ended_ms || d->out.coordinator_id != b->node->id) return;
     o->checked_ms_ago = os_mono_ms(b->shard->os) - l->summary.ended_ms;
     o->reached = l->summary.reached;
+    o->incomplete = l->summary.incomplete;
     o->problems = arena_slice_dup(a, strbuf_slice(&l->summary.problems));
     if (o->reached) o->notes = arena_slice_dup(a, strbuf_slice(&l->summary.notes));
     if (d->in->sync) o->behind = arena_slice_dup(a, strbuf_slice(&l->summary.behind));

@@ -70,7 +70,7 @@ const char *lasting_begin(void)
 {
     static char text[100];
     /* Consecutive seeds go through every fault in every role, which chance would take far longer to do. The
-     * first turn is the active controller's full disk. */
+     * first turn is the active controller's full disk. Most crashes of other nodes go to a voter. */
     bool full_controller = doom_is("full-controller");
     uint64_t turn = full_controller ? 0 : world.seed - 1;
     uint64_t role = turn / FAULTS_N % 3;

@@ -182,11 +182,11 @@ static void metrics_answer(void *arg, struct web_request *q)
                m->bytes);
     metric_add(&q->text, "lost_offsets_total", "counter",
                "Offsets that the source deleted before they were copied.", m->lost);
-    if (m->point_ms) {
+    if (m->point_ms || m->failures) /* a restart must not silence an alert on the age */
         metric_add(&q->text, "point_timestamp_seconds", "gauge", "The time of the newest point.",
                    m->point_ms / 1000);
+    if (m->point_ms)
         metric_add(&q->text, "partitions", "gauge", "Partitions in the newest point.", m->partitions);
-    }
     web_reply(q);
 }
 

@@ -104,9 +104,9 @@ static bool is_purged(struct slice topic)
     return topic.n > n && memcmp(topic.p + topic.n - n, PURGED_SUFFIX, n) == 0;
 }
 
-/* Returns their number, or -1 if the offsets are unknown. */
+/* Returns their number, or -1 if the offsets are unknown. Sets *partial if those of some partition are. */
 static int32_t exposures_find(struct admin *a, struct group_offsets *copied, struct exposure *out,
-                              struct findings *f)
+                              bool *partial, struct findings *f)
 {
     int64_t *starts = arena_zalloc(&a->c.arena, (size_t)copied->n, sizeof *starts);
     int32_t n = 0;
@@ -115,7 +115,9 @@ static int32_t exposures_find(struct admin *a, struct group_offsets *copied, str
     if (findings_described(f, EXAM_BACKUPS, offsets_of_partitions(a, copied, TIME_LATEST))) return -1;
     for (int32_t i = 0; i < copied->n; i++) {
         const struct group_offset *p = &copied->v[i];
-        if (starts[i] < 0 || p->error || p->answer <= p->committed || is_purged(p->tp.topic)) continue;
+        bool unknown = starts[i] < 0 || p->error;
+        *partial |= unknown && p->error != KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        if (unknown || p->answer <= p->committed || is_purged(p->tp.topic)) continue;
         if (!n || !slice_eq(out[n - 1].topic, p->tp.topic)) out[n++].topic = p->tp.topic;
         out[n - 1].lost |= starts[i] > p->committed;
         out[n - 1].near_start |= starts[i] > 0 && p->committed - starts[i] <= (p->answer - starts[i]) / 4;
@@ -139,7 +141,7 @@ static void retention_examine(struct admin *a, struct exam_backup *b, struct gro
     struct slice keys[] = {slice_cstr("cleanup.policy"), slice_cstr("retention.ms"),
                            slice_cstr("retention.bytes")};
     struct exposure *v = arena_zalloc(&a->c.arena, (size_t)copied->n, sizeof *v);
-    int32_t n = exposures_find(a, copied, v, f);
+    int32_t n = exposures_find(a, copied, v, &b->retention_unknown, f);
     if (n < 0) {
         b->retention_unknown = true;
         return;
@@ -153,8 +155,11 @@ static void retention_examine(struct admin *a, struct exam_backup *b, struct gro
         q.resources[i] =
             (struct kp_describe_configs_request_resource){RESOURCE_TOPIC, v[i].topic, keys, NELEMS(keys)};
     }
-    if (!n || findings_described_configs(f, EXAM_BACKUPS, admin_call(a, KP_API_DESCRIBE_CONFIGS, -1, &q, &r)))
+    if (!n) return;
+    if (findings_described_configs(f, EXAM_BACKUPS, admin_call(a, KP_API_DESCRIBE_CONFIGS, -1, &q, &r))) {
+        b->retention_unknown = true;
         return;
+    }
     for (int32_t i = 0; i < r.results_n; i++) {
         const struct exposure key = {.topic = r.results[i].resource_name},
                               *e = bsearch(&key, v, (size_t)n, sizeof key, exposure_order);

@@ -84,6 +84,7 @@ static void cause_report(struct arena *a, const struct exam_broker *b, const str
     bool copy = slice_eq_cstr(v->block->work, "copy"), local = slice_eq_cstr(v->block->work, "local_delete");
     struct strbuf *out = v->block->is_fault ? &f->text : &f->notes;
     int64_t waiting = 0;
+    bool is_known = true;
     f->counts[PROBLEM_TIER_BLOCKED] += v->block->is_fault;
     strbuf_printf(out, "Broker %d %s %s segments of ", b->id, v->block->is_fault ? "cannot" : "does not",
                   copy    ? "upload"
@@ -92,11 +93,11 @@ static void cause_report(struct arena *a, const struct exam_broker *b, const str
     for (size_t i = 0; i < n; i++) {
         const struct kp_describe_log_dirs_response_tiered_partition *p = v[i].partition;
         list_add(out, i, n, arena_printf(a, "%.*s-%d", SLICE_ARGS(p->name), p->partition_index));
-        waiting = min_i64(
-            waiting + min_i64(max_i64(copy ? p->copy_lag_bytes : p->delete_lag_bytes, 0), INT64_MAX / 4),
-            INT64_MAX / 4);
+        int64_t bytes = copy ? p->copy_lag_bytes : p->delete_lag_bytes;
+        is_known &= bytes >= 0;
+        if (is_known) waiting = min_i64(waiting + min_i64(bytes, INT64_MAX / 4), INT64_MAX / 4);
     }
-    if (!local) strbuf_printf(out, " (%s waiting)", text_of_bytes(waiting).text);
+    if (!local && is_known) strbuf_printf(out, " (%s waiting)", text_of_bytes(waiting).text);
     strbuf_add_cstr(out, ": ");
     text_add_plain(out, v->block->why);
     if (out->s[out->n - 1] != '?') strbuf_add_char(out, '.');

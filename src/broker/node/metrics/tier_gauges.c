@@ -80,11 +80,11 @@ static void partition_visit(struct tier_gauges *g, const struct part *p)
     block_add(g, p, "local_delete", s.local_delete);
     block_add(g, p, "remote_delete", s.remote_delete);
     g->failing += s.copy.fault || s.local_delete.fault || s.remote_delete.fault;
-    if (!s.known || !part_leads(p)) return;
+    if (!part_leads(p)) return;
     g->rows = grown_z(g->rows, g->rows_n, &g->rows_cap, sizeof *g->rows);
     struct row *row = &g->rows[g->rows_n++];
     row->topic = arena_strndup(&g->names, p->topic, strlen(p->topic));
-    for (size_t i = 0; i < NELEMS(sizes); i++) row->values[i] = series_value(&sizes[i], &s);
+    for (size_t i = 0; i < NELEMS(sizes); i++) row->values[i] = s.known ? series_value(&sizes[i], &s) : -1;
 }
 
 void tier_gauges_visit(struct tier_gauges **g, const struct broker *b)
@@ -101,20 +101,27 @@ static int row_order(const void *a, const void *b)
     return strcmp(((const struct row *)a)->topic, ((const struct row *)b)->topic);
 }
 
-/* One series for each topic, and one without a label for their sum. */
+/* A negative value is not known. */
+static int64_t sum_of(int64_t a, int64_t b)
+{
+    return a < 0 || b < 0 ? -1 : a + b;
+}
+
+/* One series for each topic, and one without a label for their sum. An unknown one is left out. */
 static void size_write(const struct tier_gauges *g, size_t column, struct strbuf *out)
 {
     int64_t of_topic = 0, total = 0;
     gauges_head(out, sizes[column].name, "gauge", sizes[column].help);
     for (size_t i = 0; i < g->rows_n; i++) {
-        of_topic += g->rows[i].values[column];
+        of_topic = sum_of(of_topic, g->rows[i].values[column]);
         if (i + 1 < g->rows_n && row_order(&g->rows[i], &g->rows[i + 1]) == 0) continue;
-        strbuf_printf(out, "%s{topic=\"%s\",} %lld\n", sizes[column].name, g->rows[i].topic,
-                      (long long)of_topic);
-        total += of_topic;
+        if (of_topic >= 0)
+            strbuf_printf(out, "%s{topic=\"%s\",} %lld\n", sizes[column].name, g->rows[i].topic,
+                          (long long)of_topic);
+        total = sum_of(total, of_topic);
         of_topic = 0;
     }
-    strbuf_printf(out, "%s %lld\n", sizes[column].name, (long long)total);
+    if (total >= 0) strbuf_printf(out, "%s %lld\n", sizes[column].name, (long long)total);
 }
 
 void tier_gauges_take(struct tier_gauges *g, bool with_partitions, struct strbuf *out)

@@ -532,6 +532,7 @@ static int delete_mirror(struct tool *t)
     if (surveyed) print_missing(&s);
     else if (copies) puts("It is not known whether records are missing.");
     if (surveyed) print_aborted(&s);
+    if (surveyed) print_lines("Problem: ", strbuf_slice(&s.problems));
     mirror_survey_fini(&s);
     return 0;
 }

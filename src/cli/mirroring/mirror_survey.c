@@ -5,8 +5,6 @@
 
 #include <stdlib.h>
 
-#define SILENT_MS 10000 /* a source that has not answered for so long is a problem */
-
 static int describe_at(struct admin *a, int32_t node, const struct kp_describe_mirrors_request *q,
                        struct kp_describe_mirrors_response *out)
 {
@@ -41,7 +39,7 @@ int mirrors_describe(struct admin *a, const char *name, bool sync, struct kp_des
 
 static bool is_silent(const struct kp_mirror_status_response_progress *at)
 {
-    return at->silent_ms > SILENT_MS;
+    return at->silent_ms > MIRROR_SILENT_MS;
 }
 
 struct mirror_lag mirror_lag_of(const struct mirror_survey *s,
@@ -162,7 +160,7 @@ int mirror_survey(struct admin *a, const struct kp_describe_mirrors_response_des
     if (mirror->state != MIRROR_ACTIVE || mirror->checked_ms_ago < 0 || !mirror->reached ||
         mirror->incomplete)
         out->lag.records = -1;
-    if (out->lag.records < 0 && !out->lag.ms) out->lag.ms = -1;
+    if (mirror->incomplete || (!mirror->copies_n && out->lag.records < 0)) out->lag.ms = -1;
     return 0;
 }
 

@@ -57,6 +57,7 @@ static inline bool mirror_is_secret(int8_t resource_type, struct slice resource,
            (mirror_take_prefix(&key, MIRROR_SETTING_PREFIX) || mirror_take_prefix(&key, MIRROR_FILE_PREFIX));
 }
 #define MIRROR_HIDDEN "(redacted)"
+#define MIRROR_SILENT_MS 10000 /* a source that has not answered for so long is a problem */
 
 /* How a setting of a mirror's login names one of the files that come with it. */
 #define MIRROR_FILE_FORMAT "${mirror.file.%d}"

@@ -23,6 +23,7 @@ static const struct {
     {"moldau_mirror_lag_records", "gauge",
      "Offsets that the source has and the copies lack; absent if unknown."},
     {"moldau_mirror_lag_seconds", "gauge", "Longest time since a copy had everything; absent if unknown."},
+    {"moldau_mirror_lag_unknown", "gauge", "Whether a sum of the brokers' lags would lack a part."},
 };
 
 void mirror_gauges_take(struct mirror_gauges *g, struct strbuf *out)
@@ -30,13 +31,14 @@ void mirror_gauges_take(struct mirror_gauges *g, struct strbuf *out)
     for (size_t k = 0; g->n && k < NELEMS(series); k++) {
         gauges_head(out, series[k].name, series[k].type, series[k].help);
         for (const struct mirror_gauge *m = g->v; m < g->v + g->n; m++) {
-            bool age_unknown = m->age_unknown || (m->lag_unknown && !m->lag_ms);
+            bool has_lag = m->partitions && !m->lag_unknown, has_age = m->partitions && !m->age_unknown;
             const double values[NELEMS(series)] = {(double)m->partitions,
                                                    m->paused,
                                                    (double)m->problems,
                                                    (double)m->copied_bytes,
-                                                   m->lag_unknown ? -1 : (double)m->lag,
-                                                   age_unknown ? -1 : (double)m->lag_ms / 1000};
+                                                   has_lag ? (double)m->lag : -1,
+                                                   has_age ? (double)m->lag_ms / 1000 : -1,
+                                                   m->lag_unknown};
             if (values[k] < 0) continue;
             strbuf_printf(out, "%s{mirror=\"", series[k].name);
             strbuf_add_label(out, slice_cstr(m->name));

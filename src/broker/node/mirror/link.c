@@ -257,14 +257,17 @@ static void add_gauges(struct broker *b, struct mirror_gauges *g)
         sum->problems += l->waits && b->shard->id == 0;
         sum->copied_bytes += l->copied_bytes;
         for (size_t i = 0; i < l->summary.problems.n; i++) sum->problems += l->summary.problems.s[i] == '\n';
-        if (b->shard->id == 0 && mirrors_coordinator(&b->image) == b->node->id)
+        if (b->shard->id == 0 && mirrors_coordinator(&b->image) == b->node->id) {
             sum->lag_unknown |= !l->summary.ended_ms || !l->summary.reached || l->summary.incomplete;
+            sum->age_unknown |= l->summary.ended_ms && l->summary.incomplete;
+        }
         MAP_FOREACH(at, struct part, p, &b->parts.map)
         {
             if (!copy_progress(l, p, &x)) continue;
             sum->partitions++;
-            sum->problems += x.problem.p && !x.gone;
-            sum->lag_unknown |= !x.gone && (x.source_end_offset < 0 || x.problem.p || l->paused);
+            bool troubled = x.problem.p || (!l->paused && x.silent_ms > MIRROR_SILENT_MS);
+            sum->problems += troubled && !x.gone;
+            sum->lag_unknown |= !x.gone && (x.source_end_offset < 0 || troubled || l->paused);
             sum->age_unknown |= !x.gone && x.lag_ms < 0;
             sum->lag += max_i64(x.source_end_offset - x.high_watermark, 0);
             if (!x.gone) sum->lag_ms = max_i64(sum->lag_ms, x.lag_ms);

@@ -22,7 +22,7 @@ struct mirrors {
 struct summary {
     int64_t ended_ms; /* monotonic; 0: no round has ended */
     bool reached;     /* the source answered */
-    bool incomplete;  /* it has a partition that no copy follows */
+    bool incomplete;  /* plan_lacks_copies */
     bool told;        /* the problems are in the log */
     struct strbuf problems, notes;
     struct strbuf behind; /* why it could not be promoted; only after a round with sync */

@@ -592,9 +592,12 @@ static bool topic_is_lacking(const struct plan_topic *t)
 
 bool plan_lacks_copies(const struct plan *p)
 {
-    for (int i = 0; i < p->topics_n; i++)
+    bool sees_any = false;
+    for (int i = 0; i < p->topics_n; i++) {
         if (topic_is_lacking(&p->topics[i])) return true;
-    return false;
+        sees_any |= p->topics[i].source != NULL;
+    }
+    return !sees_any;
 }
 
 int64_t plan_verdict(const struct plan *p, struct strbuf *why)

@@ -93,7 +93,7 @@ bool plan_is_confirmed(const struct plan_partition *x);
 struct plan_topic *plan_find_id(const struct plan *p, struct uuid id);
 /* Fills out with the topics that must be stopped for good, and with how current the others are. */
 void plan_stops(struct plan *p, struct kp_alter_imports_request *out);
-/* Whether the source has a partition that no copy follows. */
+/* Whether the source has a partition that no copy follows, or shows no topic at all, as without a right. */
 bool plan_lacks_copies(const struct plan *p);
 /* Says in why what keeps the mirror from being promoted now, if anything. Returns a checksum of the source's
  * end offsets. */

@@ -8,6 +8,8 @@
 
 #define FRESH_MS 4000
 
+#define REMOTE_UNKNOWN (-2) /* the size of some partition is */
+
 struct topic_size {
     const char *name;
     int64_t bytes;
@@ -74,7 +76,9 @@ static void remote_add(struct size_list *l, const struct kp_describe_log_dirs_re
                        struct arena *scratch)
 {
     struct topic_size *s = size_find(l->v, l->n, arena_strndup(scratch, p->name.p, p->name.n));
-    if (s && p->is_leader && p->remote_bytes >= 0)
+    if (!s || !p->is_leader || s->remote_bytes == REMOTE_UNKNOWN) return;
+    if (p->remote_bytes < 0) s->remote_bytes = REMOTE_UNKNOWN;
+    else
         s->remote_bytes =
             min_i64(max_i64(s->remote_bytes, 0) + min_i64(p->remote_bytes, INT64_MAX / 4), INT64_MAX / 4);
 }
@@ -149,7 +153,7 @@ int64_t sizes_of(const struct sizes *s, const char *topic)
 int64_t sizes_remote_of(const struct sizes *s, const char *topic)
 {
     const struct topic_size *found = size_find(s->known.v, s->known.n, topic);
-    return found ? found->remote_bytes : -1;
+    return found ? max_i64(found->remote_bytes, -1) : -1;
 }
 
 struct sizes *sizes_new(struct cluster *c)

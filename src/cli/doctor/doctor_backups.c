@@ -116,7 +116,9 @@ static int32_t exposures_find(struct admin *a, struct group_offsets *copied, str
     for (int32_t i = 0; i < copied->n; i++) {
         const struct group_offset *p = &copied->v[i];
         bool unknown = starts[i] < 0 || p->error;
-        *partial |= unknown && p->error != KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        if (unknown && p->error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
+            *partial = findings_described(f, EXAM_BACKUPS,
+                                          p->error ? err_of_kafka(p->error) : ERR_NOT_LEADER_OR_FOLLOWER);
         if (unknown || p->answer <= p->committed || is_purged(p->tp.topic)) continue;
         if (!n || !slice_eq(out[n - 1].topic, p->tp.topic)) out[n++].topic = p->tp.topic;
         out[n - 1].lost |= starts[i] > p->committed;

@@ -525,6 +525,7 @@ static int delete_mirror(struct tool *t)
     bool described = mirrors_describe(&t->a, t->name, false, &r) == 0 && r.mirrors_n == 1;
     bool copies = !described || (r.mirrors->state <= MIRROR_PAUSED && r.mirrors->copies_n);
     bool surveyed = described && copies && mirror_survey(&t->a, r.mirrors, true, &s) == 0;
+    if (described && !copies) strbuf_add_slice(&s.problems, r.mirrors->problems);
     strbuf_reset(&t->a.why);
     alter(t, MIRROR_DELETE, NULL);
     await_writable(t);
@@ -532,7 +533,7 @@ static int delete_mirror(struct tool *t)
     if (surveyed) print_missing(&s);
     else if (copies) puts("It is not known whether records are missing.");
     if (surveyed) print_aborted(&s);
-    if (surveyed) print_lines("Problem: ", strbuf_slice(&s.problems));
+    print_lines("Problem: ", strbuf_slice(&s.problems));
     mirror_survey_fini(&s);
     return 0;
 }

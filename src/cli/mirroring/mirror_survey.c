@@ -39,7 +39,7 @@ int mirrors_describe(struct admin *a, const char *name, bool sync, struct kp_des
 
 static bool is_silent(const struct kp_mirror_status_response_progress *at)
 {
-    return at->silent_ms > MIRROR_SILENT_MS;
+    return at->silent_ms > MIRROR_SILENT_MS && !at->throttled;
 }
 
 struct mirror_lag mirror_lag_of(const struct mirror_survey *s,
@@ -160,7 +160,7 @@ int mirror_survey(struct admin *a, const struct kp_describe_mirrors_response_des
     if (mirror->state != MIRROR_ACTIVE || mirror->checked_ms_ago < 0 || !mirror->reached ||
         mirror->incomplete)
         out->lag.records = -1;
-    if (mirror->incomplete || (!mirror->copies_n && out->lag.records < 0)) out->lag.ms = -1;
+    if (mirror->incomplete || (out->lag.records < 0 && !out->lag.ms)) out->lag.ms = -1;
     return 0;
 }
 

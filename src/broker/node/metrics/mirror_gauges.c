@@ -31,7 +31,8 @@ void mirror_gauges_take(struct mirror_gauges *g, struct strbuf *out)
     for (size_t k = 0; g->n && k < NELEMS(series); k++) {
         gauges_head(out, series[k].name, series[k].type, series[k].help);
         for (const struct mirror_gauge *m = g->v; m < g->v + g->n; m++) {
-            bool has_lag = m->partitions && !m->lag_unknown, has_age = m->partitions && !m->age_unknown;
+            bool has_lag = m->partitions && !m->lag_unknown;
+            bool has_age = !m->age_unknown && (has_lag || m->lag_ms);
             const double values[NELEMS(series)] = {(double)m->partitions,
                                                    m->paused,
                                                    (double)m->problems,

@@ -821,6 +821,7 @@ bool copy_progress(struct link *l, struct part *p, struct kp_mirror_status_respo
                            : max_i64(log_start_offset(p->log) - c->source_start, 0),
         .shared_end = shared_end_of(l, c, p),
         .damaged = (p->fenced || p->damaged_below) && !log_faulted(p->log),
+        .throttled = l->paid_ns && now_ms(l) - l->paid_ns / 1000000 <= MIRROR_SILENT_MS,
     };
     return true;
 }

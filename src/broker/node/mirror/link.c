@@ -265,7 +265,7 @@ static void add_gauges(struct broker *b, struct mirror_gauges *g)
         {
             if (!copy_progress(l, p, &x)) continue;
             sum->partitions++;
-            bool troubled = x.problem.p || (!l->paused && x.silent_ms > MIRROR_SILENT_MS);
+            bool troubled = x.problem.p || (!l->paused && !x.throttled && x.silent_ms > MIRROR_SILENT_MS);
             sum->problems += troubled && !x.gone;
             sum->lag_unknown |= !x.gone && (x.source_end_offset < 0 || troubled || l->paused);
             sum->age_unknown |= !x.gone && x.lag_ms < 0;

@@ -134,6 +134,7 @@ bool plan_select(struct plan *p, const struct kp_metadata_response *m, const str
     qsort(p->topics, (size_t)p->topics_n, sizeof *p->topics, by_name);
     int n = p->topics_n;
     if (wanted && !n) plan_say(&p->notes, "The source lists no topic that matches --topic.");
+    else if (!n) plan_say(&p->notes, "The source lists no topic to copy. It may hide them from this login.");
     MAP_FOREACH(it, struct image_topic, t, &p->im->by_id)
     {
         if (!owns(p, t, &x)) {

@@ -678,7 +678,7 @@ static void summarize(struct round *r)
     s->told = lasts;
     s->ended_ms = max_i64(os_mono_ms(r->link->b->shard->os), 1);
     s->reached = r->reached;
-    s->incomplete = r->reached && plan_lacks_copies(p);
+    if (r->reached) s->incomplete = plan_lacks_copies(p);
     strbuf_reset(&s->behind);
     if (r->plan.sync) s->source_ends = plan_verdict(p, &s->behind);
     text_swap(&s->problems, &p->problems);

@@ -13,8 +13,10 @@ git checkout -q --force "$commit"
 find src -name '*_test.c' -delete
 rm tests/project/{build,fixture,fuzz,layers,lint,runner,simulate,simulate-asan}.test tests/packaging/{deb,image,quickstart,release,wheel}.test
 
-# Today's Java writes remarks about its archive of classes to standard output, which the tests read.
-sed -i 's/-XX:SharedArchiveFile=/-Xlog:cds=off -Xlog:aot=off &/' tests/peer/kafka-peer
+# That release's way of running Apache Kafka's tools needs a security manager, which today's Java lacks.
+rm -r tests/peer
+cp -r "$new/tests/peer" tests
+cp "$new/tests/lib/kafka.py" tests/lib
 
 # The others name programs by their paths in build/, and some run make. Both lead to this tree, so that no old program is built.
 cat >Makefile <<END

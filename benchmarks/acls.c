@@ -93,6 +93,7 @@ static double policy(void)
     const struct policy_ask q = {.action = "ReadData",
                                  .type = ACL_TOPIC,
                                  .name = slice_cstr("team-1.orders"),
+                                 .cluster = "arn:aws:kafka:eu-west-1:123456789012:cluster/c/1",
                                  .principal = "arn:aws:iam::123456789012:user/a",
                                  .host = slice_cstr("10.0.0.1")};
     int64_t since = now_ns();

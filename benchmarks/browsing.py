@@ -1,6 +1,5 @@
 """The console with 10,000 topics, 2,000 groups and a million records."""
 import json
-import shutil
 import statistics
 import subprocess
 import time
@@ -59,7 +58,7 @@ def measure(broker: Any, program: str, topics: int, records: int) -> Figures:
     with import_module("web_console").Console("--bootstrap-server", f"127.0.0.1:{broker.port}", program=program) as c:
         import_module("broker").until("the groups", lambda: c("groups")["total"] == topics // 5)
         figures = [("topics: a search on the server (ms)", median_ms(lambda: c("topics", search="events 7"), 21))]
-        figures += in_browser(c.url) if shutil.which("chromium") else []
+        figures += in_browser(c.url)
         for label, search, start in ("text", "00004711", "newest"), ("text", "00004711", "oldest"), ("last field", "value.customer.city = Brno", "newest"):
             def find(search: str = search, start: str = start, wanted: int = label == "text") -> None:
                 assert len(c.read("orders", search=search, from_=start)) == wanted

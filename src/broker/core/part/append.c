@@ -229,6 +229,7 @@ static void part_flush(struct part *p)
     }
     gather_count(&p->gather, os_mono_ns(p->home->shard->os), waiters_n);
     if (sync) part_make_durable(p);
+    else part_write_behind(p);
     part_count_waiters(p, waiters_n);
     part_flush_schedule(p);
     part_fire_watches(p);

@@ -91,9 +91,9 @@ struct part {
     /* Writes with acks=all may wait for the records below. A leader tells its followers, which sync no
      * others. */
     int64_t awaited_below;
-    int64_t urgent_below;     /* the end of the last append that waits for a sync, and is not patient */
-    bool in_wide_request;     /* an append with siblings has come since the journal was last asked */
-    struct gather gather;     /* for the syncs that appends wait for */
+    int64_t urgent_below; /* the end of the last append that waits for a sync, and is not patient */
+    bool in_wide_request; /* an append with siblings has come since the journal was last asked */
+    struct gather gather; /* for the syncs that appends wait for */
     struct timer gather_timer;
     int64_t sync_began_ns;    /* of the latest one */
     struct timer flush_timer; /* flush.ms: armed while records wait for it */
@@ -374,7 +374,7 @@ void part_advance(struct part *p);
  */
 int part_copy(struct part *p, struct slice records, int64_t leader_high_watermark) MUST_USE;
 /* Whether what was copied is as safe as moldau.ack.sync and flush.messages require of an acknowledgement. If
- * not, it soon will be. */
+ * not, it soon will be. Other copies are synced in the background once enough have piled up. */
 bool part_copied(struct part *p);
 /* So many more senders wait for the sync that was just asked for, and will then send again (gather.h).
  * Returns false, and counts none, unless that is a sync of the journal. */

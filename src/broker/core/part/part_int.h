@@ -48,6 +48,9 @@ void parts_init_syncs(struct parts *ps);
 void part_name_in_root(struct part *p);
 /* Syncs what is flushed, or queues for it; nothing if a sync runs or there is nothing to sync. */
 void part_start_sync(struct part *p);
+/* Starts a sync if many records have piled up that nobody waits for. Left to the next checkpoint, they would
+ * occupy the disk for seconds, and with it the syncs that acknowledgements wait for. */
+void part_write_behind(struct part *p);
 /* At a stop, when the pool is at rest: accounts for a sync that never ran, or whose result was not collected.
  */
 void part_abandon_sync(struct part *p);

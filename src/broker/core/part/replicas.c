@@ -413,7 +413,9 @@ int64_t part_copied_due(const struct part *p)
 
 bool part_copied(struct part *p)
 {
-    return part_durable_to(p, part_copied_due(p));
+    if (!part_durable_to(p, part_copied_due(p))) return false;
+    part_write_behind(p);
+    return true;
 }
 
 /* Opens the same files again, which makes producers, epochs, indexes and transactions agree with the records.

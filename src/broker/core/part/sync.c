@@ -28,6 +28,7 @@
 #define BACKLOG_BYTES ((int64_t)512 << 10)
 /* Large writes leave the journal only behind a sync without steps. */
 #define BACKLOG_BYTES_LARGE ((int64_t)4 << 20)
+#define WRITE_BEHIND_BYTES ((int64_t)1 << 20)
 
 struct part_syncer {
     struct os_job job;
@@ -274,6 +275,15 @@ static enum sync_lane sync_lane_of(const struct part *p)
     return log_synced_offset(p->log) < p->sync_due ? SYNC_FOR_JOURNAL : SYNC_FOR_UPKEEP;
 }
 
+void part_write_behind(struct part *p)
+{
+    const struct log_seg *s = log_active_segment(p->log);
+    if (p->committing || list_linked(&p->in_commit) || !list_empty(&p->wait_sync)) return;
+    if (part_durable(p) >= log_flushed_offset(p->log) || !part_syncs_acks_all(p)) return;
+    int64_t durable_pos = s->base_offset == p->durable_seg ? p->durable_pos : 0;
+    if (s->size - durable_pos >= WRITE_BEHIND_BYTES) part_start_sync(p);
+}
+
 /* A partition that asks again keeps its place. */
 static void sync_enqueue(struct part *p, enum sync_lane lane)
 {
@@ -360,6 +370,7 @@ static void sync_done(struct os_job *j, void *owner)
         if (!list_empty(&p->wait_sync)) part_make_durable(p);
         if (drop_waited) part_drop_below_start(p);
         if (y->pos < 0 || part_journal_wants_sync(p) || log_cut_unsynced(p->log)) part_start_sync(p);
+        part_write_behind(p);
     }
     part_unpin(p);
     strbuf_fini(&y->producers);

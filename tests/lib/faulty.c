@@ -7,7 +7,7 @@
  *   n  no file can be opened (EMFILE), and epoll has no memory for another socket or interest
  *   d  no directory can be opened (EMFILE)
  *   c  cold: nothing is in the page cache, so a read that must not wait gives EAGAIN
- *   h  syncs are held until the mode changes; each is reported on standard error
+ *   h  syncs and write-backs are held until the mode changes; each is reported on standard error
  *   H  likewise, except those of directories
  *   l  late: each sync, wherever its file is, takes 3 ms longer
  *   anything else: no fault
@@ -39,7 +39,8 @@ static _Thread_local bool asked_uncached;
 __attribute__((constructor)) static void begin(void)
 {
     const char *path = getenv("FAULTY_CONTROL");
-    int (*real)(const char *, int, ...) = (int (*)(const char *, int, ...))(unsigned long)dlsym(RTLD_NEXT, "open");
+    int (*real)(const char *, int, ...) =
+        (int (*)(const char *, int, ...))(unsigned long)dlsym(RTLD_NEXT, "open");
     int fd = path ? real(path, O_RDONLY) : -1;
     void *p = fd < 0 ? MAP_FAILED : mmap(NULL, 1, PROT_READ, MAP_SHARED, fd, 0);
     dir = getenv("FAULTY_DIR");
@@ -76,7 +77,8 @@ static int refuse(char mode)
 
 static int open_any(const char *path, int flags, mode_t mode)
 {
-    int (*real)(const char *, int, ...) = (int (*)(const char *, int, ...))(unsigned long)dlsym(RTLD_NEXT, "open");
+    int (*real)(const char *, int, ...) =
+        (int (*)(const char *, int, ...))(unsigned long)dlsym(RTLD_NEXT, "open");
     char m = mode_of(path);
     bool makes = (flags & O_CREAT) && access(path, F_OK) != 0;
     if (m == 'd' && (flags & O_DIRECTORY)) m = 'n';
@@ -190,6 +192,12 @@ int fsync(int fd)
     REAL(fsync);
     char m = mode_of_sync(fd);
     return m == 's' ? refuse(m) : real(fd);
+}
+int sync_file_range(int fd, off_t off, off_t n, unsigned flags)
+{
+    REAL(sync_file_range);
+    if (flags && mode_of_fd(fd) == 'h') (void)mode_of_sync(fd);
+    return real(fd, off, n, flags);
 }
 int ftruncate(int fd, off_t n)
 {

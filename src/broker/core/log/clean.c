@@ -63,6 +63,7 @@ struct log_clean {
     bool changed;             /* something differs from the old files */
     struct kp_writer out, index, time_index;
     int64_t out_size; /* written to the file; what is in out comes on top */
+    int64_t written_back;
     int64_t since_entry, max_time_ms, max_time_offset, entry_time_ms, first_time_ms;
 
     struct log_clean_stats stats;
@@ -436,6 +437,16 @@ static int copy_batch(struct log_clean *c, const uint8_t *p, const struct batch_
     return c->out.n >= c->o.io_bytes ? write_out(c) : 0;
 }
 
+/* One sync of a whole segment would occupy the disk for seconds. A copy without changes is discarded. */
+static int write_behind(struct log_clean *c)
+{
+    int64_t from = c->written_back;
+    if (!c->changed || c->out_size - from < SLICE_BYTES) return 0;
+    c->written_back = c->out_size;
+    int rc = os_write_back(c->os, c->fd, from, c->out_size, 0);
+    return rc ? disk(c, rc) : 0;
+}
+
 static int run_copy(struct log_clean *c)
 {
     for (int64_t until = c->pos + SLICE_BYTES; c->pos < until;) {
@@ -447,7 +458,7 @@ static int run_copy(struct log_clean *c)
         if ((rc = copy_batch(c, p, &h)) != 0) return rc;
         past(c, &h);
     }
-    return 0;
+    return write_behind(c);
 }
 
 static int run_seal(struct log_clean *c)
@@ -566,7 +577,7 @@ static int begin_group(struct log_clean *c, struct log *l)
     c->f.end_offset = c->group_to < c->segs_n ? c->segs[c->group_to].base_offset : c->o.upper_offset;
     c->stage = STAGE_COPY;
     c->changed = c->group_to - from > 1;
-    c->out_size = c->since_entry = 0;
+    c->out_size = c->written_back = c->since_entry = 0;
     c->max_time_ms = c->entry_time_ms = c->first_time_ms = -1;
     c->max_time_offset = c->segs[from].base_offset;
     kp_writer_reset(&c->out);

@@ -103,7 +103,7 @@ def distant_rows() -> Rows:
 
 
 def untuned() -> None:
-    """Other shapes of input: schemas, large records, partitions that are mostly empty, and a distant broker."""
+    """Other shapes of input: schemas, large records, partitions that are many or mostly empty, and a distant broker."""
     n = 200000
     s = System("moldau", group_initial_rebalance_delay_ms=0)
     s.create({"avro": 8, "json": 8, "large": 4, "sparse": 8})
@@ -128,6 +128,14 @@ def untuned() -> None:
                 [MOLDAU, "listen", *server, "large", "--group", "g", "--from-beginning", "--max-records", "100", "--post", f"http://127.0.0.1:{sink.server_port}/"])[1]}
         finally:
             sink.shutdown()
+
+    s.create({"wide": 3000})
+    lines.write_text("".join(f"k{i}\t{order(i)}\n" for i in range(100000)))
+    spent(["kcat", "-b", address, "-t", "wide", "-P", "-K", "\t"], lines)
+    spent([MOLDAU, "configs", *server[:2], "--alter", "--group", "shared", "--add-config", "share.auto.offset.reset=earliest"])
+    before = s.cpu_seconds()
+    spent([MOLDAU, "console-share-consumer", *server, "wide", "--group", "shared", "--max-messages", "100000"])
+    rows["console-share-consumer, 100,000 records in 3,000 partitions (the broker's CPU s)"] = {"moldau": s.cpu_seconds() - before}
 
     lines.write_text("x\n")
     spent(["kcat", "-b", address, "-t", "sparse", "-P", "-p", "5"], lines)

@@ -13,7 +13,8 @@
  *
  * Invariants
  * 1. While the request is on another shard, its own touches only `visitor`, `waiting` and `woken`.
- * 2. Nothing points into the request's frame once the session is found. */
+ * 2. Nothing points into the request's frame once the session is found.
+ * 3. An item is small, since a session may have thousands. Only acknowledgements and records add to it. */
 #include "api/handlers.h"
 #include "metrics/activity.h"
 #include "metrics/traffic.h"
@@ -33,21 +34,27 @@ enum { EPOCH_OPEN = 0, EPOCH_CLOSE = -1 };
 enum { MODE_BATCH_OPTIMIZED, MODE_RECORD_LIMIT };
 
 /* A partition that the request names, forgets, or has in its session. */
-struct mention {
-    struct share_session_part part;
-    struct window_acks acks;
-    bool named, forgotten, in_session, twice;
-    bool news; /* new in the session: the response mentions it even without records */
-};
 struct share_item {
-    struct mention m;
-    struct share_request *x;
+    struct share_session_part part;
+    bool forgotten, in_session;
+    bool news; /* new in the session: the response mentions it even without records */
     int shard;
-    struct os_msg msg;
-    struct queue_ack ack;
     int err;
-    struct queue_fetch got;
+    const char *why;
+    struct share_ack *ack;     /* NULL unless it is named */
+    struct share_records *got; /* on the heap; NULL: it has given none */
+};
+struct share_ack {
+    struct queue_ack q;
+    struct os_msg msg;
+    struct share_request *x;
+    const struct share_item *item;
+    bool twice;
+};
+struct share_records {
+    struct queue_fetch q;
     struct req_file file;
+    struct os_msg release;
 };
 struct share_request {
     struct req *r;
@@ -85,68 +92,74 @@ static void share_refuse(struct req *r, int16_t error)
     else API_REPLY(r, share_acknowledge, &(struct kp_share_acknowledge_response){.error_code = error});
 }
 
-struct release {
-    struct os_msg msg;
-    struct log_seg *seg;
-};
-static void release_there(struct os_msg *m, void *owner)
+static void records_free(struct os_msg *m, void *owner)
 {
-    struct release *x = CONTAINER_OF(m, struct release, msg);
+    struct share_records *got = CONTAINER_OF(m, struct share_records, release);
     (void)owner;
-    log_seg_put(x->seg);
-    free(x);
+    log_seg_put(got->q.range.seg);
+    free(got->q.taking.ranges);
+    free((void *)(uintptr_t)got->q.cut.p);
+    free(got);
 }
 
 static void share_cleanup(struct req *r)
 {
     const struct share_request *x = r->cleanup_arg;
-    for (int32_t i = 0; i < x->items_n; i++) {
-        const struct share_item *it = &x->items[i];
-        if (!it->got.range.seg) continue;
-        struct release *rel = xmalloc(sizeof *rel);
-        *rel = (struct release){{.run = release_there}, it->got.range.seg};
-        shard_send(r->net->shard, it->shard, &rel->msg);
-        free(it->got.taking.ranges);
-        free((void *)(uintptr_t)it->got.cut.p);
-    }
+    for (const struct share_item *it = x->items; it < x->items + x->items_n; it++)
+        if (it->got) shard_send(r->net->shard, it->shard, &it->got->release);
 }
 
 /* Puts partition o of an item into out, whose types are alike in both responses. */
 #define PUT_PARTITION(r, out, o, it)                                                                         \
     do {                                                                                                     \
-        struct uuid id_ = (it)->m.part.topic;                                                                \
+        struct uuid id_ = (it)->part.topic;                                                                  \
         if (!(out)->responses_n || !uuid_eq((out)->responses[(out)->responses_n - 1].topic_id, id_)) {       \
             (out)->responses[(out)->responses_n].topic_id = id_;                                             \
             (out)->responses[(out)->responses_n++].partitions = (o);                                         \
         }                                                                                                    \
         (out)->responses[(out)->responses_n - 1].partitions_n++;                                             \
-        (o)->partition_index = (it)->m.part.index;                                                           \
+        (o)->partition_index = (it)->part.index;                                                             \
         if ((o)->error_code != KERR_NOT_LEADER_OR_FOLLOWER) break;                                           \
         (o)->current_leader.leader_id = (o)->current_leader.leader_epoch = -1;                               \
-        PUT_LED_BY(r, image_topic_by_id(&req_broker(r)->image, id_), (it)->m.part.index, o, out);            \
+        PUT_LED_BY(r, image_topic_by_id(&req_broker(r)->image, id_), (it)->part.index, o, out);              \
     } while (0)
+
+static bool item_is_fetched(const struct share_request *x, const struct share_item *it)
+{
+    return x->fetches && it->part.wanted;
+}
+
+static bool item_is_reported(const struct share_request *x, const struct share_item *it)
+{
+    return (x->acknowledges && it->ack) || (item_is_fetched(x, it) && (it->err || it->got || it->news));
+}
 
 static void fetch_response_write(struct share_request *x)
 {
     struct req *r = x->r;
     struct kp_share_fetch_response out = {.acquisition_lock_timeout_ms = x->settings.rules.lock_ms};
-    struct kp_share_fetch_response_partition_data *o = arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *o);
-    out.responses = arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *out.responses);
-    for (int32_t i = 0; i < x->items_n; i++) {
-        struct share_item *it = &x->items[i];
-        bool fetched = x->fetches && it->m.part.wanted, acknowledged = x->acknowledges && it->m.named;
-        if (!acknowledged && !(fetched && (it->err || it->got.range.seg || it->m.news))) continue;
-        if (fetched) {
+    size_t n = 0;
+    for (int32_t i = 0; i < x->items_n; i++) n += item_is_reported(x, &x->items[i]);
+    struct kp_share_fetch_response_partition_data *o = arena_zalloc(&r->arena, n, sizeof *o);
+    out.responses = arena_zalloc(&r->arena, n, sizeof *out.responses);
+    for (const struct share_item *it = x->items; it < x->items + x->items_n; it++) {
+        if (!item_is_reported(x, it)) continue;
+        if (item_is_fetched(x, it)) {
             o->error_code = err_kafka(it->err);
-            o->error_message = slice_cstr(it->got.why);
+            o->error_message = slice_cstr(it->why);
         }
-        if (acknowledged) o->acknowledge_error_code = err_kafka(it->ack.err);
-        o->acknowledge_error_message = slice_cstr(it->ack.why);
-        o->records = (struct kp_records){KP_EMPTY, it->got.range.seg ? &it->file : NULL,
-                                         (uint32_t)it->got.range.bytes};
-        if (it->got.cut.p) o->records = (struct kp_records){.s = it->got.cut};
-        o->acquired_records = it->got.taking.ranges;
-        o->acquired_records_n = (int32_t)it->got.taking.ranges_n;
+        if (x->acknowledges && it->ack) {
+            o->acknowledge_error_code = err_kafka(it->ack->q.err);
+            o->acknowledge_error_message = slice_cstr(it->ack->q.why);
+        }
+        o->records.s = KP_EMPTY;
+        if (it->got) {
+            const struct queue_fetch *q = &it->got->q;
+            o->records = q->cut.p ? (struct kp_records){.s = q->cut}
+                                  : (struct kp_records){KP_EMPTY, &it->got->file, (uint32_t)q->range.bytes};
+            o->acquired_records = q->taking.ranges;
+            o->acquired_records_n = (int32_t)q->taking.ranges_n;
+        }
         PUT_PARTITION(r, &out, o, it);
         o++;
     }
@@ -162,9 +175,9 @@ static void acknowledge_response_write(struct share_request *x)
     out.responses = arena_zalloc(&r->arena, (size_t)x->items_n, sizeof *out.responses);
     for (int32_t i = 0; i < x->items_n; i++) {
         const struct share_item *it = &x->items[i];
-        if (!x->acknowledges && !it->ack.err) continue;
-        o->error_code = err_kafka(it->ack.err);
-        o->error_message = slice_cstr(it->ack.why);
+        if (!x->acknowledges && !it->ack->q.err) continue;
+        o->error_code = err_kafka(it->ack->q.err);
+        o->error_message = slice_cstr(it->ack->q.why);
         PUT_PARTITION(r, &out, o, it);
         o++;
     }
@@ -214,7 +227,7 @@ static void tour_home(struct os_msg *m, void *owner)
 
 static int tour_stop(struct share_request *x, struct share_item *it, struct broker *b)
 {
-    it->got = (struct queue_fetch){
+    struct queue_fetch q = {
         .taking = {.records_max = x->in.max_records - x->records,
                    .batch_size = x->in.batch_size,
                    .exact = x->in.share_acquire_mode == MODE_RECORD_LIMIT,
@@ -226,17 +239,19 @@ static int tour_stop(struct share_request *x, struct share_item *it, struct brok
         .first = !x->records,
         .may_block = x->warm.tries >= LOG_WARM_TRIES,
     };
-    int rc = queue_fetch(b, &x->user, it->m.part.topic, it->m.part.index, &x->settings, &it->got);
+    int rc = queue_fetch(b, &x->user, it->part.topic, it->part.index, &x->settings, &q);
+    it->why = q.why;
     /* If the others answered meanwhile, a slow member would find this lease expired at every turn. */
-    if (rc == 0 && it->got.awaits_lease && x->at == 0 && x->tours == 1 && !x->last) x->awaits_lease = true;
-    if (rc || !it->got.range.seg) return rc;
-    it->file = (struct req_file){it->got.range.seg->fd, it->got.range.pos};
-    x->records += it->got.taking.records;
-    int64_t bytes = it->got.cut.p ? (int64_t)it->got.cut.n : it->got.range.bytes;
+    if (rc == 0 && q.awaits_lease && x->at == 0 && x->tours == 1 && !x->last) x->awaits_lease = true;
+    if (rc || !q.range.seg) return rc;
+    it->got = xmalloc(sizeof *it->got);
+    *it->got = (struct share_records){q, {q.range.seg->fd, q.range.pos}, {.run = records_free}};
+    x->records += q.taking.records;
+    int64_t bytes = q.cut.p ? (int64_t)q.cut.n : q.range.bytes;
     x->bytes += bytes;
-    traffic_add(b->traffic, &b->image, it->m.part.topic, it->m.part.index,
+    traffic_add(b->traffic, &b->image, it->part.topic, it->part.index,
                 (struct partition_traffic){.bytes_out = bytes});
-    x->full = it->got.taking.suspect || x->records >= x->in.max_records || x->bytes >= x->bytes_max;
+    x->full = q.taking.suspect || x->records >= x->in.max_records || x->bytes >= x->bytes_max;
     /* A member that had to wait gets the first records at once: the other partitions just had none. */
     x->full |= x->tours > 1 && x->bytes >= x->in.min_bytes;
     return 0;
@@ -254,7 +269,7 @@ static void tour_on(struct os_msg *m, void *owner)
         }
         it->err = tour_stop(x, it, s->broker);
         if (it->err == ERR_BUSY) {
-            log_warm(parts_find(&s->broker->parts, it->m.part.topic, it->m.part.index)->log, &x->warm);
+            log_warm(parts_find(&s->broker->parts, it->part.topic, it->part.index)->log, &x->warm);
             return;
         }
         x->failed |= it->err != 0;
@@ -274,7 +289,7 @@ static bool share_is_forbidden(struct share_request *x)
     if (!req_rights_outdated(x->r)) return false;
     bool forbidden = !api_may(x->r, ACL_READ, ACL_GROUP, x->user.group);
     for (int32_t i = 0; i < x->stops_n && !forbidden; i++) {
-        const struct image_topic *t = image_topic_by_id(&req_broker(x->r)->image, x->stops[i]->m.part.topic);
+        const struct image_topic *t = image_topic_by_id(&req_broker(x->r)->image, x->stops[i]->part.topic);
         forbidden = t && !api_may(x->r, ACL_READ, ACL_TOPIC, slice_cstr(t->name));
     }
     return forbidden;
@@ -298,19 +313,21 @@ static void tour_begin(struct share_request *x)
 /* Each partition comes first in its turn; the others follow shard by shard. */
 static void tour_plan(struct share_request *x)
 {
-    struct share_item **open = arena_zalloc(&x->r->arena, (size_t)x->items_n, sizeof(struct share_item *));
+    struct share_item **open = arena_alloc(&x->r->arena, (size_t)x->items_n * sizeof(struct share_item *));
     uint32_t n = 0;
     for (int32_t i = 0; i < x->items_n; i++)
-        if (x->items[i].m.part.wanted && !x->items[i].err) open[n++] = &x->items[i];
+        if (x->items[i].part.wanted && !x->items[i].err) open[n++] = &x->items[i];
     if (!n) return;
     uint32_t first = x->turn % n;
     int shards = x->r->net->shard->n;
-    x->stops = arena_zalloc(&x->r->arena, n, sizeof(struct share_item *));
-    for (int s = 0; s < shards; s++)
-        for (uint32_t i = 0; i < n; i++) {
-            struct share_item *it = open[(first + i) % n];
-            if (it->shard == (open[first]->shard + s) % shards) x->stops[x->stops_n++] = it;
+    x->stops = arena_alloc(&x->r->arena, n * sizeof(struct share_item *));
+    for (int s = 0; s < shards; s++) {
+        int shard = (open[first]->shard + s) % shards;
+        for (uint32_t i = first; i < first + n; i++) {
+            struct share_item *it = open[i < n ? i : i - n];
+            if (it->shard == shard) x->stops[x->stops_n++] = it;
         }
+    }
 }
 
 static void share_wake(struct share_visitor *v)
@@ -334,100 +351,111 @@ static void share_cancel(struct req *r)
 /* ---- acknowledgements ---- */
 static void ack_home(struct os_msg *m, void *owner)
 {
-    struct share_request *x = CONTAINER_OF(m, struct share_item, msg)->x;
+    struct share_request *x = CONTAINER_OF(m, struct share_ack, msg)->x;
     (void)owner;
     if (--x->acks_out == 0) tour_begin(x);
 }
 
 /* Posted even at home: the tour must not begin inside the queue. */
-static void ack_done(struct queue_ack *a, struct shard *s)
+static void ack_done(struct queue_ack *q, struct shard *s)
 {
-    struct share_item *it = CONTAINER_OF(a, struct share_item, ack);
-    it->msg.run = ack_home;
-    os_post(s->os, s->peers[it->x->user.shard]->os, &it->msg);
+    struct share_ack *a = CONTAINER_OF(q, struct share_ack, q);
+    a->msg.run = ack_home;
+    os_post(s->os, s->peers[a->x->user.shard]->os, &a->msg);
 }
 
 static void ack_there(struct os_msg *m, void *owner)
 {
-    struct share_item *it = CONTAINER_OF(m, struct share_item, msg);
-    struct shard *s = owner;
-    queue_acknowledge(s->broker, &it->x->user, it->m.part.topic, it->m.part.index, &it->x->settings,
-                      &it->ack);
+    struct share_ack *a = CONTAINER_OF(m, struct share_ack, msg);
+    const struct share_session_part *p = &a->item->part;
+    queue_acknowledge(((struct shard *)owner)->broker, &a->x->user, p->topic, p->index, &a->x->settings,
+                      &a->q);
 }
 
 static void acks_send(struct share_request *x)
 {
-    for (int32_t i = 0; i < x->items_n; i++) {
-        struct share_item *it = &x->items[i];
-        it->ack = (struct queue_ack){.acks = it->m.acks, .done = ack_done, .err = it->err};
+    for (const struct share_item *it = x->items; it < x->items + x->items_n; it++) {
+        struct share_ack *a = it->ack;
+        if (!a) continue;
+        a->q.err = it->err;
         if (it->err != ERR_UNKNOWN_TOPIC_ID &&
-            (it->m.twice || !window_acks_valid(it->m.acks, x->in.is_renew_ack)))
-            it->ack.err = ERR_INVALID_REQUEST;
-        if (it->ack.err || !it->m.acks.n) continue;
+            (a->twice || !window_acks_valid(a->q.acks, x->in.is_renew_ack)))
+            a->q.err = ERR_INVALID_REQUEST;
+        if (a->q.err || !a->q.acks.n) continue;
         x->acks_out++;
-        it->msg.run = ack_there;
-        shard_send(x->r->net->shard, it->shard, &it->msg);
+        a->x = x;
+        a->item = it;
+        a->q.done = ack_done;
+        a->msg.run = ack_there;
+        shard_send(x->r->net->shard, it->shard, &a->msg);
     }
     if (!x->acks_out) tour_begin(x);
 }
 
 /* ---- the partitions ---- */
+/* One place where the request names or forgets a partition. */
+struct mention {
+    struct share_session_part part;
+    struct window_acks acks;
+    bool forgets;
+};
+
 static int mention_cmp(const void *a, const void *b)
 {
     return share_session_part_cmp(&((const struct mention *)a)->part, &((const struct mention *)b)->part);
 }
 
-/* In order, with repeats. NULL if there are too many. */
-static struct mention *mentions_of(struct share_request *x, int32_t of_session, size_t *count)
+/* In order, with repeats. NULL if there are more than `most`. */
+static struct mention *mentions_of(struct share_request *x, size_t most, size_t *count)
 {
     const struct kp_share_fetch_request *q = &x->in;
-    size_t n = (size_t)of_session;
+    size_t n = 0;
     for (int32_t t = 0; t < q->topics_n; t++) n += (size_t)q->topics[t].partitions_n;
     for (int32_t t = 0; t < q->forgotten_topics_data_n; t++)
         n += (size_t)q->forgotten_topics_data[t].partitions_n;
-    if (n > 2 * (size_t)SHARE_SESSION_PARTS_MAX) return NULL;
+    if (n > most) return NULL;
     struct mention *v = arena_alloc(&x->r->arena, (n + 1) * sizeof *v), *m = v;
-    for (int32_t i = 0; i < of_session; i++)
-        *m++ = (struct mention){.part = x->session->parts[i], .in_session = true};
     for (int32_t t = 0; t < q->topics_n; t++)
         for (int32_t i = 0; i < q->topics[t].partitions_n; i++) {
             const struct kp_share_fetch_request_fetch_partition *p = &q->topics[t].partitions[i];
             *m++ = (struct mention){.part = {.topic = q->topics[t].topic_id, .index = p->partition_index},
-                                    .acks = {p->acknowledgement_batches, p->acknowledgement_batches_n},
-                                    .named = true};
+                                    .acks = {p->acknowledgement_batches, p->acknowledgement_batches_n}};
         }
     for (int32_t t = 0; t < q->forgotten_topics_data_n; t++) {
         const struct kp_share_fetch_request_forgotten_topic *f = &q->forgotten_topics_data[t];
         for (int32_t i = 0; i < f->partitions_n; i++)
-            *m++ = (struct mention){.part = {.topic = f->topic_id, .index = f->partitions[i]},
-                                    .forgotten = true};
+            *m++ =
+                (struct mention){.part = {.topic = f->topic_id, .index = f->partitions[i]}, .forgets = true};
     }
     qsort(v, n, sizeof *v, mention_cmp);
     *count = n;
     return v;
 }
 
-static void mention_join(struct mention *to, const struct mention *m)
+static void item_mention(struct arena *arena, struct share_item *it, const struct mention *m)
 {
-    if (m->in_session) to->part = m->part;
-    to->twice |= to->acks.n && m->acks.n;
-    if (m->acks.n) to->acks = m->acks;
-    to->named |= m->named;
-    to->forgotten |= m->forgotten;
-    to->in_session |= m->in_session;
+    it->forgotten |= m->forgets;
+    if (m->forgets) return;
+    if (!it->ack) it->ack = arena_zalloc(arena, 1, sizeof *it->ack);
+    it->ack->twice |= it->ack->q.acks.n && m->acks.n;
+    if (m->acks.n) it->ack->q.acks = m->acks;
 }
 
+/* Merges the request's partitions with the session's, which are in order already. */
 static bool items_make(struct share_request *x, bool with_session)
 {
-    size_t all, n = 0;
-    struct mention *v = mentions_of(x, with_session ? x->session->parts_n : 0, &all);
-    if (!v) return false;
-    for (size_t i = 0; i < all; i++) {
-        if (n && mention_cmp(&v[n - 1], &v[i]) == 0) mention_join(&v[n - 1], &v[i]);
-        else v[n++] = v[i];
+    size_t n, kept_n = with_session ? (size_t)x->session->parts_n : 0, kept = 0;
+    const struct mention *m = mentions_of(x, 2 * (size_t)SHARE_SESSION_PARTS_MAX - kept_n, &n);
+    if (!m) return false;
+    const struct share_session_part *parts = x->session->parts;
+    x->items = arena_alloc(&x->r->arena, (n + kept_n) * sizeof *x->items);
+    for (const struct mention *end = m + n; m < end || kept < kept_n;) {
+        bool is_kept = kept < kept_n && (m == end || share_session_part_cmp(&parts[kept], &m->part) <= 0);
+        struct share_item *it = &x->items[x->items_n++];
+        *it = (struct share_item){.part = is_kept ? parts[kept++] : m->part, .in_session = is_kept};
+        for (; m < end && share_session_part_cmp(&it->part, &m->part) == 0; m++)
+            item_mention(&x->r->arena, it, m);
     }
-    x->items = arena_zalloc(&x->r->arena, n, sizeof *x->items);
-    for (size_t i = 0; i < n; i++) x->items[x->items_n++].m = v[i];
     return true;
 }
 
@@ -438,12 +466,11 @@ static void items_locate(struct share_request *x)
     bool may = false;
     for (int32_t i = 0; i < x->items_n; i++) {
         struct share_item *it = &x->items[i];
-        const struct share_session_part *p = &it->m.part;
+        const struct share_session_part *p = &it->part;
         if (!t || !uuid_eq(t->id, p->topic)) {
             t = image_topic_by_id(&b->image, p->topic);
             may = t && api_authorize(x->r, ACL_READ, ACL_TOPIC, slice_cstr(t->name));
         }
-        it->x = x;
         if (!t) it->err = ERR_UNKNOWN_TOPIC_ID;
         else if (!may) it->err = ERR_TOPIC_AUTHORIZATION_FAILED;
         else if (p->index < 0 || p->index >= t->parts_n) it->err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
@@ -455,17 +482,17 @@ static bool session_update(struct broker *b, struct share_request *x)
 {
     int32_t n = 0;
     for (int32_t i = 0; i < x->items_n; i++) {
-        struct mention *m = &x->items[i].m;
-        bool wanted = m->part.wanted && x->in.share_session_epoch != EPOCH_OPEN;
-        m->news = !wanted;
-        m->part.wanted = (wanted || m->named) && !m->forgotten;
-        m->in_session = m->part.wanted || (m->in_session && image_topic_by_id(&b->image, m->part.topic));
-        n += m->in_session;
+        struct share_item *it = &x->items[i];
+        bool wanted = it->part.wanted && x->in.share_session_epoch != EPOCH_OPEN;
+        it->news = !wanted;
+        it->part.wanted = (wanted || it->ack) && !it->forgotten;
+        it->in_session = it->part.wanted || (it->in_session && image_topic_by_id(&b->image, it->part.topic));
+        n += it->in_session;
     }
     if (!share_session_resize(b, x->session, n)) return false;
     n = 0;
     for (int32_t i = 0; i < x->items_n; i++)
-        if (x->items[i].m.in_session) x->session->parts[n++] = x->items[i].m.part;
+        if (x->items[i].in_session) x->session->parts[n++] = x->items[i].part;
     return true;
 }
 

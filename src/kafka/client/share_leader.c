@@ -390,10 +390,16 @@ static bool leader_serves(const struct share_leader *l, const struct share_sourc
     return p->assigned && p->leader == l;
 }
 
-/* Brings the session's partitions up to date, and lists those that it no longer has. */
-static void fetch_rename(struct share_leader *l)
+/* Brings the session's partitions up to date, and lists those that it no longer has. Returns whether they
+ * have changed. */
+static bool fetch_rename(struct share_leader *l)
 {
     struct kp_share_fetch_request *q = &l->fetch;
+    size_t served_n = 0, kept_n = 0;
+    MAP_FOREACH(it, struct share_source, p, &l->consumer->sources) served_n += leader_serves(l, p);
+    for (size_t i = 0; i < l->named_n; i++) kept_n += leader_serves(l, l->named[i]);
+    if (kept_n == l->named_n && kept_n == served_n) return false;
+
     q->forgotten_topics_data = arena_zalloc(&l->arena, l->named_n + 1, sizeof *q->forgotten_topics_data);
     for (size_t i = 0; i < l->named_n; i++)
         if (!leader_serves(l, l->named[i]))
@@ -406,6 +412,7 @@ static void fetch_rename(struct share_leader *l)
         if (leader_serves(l, p)) l->named[l->named_n++] = p;
     }
     qsort(l->named, l->named_n, sizeof(struct share_source *), source_qsort_cmp);
+    return true;
 }
 
 int32_t share_leader_asked(const struct share_leader *l)
@@ -444,13 +451,15 @@ static void fetch_send(struct share_leader *l)
                                          .max_records = fetch_records_max(c),
                                          .batch_size = c->wanted,
                                          .share_acquire_mode = (int8_t)c->conf.record_limit};
-    fetch_rename(l);
-    struct kp_share_fetch_request_fetch_partition *part = arena_zalloc(&l->arena, l->named_n, sizeof *part);
+    /* The broker remembers the session's partitions. */
+    bool names_all = fetch_rename(l);
+    size_t parts_max = names_all ? l->named_n : n;
+    struct kp_share_fetch_request_fetch_partition *part = arena_zalloc(&l->arena, parts_max, sizeof *part);
     struct kp_share_fetch_request_acknowledgement_batch *batch =
         arena_zalloc(&l->arena, n + 1, sizeof *batch);
-    q->topics = arena_zalloc(&l->arena, l->named_n, sizeof *q->topics);
-    for (size_t i = 0; i < l->named_n; i++, part++) {
-        const struct share_source *p = l->named[i];
+    q->topics = arena_zalloc(&l->arena, parts_max, sizeof *q->topics);
+    for (size_t i = 0; names_all ? i < l->named_n : run->source != NULL; i++, part++) {
+        const struct share_source *p = names_all ? l->named[i] : run->source;
         if (!q->topics_n || !uuid_eq(q->topics[q->topics_n - 1].topic_id, p->id))
             q->topics[q->topics_n++] = (struct kp_share_fetch_request_fetch_topic){p->id, part, 0};
         q->topics[q->topics_n - 1].partitions_n++;

@@ -12,8 +12,8 @@
  *   l  late: each sync, wherever its file is, takes 3 ms longer
  *   anything else: no fault
  *
- * With $FAULTY_LOG set, each open that f, n or d refuses and each late sync is reported on standard error, so
- * that a test can wait for it. */
+ * With $FAULTY_LOG set, each open that f, n or d refuses, each late sync and each step in freeing a deleted
+ * file is reported on standard error, so that a test can wait for it. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -202,6 +202,9 @@ int sync_file_range(int fd, off_t off, off_t n, unsigned flags)
 int ftruncate(int fd, off_t n)
 {
     REAL(ftruncate);
+    struct stat st;
+    if (getenv("FAULTY_LOG") && fstat(fd, &st) == 0 && st.st_nlink == 0)
+        dprintf(2, "faulty: shortening a deleted file\n");
     char m = mode_of_fd(fd);
     return m == 'r' ? refuse(m) : real(fd, n);
 }

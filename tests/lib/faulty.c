@@ -7,7 +7,7 @@
  *   n  no file can be opened (EMFILE), and epoll has no memory for another socket or interest
  *   d  no directory can be opened (EMFILE)
  *   c  cold: nothing is in the page cache, so a read that must not wait gives EAGAIN
- *   h  syncs and write-backs are held until the mode changes; each is reported on standard error
+ *   h  syncs and write-backs are held until the first two bytes change; each is reported on standard error
  *   H  likewise, except those of directories
  *   l  late: each sync, wherever its file is, takes 3 ms longer
  *   anything else: no fault
@@ -178,7 +178,7 @@ static char mode_of_sync(int fd)
     if (late && getenv("FAULTY_LOG")) dprintf(2, "faulty: delaying a sync\n");
     if (late) usleep(3000);
     if (mode_of_fd(fd) == 'h') dprintf(2, "faulty: holding a sync\n");
-    while (mode_of_fd(fd) == 'h') usleep(10000);
+    for (char turn = control ? control[1] : 0; mode_of_fd(fd) == 'h' && control[1] == turn;) usleep(10000);
     return mode_of_fd(fd);
 }
 int fdatasync(int fd)

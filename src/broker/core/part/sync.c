@@ -28,7 +28,7 @@
 #define BACKLOG_BYTES ((int64_t)512 << 10)
 /* Large writes leave the journal only behind a sync without steps. */
 #define BACKLOG_BYTES_LARGE ((int64_t)4 << 20)
-#define WRITE_BEHIND_BYTES ((int64_t)1 << 20)
+#define PILE_BYTES ((int64_t)1 << 20) /* see part_write_behind */
 
 struct part_syncer {
     struct os_job job;
@@ -275,15 +275,6 @@ static enum sync_lane sync_lane_of(const struct part *p)
     return log_synced_offset(p->log) < p->sync_due ? SYNC_FOR_JOURNAL : SYNC_FOR_UPKEEP;
 }
 
-void part_write_behind(struct part *p)
-{
-    const struct log_seg *s = log_active_segment(p->log);
-    if (p->committing || list_linked(&p->in_commit) || !list_empty(&p->wait_sync)) return;
-    if (part_durable(p) >= log_flushed_offset(p->log) || !part_syncs_acks_all(p)) return;
-    int64_t durable_pos = s->base_offset == p->durable_seg ? p->durable_pos : 0;
-    if (s->size - durable_pos >= WRITE_BEHIND_BYTES) part_start_sync(p);
-}
-
 /* A partition that asks again keeps its place. */
 static void sync_enqueue(struct part *p, enum sync_lane lane)
 {
@@ -291,6 +282,30 @@ static void sync_enqueue(struct part *p, enum sync_lane lane)
     list_remove(&p->in_syncs);
     list_push_back(&p->home->syncs[lane].waiting, &p->in_syncs);
     p->lane = lane;
+}
+
+/* Counts no more segments than one sync takes. */
+static int64_t bytes_not_durable(const struct part *p)
+{
+    int64_t bytes = 0;
+    if (part_durable(p) >= log_flushed_offset(p->log)) return 0;
+    for (int n = log_segments_n(p->log), i = n - 1; i >= 0 && i >= n - SYNC_SEGS_MAX; i--) {
+        const struct log_seg *s = log_segment(p->log, i);
+        bytes += s->size - (s->base_offset == p->durable_seg ? p->durable_pos : 0);
+        if (s->base_offset <= part_durable(p)) break;
+    }
+    return bytes;
+}
+
+void part_write_behind(struct part *p)
+{
+    if (p->syncer || p->doomed || p->files_wanted || !part_syncs_acks_all(p)) return;
+    if (p->committing || list_linked(&p->in_commit) || !list_empty(&p->wait_sync)) return;
+    if (bytes_not_durable(p) < PILE_BYTES) return;
+    /* If it took back the place that its last sync has just freed, the others would wait for ever. */
+    enum sync_lane lane = sync_lane_of(p);
+    if (list_empty(&p->home->syncs[lane].waiting)) part_start_sync(p);
+    else sync_enqueue(p, lane);
 }
 
 static bool sync_may_start(const struct parts *ps, enum sync_lane lane)

@@ -50,7 +50,12 @@ void repair_resume(struct broker *b, struct part *p)
 void repair_drop(struct broker *b, struct part *p, int64_t delay_ms)
 {
     if (!p->old_files) return;
-    trash_add(&b->parts.trash, xstrdup(p->old_files), true, delay_ms);
+    /* Removing takes time, during which the old name would still mean an unfinished repair. */
+    size_t n = (size_t)(strrchr(p->old_files, '.') - p->old_files);
+    char *name = part_dir_other_name(b->shard->os, p->old_files, n, "delete");
+    bool renamed = os_rename(b->shard->os, p->old_files, name) == 0;
+    trash_add(&b->parts.trash, xstrdup(renamed ? name : p->old_files), true, delay_ms);
+    free(name);
     old_files_set(p, NULL);
 }
 

@@ -73,7 +73,7 @@ static bool is_freed_in_steps(int fd)
 {
     struct statfs fs;
     return sysconf(_SC_PAGESIZE) == 4096 && fstatfs(fd, &fs) == 0 && fs.f_type == EXT4_SUPER_MAGIC &&
-           (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize >= 1u << 30;
+           (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize >= 1u << 30 && fs.f_bavail >= fs.f_blocks / 10;
 }
 
 TEST(shrinking_a_deleted_file_spares_the_bytes_that_are_being_sent)

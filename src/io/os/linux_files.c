@@ -372,8 +372,9 @@ int os_unlink_held(struct os *os, const char *path, int *fd)
     struct stat st;
     struct statfs fs;
     bool is_large = lstat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > shrink_step_bytes();
-    int held =
-        is_large && statfs(path, &fs) == 0 && is_ext4_with_room(&fs) ? os_open(os, path, OS_WRITE) : -1;
+    bool can_wait =
+        is_large && statfs(path, &fs) == 0 && is_ext4_with_room(&fs) && fs.f_bavail >= fs.f_blocks / 10;
+    int held = can_wait ? os_open(os, path, OS_WRITE) : -1;
     int rc = os_unlink(os, path), why = errno;
     *fd = held >= 0 && rc == 0 && is_last_reference(held) ? held : -1;
     if (held >= 0 && *fd < 0) close(held);

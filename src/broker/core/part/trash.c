@@ -4,8 +4,9 @@
  *                                    ^-- pause <--+ (steps of a large file)
  *
  * One is removed at a time: reads on the pool, and a stop, must not wait for all that are due. Pauses between
- * the steps leave the disk to the syncs that acknowledgements wait for. They end when an item is overdue, so
- * that removing keeps up with any load. A directory goes back to the items after each of its large files. */
+ * the steps leave the disk to the syncs that acknowledgements wait for. They end when a file is overdue or
+ * the disk is nearly full, so that removing keeps up with any load. A directory goes back to the items after
+ * each of its large files. */
 #include "part/trash.h"
 #include "base/logline.h"
 #include "base/strbuf.h"

@@ -215,7 +215,7 @@ def many(system: Any, segments: int) -> None:
 
     def loaded() -> bool:
         time.sleep(0.02)
-        with contextlib.suppress(OSError):
+        with contextlib.suppress(OSError, StopIteration):  # the series is absent until the number is known
             return metric("remotelogmetadatacount") == segments
         return False
 

@@ -28,7 +28,7 @@ enum part_sync {
 };
 
 /* The purpose of a sync of a partition's files. Each lane has its own queue and limit (sync.c). */
-enum sync_lane { SYNC_FOR_ACK, SYNC_FOR_JOURNAL, SYNC_FOR_UPKEEP, SYNC_LANES_N };
+enum sync_lane { SYNC_FOR_ACK, SYNC_FOR_JOURNAL, SYNC_FOR_PILE, SYNC_FOR_UPKEEP, SYNC_LANES_N };
 
 #define PART_MAGIC 0x50415254u
 

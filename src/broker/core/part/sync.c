@@ -21,8 +21,8 @@
 #define PAUSES_NS_MAX 50000000
 /* Pauses take this fraction of the time since the previous sync, so they cost a busy partition little. */
 #define PAUSES_DIVISOR 16
-/* Syncs of a lane at a time: each holds files open, and a thread or a place in the pool's queue. Upkeep gets
- * fewer, so that the others find the disk free. The journal paces its own. */
+/* Syncs of a lane at a time: each holds files open, and a thread or a place in the pool's queue. Piles and
+ * upkeep get fewer, so that the others find the disk free. The journal paces its own. */
 #define SYNCS_MAX 16
 #define SYNCS_IDLE_MAX 2
 #define BACKLOG_BYTES ((int64_t)512 << 10)
@@ -64,12 +64,17 @@ struct part_syncer {
 
 static void syncs_again(struct timer *t, struct shard *s);
 
+static bool lane_is_urgent(enum sync_lane lane)
+{
+    return lane == SYNC_FOR_ACK || lane == SYNC_FOR_JOURNAL;
+}
+
 void parts_init_syncs(struct parts *ps)
 {
     int most = (int)min_i64(SYNCS_MAX, max_i64(SYNCS_IDLE_MAX, ps->files.open_max / 8));
     ps->syncs_again.fire = syncs_again;
-    for (int i = 0; i < SYNC_LANES_N; i++) {
-        ps->syncs[i].running_max = i == SYNC_FOR_UPKEEP ? SYNCS_IDLE_MAX : most;
+    for (enum sync_lane i = 0; i < SYNC_LANES_N; i++) {
+        ps->syncs[i].running_max = lane_is_urgent(i) ? most : SYNCS_IDLE_MAX;
         list_init(&ps->syncs[i].waiting);
     }
 }
@@ -269,21 +274,6 @@ static bool sync_is_awaited(const struct part *p)
     return !list_empty(&p->wait_sync) || part_durable(p) < part_copied_due(p);
 }
 
-static enum sync_lane sync_lane_of(const struct part *p)
-{
-    if (sync_is_awaited(p)) return SYNC_FOR_ACK;
-    return log_synced_offset(p->log) < p->sync_due ? SYNC_FOR_JOURNAL : SYNC_FOR_UPKEEP;
-}
-
-/* A partition that asks again keeps its place. */
-static void sync_enqueue(struct part *p, enum sync_lane lane)
-{
-    if (list_linked(&p->in_syncs) && p->lane == lane) return;
-    list_remove(&p->in_syncs);
-    list_push_back(&p->home->syncs[lane].waiting, &p->in_syncs);
-    p->lane = lane;
-}
-
 /* Counts no more segments than one sync takes. */
 static int64_t bytes_not_durable(const struct part *p)
 {
@@ -297,15 +287,36 @@ static int64_t bytes_not_durable(const struct part *p)
     return bytes;
 }
 
+static enum sync_lane sync_lane_of(const struct part *p)
+{
+    if (sync_is_awaited(p)) return SYNC_FOR_ACK;
+    if (log_synced_offset(p->log) < p->sync_due) return SYNC_FOR_JOURNAL;
+    return bytes_not_durable(p) >= PILE_BYTES ? SYNC_FOR_PILE : SYNC_FOR_UPKEEP;
+}
+
+/* A partition that asks again keeps its place. */
+static void sync_enqueue(struct part *p, enum sync_lane lane)
+{
+    if (list_linked(&p->in_syncs) && p->lane == lane) return;
+    list_remove(&p->in_syncs);
+    list_push_back(&p->home->syncs[lane].waiting, &p->in_syncs);
+    p->lane = lane;
+}
+
+/* If a busy partition took back the place that its last sync has just freed, others would wait for ever. */
+static void sync_in_turn(struct part *p)
+{
+    if (p->syncer) return;
+    enum sync_lane lane = sync_lane_of(p);
+    if (lane != SYNC_FOR_PILE || list_empty(&p->home->syncs[lane].waiting)) part_start_sync(p);
+    else sync_enqueue(p, lane);
+}
+
 void part_write_behind(struct part *p)
 {
-    if (p->syncer || p->doomed || p->files_wanted || !part_syncs_acks_all(p)) return;
+    if (p->doomed || p->files_wanted || !part_syncs_acks_all(p)) return;
     if (p->committing || list_linked(&p->in_commit) || !list_empty(&p->wait_sync)) return;
-    if (bytes_not_durable(p) < PILE_BYTES) return;
-    /* If it took back the place that its last sync has just freed, the others would wait for ever. */
-    enum sync_lane lane = sync_lane_of(p);
-    if (list_empty(&p->home->syncs[lane].waiting)) part_start_sync(p);
-    else sync_enqueue(p, lane);
+    if (bytes_not_durable(p) >= PILE_BYTES) sync_in_turn(p);
 }
 
 static bool sync_may_start(const struct parts *ps, enum sync_lane lane)
@@ -384,7 +395,7 @@ static void sync_done(struct os_job *j, void *owner)
         part_release_synced(p);
         if (!list_empty(&p->wait_sync)) part_make_durable(p);
         if (drop_waited) part_drop_below_start(p);
-        if (y->pos < 0 || part_journal_wants_sync(p) || log_cut_unsynced(p->log)) part_start_sync(p);
+        if (y->pos < 0 || part_journal_wants_sync(p) || log_cut_unsynced(p->log)) sync_in_turn(p);
         part_write_behind(p);
     }
     part_unpin(p);
@@ -483,7 +494,7 @@ void part_start_sync(struct part *p)
     if (y->name_made || y->sealed_n || y->parent || y->upkeep || y->txns) y->dir = xstrdup(log_directory(l));
     y->names = log_names_made(l);
     y->job.run = sync_run;
-    y->job.durability = lane != SYNC_FOR_UPKEEP;
+    y->job.durability = lane_is_urgent(lane);
     y->job.lengthy |= lane == SYNC_FOR_JOURNAL; /* on threads of their own, they delay no round and no read */
     y->job.done = sync_done;
     p->syncer = y;

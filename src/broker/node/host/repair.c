@@ -54,6 +54,7 @@ void repair_drop(struct broker *b, struct part *p, int64_t delay_ms)
     size_t n = (size_t)(strrchr(p->old_files, '.') - p->old_files);
     char *name = part_dir_other_name(b->shard->os, p->old_files, n, "delete");
     bool renamed = os_rename(b->shard->os, p->old_files, name) == 0;
+    if (!renamed) logline(LOG_WARN, p->old_files, "cannot rename it before it is removed: %s", os_why());
     trash_add(&b->parts.trash, xstrdup(renamed ? name : p->old_files), true, delay_ms);
     free(name);
     old_files_set(p, NULL);

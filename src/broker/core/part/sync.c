@@ -308,7 +308,7 @@ static void sync_in_turn(struct part *p)
 {
     if (p->syncer) return;
     enum sync_lane lane = sync_lane_of(p);
-    if (lane != SYNC_FOR_PILE || list_empty(&p->home->syncs[lane].waiting)) part_start_sync(p);
+    if (lane_is_urgent(lane) || list_empty(&p->home->syncs[lane].waiting)) part_start_sync(p);
     else sync_enqueue(p, lane);
 }
 

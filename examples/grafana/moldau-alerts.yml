@@ -204,6 +204,14 @@ groups:
           summary: "Mirror {{ $labels.mirror }} of cluster {{ $labels.job }} has a problem"
           description: moldau doctor names it.
           runbook_url: docs/INCIDENTS.md#another-warning-fires
+      - alert: MoldauMirrorLagUnknown
+        expr: sum by (job, mirror) (moldau_mirror_lag_unknown) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The lag of mirror {{ $labels.mirror }} of cluster {{ $labels.job }} is not known"
+          description: It is paused, or a topic has no copy. moldau mirror --describe says which.
+          runbook_url: docs/INCIDENTS.md#another-warning-fires
   # These need a regular run of moldau doctor --metrics-file.
   - name: moldau-doctor
     rules:

@@ -206,6 +206,16 @@ static void tracked_wait(struct member *m, int64_t timeout_ms)
     } while (left_ms > 0 && !m->polled_n && !m->stop && !m->fatal && !m->full && m->paused == paused);
 }
 
+/* Given partitions cannot get a new client, which would begin at their given starts again. */
+static void check_stranded(struct member *m)
+{
+    const char *why = m->stuck || m->fatal ? NULL : stranded_find(&m->stranded, m->rk);
+    if (!why) return;
+    m->stuck = true;
+    if (m->o->partitions_n && !m->c.topics) member_fatal(m, why);
+    else member_log(m, "WARN", "%s; rejoining the group with a new client", why);
+}
+
 /* Waits for the first only. */
 static void collect(struct member *m, int room, int64_t timeout_ms)
 {
@@ -218,6 +228,8 @@ static void collect(struct member *m, int room, int64_t timeout_ms)
     if (ahead_is_low(&m->ahead, (int64_t)rd_kafka_queue_length(m->queue),
                      (int)max_i64(m->polled_n - before, 0), m->polled_bytes, os_now_mono_ms()))
         member_wake(m);
+    if (m->tracker) tracker_polled(m->tracker);
+    else check_stranded(m);
 }
 
 static int by_place(const void *a, const void *b)
@@ -327,6 +339,7 @@ static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque)
     struct member *m = opaque;
     (void)rk;
     err = rk_error_code(err, reason);
+    m->stranded.alerted = true;
     if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION || err == RD_KAFKA_RESP_ERR__FATAL ||
         err == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID)
         member_fatal(m, reason);
@@ -377,12 +390,26 @@ static void check_assignment(struct member *m)
     m->given_ms += os_now_mono_ms() - began_ms; /* this is not the listener's work */
 }
 
+static bool partition_is_read(void *arg, const char *topic, int32_t partition)
+{
+    struct member *m = arg;
+    int32_t place = member_place(m, topic, partition); /* which may move the places */
+    return m->places[place].held && !m->places[place].stopped;
+}
+
+static bool client_is_stuck(const struct member *m)
+{
+    return m->tracker ? tracker_client_is_stuck(m->tracker) : m->stuck && !m->fatal;
+}
+
 static void client_replace(struct member *m)
 {
-    rd_kafka_t *old = m->rk, *fresh = tracker_client_replace(m->tracker, m->conf);
+    char error[512];
+    rd_kafka_t *old = m->rk, *fresh = m->tracker ? tracker_client_replace(m->tracker, m->conf)
+                                                 : rk_consumer_replace(old, m->conf, error, sizeof error);
     m->given_n = 0; /* this is not the listener's work */
     if (!fresh) {
-        member_fatal(m, tracker_failure(m->tracker));
+        member_fatal(m, m->tracker ? tracker_failure(m->tracker) : error);
         return;
     }
     pthread_mutex_lock(&m->lock);
@@ -391,6 +418,10 @@ static void client_replace(struct member *m)
     pthread_mutex_unlock(&m->lock);
     m->rk = fresh;
     rk_client_free(old);
+    if (m->tracker) return;
+    m->stuck = false;
+    rd_kafka_set_log_queue(m->rk, NULL);
+    subscribe(m);
 }
 
 /* Brokers that are away may come back; such as answer, and know no coordinator, never will have one. */
@@ -446,7 +477,7 @@ static void run(void *arg)
         if (container_stopped(&m->core)) break;
         if (m->core.state == CONTAINER_BACKOFF) wait_round(m);
         else if (!m->core.stopping && audit_is_due(&m->audit)) check_assignment(m);
-        else if (!m->core.stopping && m->tracker && tracker_client_is_stuck(m->tracker)) client_replace(m);
+        else if (!m->core.stopping && client_is_stuck(m)) client_replace(m);
         else if (m->want_poll && !m->tracker && !m->fatal && rk_cluster_has_changed(m->rk, &cluster_id))
             member_fatal(m, RK_OTHER_CLUSTER);
         else if (m->want_poll) poll_round(m);
@@ -493,6 +524,7 @@ struct member *member_new(const struct member_config *c, struct strbuf *why)
     m->c = *c;
     m->o = o;
     m->properties = options_consumer_properties(o, c->index, c->retry_level);
+    m->stranded = (struct stranded){.properties = &m->properties, .is_read = partition_is_read, .arg = m};
     m->random = hash_u64((uint64_t)os_now_wall_ms() ^ (uint64_t)(uintptr_t)m);
     pthread_mutex_init(&m->lock, NULL);
     list_init(&m->inbox);
@@ -507,7 +539,7 @@ struct member *member_new(const struct member_config *c, struct strbuf *why)
         rd_kafka_conf_set_rebalance_cb(conf, member_rebalanced);
         if (!m->tracker) rd_kafka_conf_set_log_cb(conf, member_log_cb);
         (void)rd_kafka_conf_set(conf, "log.queue", "true", NULL, 0); /* so it runs on the member's thread */
-        if (m->tracker) m->conf = rd_kafka_conf_dup(conf);
+        m->conf = rd_kafka_conf_dup(conf);
         m->rk = rk_client_new(RD_KAFKA_CONSUMER, conf, error, sizeof error);
         if (!m->rk) {
             rd_kafka_conf_destroy(conf);
@@ -565,6 +597,7 @@ void member_free(struct member *m)
     moldau_template_free(m->compressor);
     if (m->queue) rd_kafka_queue_destroy(m->queue);
     tracker_free(m->tracker);
+    stranded_fini(&m->stranded);
     if (m->rk) rk_client_free(m->rk);
     if (m->conf) rd_kafka_conf_destroy(m->conf);
     container_fini(&m->core);

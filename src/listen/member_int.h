@@ -10,6 +10,7 @@
 #include "listen/member.h"
 #include "listen/message.h"
 #include "listen/outage.h"
+#include "listen/stranded.h"
 #include "listen/template.h"
 #include "listen/tracker.h"
 
@@ -49,7 +50,7 @@ struct member {
     struct member_config c;
     const struct moldau_container_options *o;
     rd_kafka_t *rk;
-    rd_kafka_conf_t *conf; /* for the next client of a tracker */
+    rd_kafka_conf_t *conf; /* for the next client */
     rd_kafka_queue_t *queue;
     struct tracker *tracker;              /* NULL: see member_config.skips */
     struct moldau_template *dead_letters; /* NULL until one is sent; the transactional one if there is one */
@@ -70,6 +71,8 @@ struct member {
     int64_t polled_bytes;
     struct ahead ahead;
     struct audit audit;
+    struct stranded stranded; /* a tracker has its own */
+    bool stuck;               /* that has found a partition, and the client is not replaced yet */
     struct outages outages; /* that the listener reports */
     struct properties properties;
     int given_n; /* records of the last poll, which the core has had since given_ms */

@@ -635,6 +635,7 @@ static void poll_consumer(struct runtime *r)
     }
     if (ahead_is_low(&r->ahead, (int64_t)rd_kafka_queue_length(r->queue), n, bytes, os_now_mono_ms()))
         wake(r);
+    if (!r->stopping) tracker_polled(r->o.tracker);
     r->more = n == POLL_MESSAGES || (r->may_unpark && !r->stopping);
 }
 

@@ -204,7 +204,8 @@ static void topic_take(struct survey *s, const struct kp_metadata_response_topic
         if (!s->query.wanted(s->query.arg, name, p->partition_index)) continue;
         s->result.v = grown(s->result.v, s->result.n, &s->result_cap, sizeof *s->result.v);
         s->result.v[s->result.n++] = (struct survey_partition){
-            name, p->partition_index, p->leader_id, p->replica_nodes_n, false, stamp, -1, -1, 0};
+            name, p->partition_index, p->leader_id, p->replica_nodes_n, p->isr_nodes_n, false, stamp, -1, -1,
+            0};
     }
 }
 

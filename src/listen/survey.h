@@ -17,7 +17,7 @@ struct kp_describe_groups_response;
 struct survey;
 struct survey_partition {
     const char *topic; /* the partitions of a topic are adjacent, and share this pointer */
-    int32_t index, leader, replicas_n;
+    int32_t index, leader, replicas_n, in_sync_n;
     bool answered; /* the rest is valid */
     struct stamp stamp;
     /* Only in a full survey: the log start offset, and the end at the consumer's isolation level. */

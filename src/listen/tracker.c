@@ -630,6 +630,12 @@ static enum reset_policy policy_of(const char *name)
     return strcasecmp(name, "none") == 0 || strcasecmp(name, "error") == 0 ? RESET_NONE : RESET_EARLIEST;
 }
 
+static bool tracker_reads(void *arg, const char *topic, int32_t index)
+{
+    const struct tracked *p = tracker_find(arg, topic, index);
+    return p && p->state == TRACKED_READING && !p->stopped;
+}
+
 struct tracker *tracker_new(struct properties *p, struct skips *skips, survey_security_cb *security_new)
 {
     struct tracker *t = xcalloc(1, sizeof *t);
@@ -640,6 +646,10 @@ struct tracker *tracker_new(struct properties *p, struct skips *skips, survey_se
     t->log_level = properties_get(p, "debug") ? RK_LOG_DEBUG : (int)rk_number_get(p, "log_level", -1);
     t->session_ms = (int32_t)rk_number_get(p, "session.timeout.ms", SESSION_MS);
     t->survey = survey_new(p, security_new);
+    for (int i = 0; i < p->n; i++) properties_set(&t->properties, p->names[i], p->values[i]);
+    properties_inherit_file(&t->properties, p);
+    t->stranded = (struct stranded){
+        .properties = &t->properties, .security_new = security_new, .is_read = tracker_reads, .arg = t};
     t->compare = mark_compare_times;
     map_init(&t->partitions);
     if (t->policy == RESET_UNSET) properties_set(p, "auto.offset.reset", "earliest");
@@ -681,6 +691,15 @@ void tracker_attach(struct tracker *t, rd_kafka_t *consumer, const struct tracke
     client_attach(t, consumer);
 }
 
+void tracker_polled(struct tracker *t)
+{
+    const char *why = t->stuck || t->failure ? NULL : stranded_find(&t->stranded, t->rk);
+    if (why) {
+        tracker_log(t, "WARN", "%s", why);
+        t->stuck = true;
+    }
+}
+
 bool tracker_client_is_stuck(const struct tracker *t)
 {
     return t->stuck && !t->failure;
@@ -690,19 +709,13 @@ rd_kafka_t *tracker_client_replace(struct tracker *t, const rd_kafka_conf_t *con
 {
     char error[512];
     tracker_log(t, "INFO", "rejoining group %s with a new client", t->group);
-    if (!rk_consumer_close(t->rk, RK_CLOSE_MS)) {
-        tracker_fail(t, "cannot replace the client: it did not leave the group in time");
-        return NULL;
-    }
-    rd_kafka_conf_t *copy = rd_kafka_conf_dup(conf);
-    rd_kafka_t *rk = rk_client_new(RD_KAFKA_CONSUMER, copy, error, sizeof error);
+    rd_kafka_t *rk = rk_consumer_replace(t->rk, conf, error, sizeof error);
     if (!rk) {
-        rd_kafka_conf_destroy(copy);
-        tracker_fail(t, "cannot replace the client: %s", error);
+        tracker_fail(t, "%s", error);
         return NULL;
     }
 
-    rd_kafka_poll_set_consumer(rk);
+    stranded_clear(&t->stranded);
     client_detach(t);
     client_attach(t, rk);
     t->stuck = t->subscribed = false;
@@ -729,6 +742,8 @@ void tracker_free(struct tracker *t)
     map_fini(&t->partitions);
     if (t->topics) rd_kafka_topic_partition_list_destroy(t->topics);
     survey_free(t->survey);
+    stranded_fini(&t->stranded);
+    properties_free(&t->properties);
     first_ends_free(t->first_ends);
     strbuf_fini(&t->subscription);
     free(t->group);

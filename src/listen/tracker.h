@@ -2,8 +2,8 @@
  * and reports those that it cannot. It stands between librdkafka and the consumer's loop: assignments,
  * polled messages, pauses, seeks and commits all pass through it. docs/LISTEN.md has the rules.
  *
- * One thread at a time may use a tracker. Hooks are called only from tracker_poll, _assign, _admit and
- * _client_replace. */
+ * One thread at a time may use a tracker. Hooks are called only from tracker_poll, _assign, _admit,
+ * _polled and _client_replace. */
 #ifndef MOLDAU_LISTEN_TRACKER_H
 #define MOLDAU_LISTEN_TRACKER_H
 
@@ -67,6 +67,9 @@ void tracker_seek(struct tracker *t, const char *topic, int32_t partition, int64
 /* Puts at most STAMP_BYTES_MAX in front of the metadata of offsets that are about to be committed. */
 void tracker_stamp(struct tracker *t, rd_kafka_topic_partition_list_t *offsets);
 void tracker_commit_failed(struct tracker *t, rd_kafka_resp_err_t err);
+/* Call it after each round of polls, before their records are handled. It blocks for some seconds at most,
+ * and only while a partition does not advance. */
+void tracker_polled(struct tracker *t);
 /* Returns true if librdkafka cannot fetch a partition, and only another client can. */
 bool tracker_client_is_stuck(const struct tracker *t);
 /* Closes the client, which runs its rebalance callback, and returns a new one with a copy of conf. A later

@@ -5,7 +5,7 @@
 #include "base/map.h"
 #include "listen/audit.h"
 #include "listen/outage.h"
-#include "listen/survey.h"
+#include "listen/stranded.h"
 #include "listen/tracker.h"
 #include "listen/first_ends.h"
 
@@ -83,6 +83,8 @@ struct tracker {
     int64_t began_ms, idle_due_ms, admit_due_ms, stall_due_ms;
     int64_t anchoring_ms; /* spent in trail_anchor since the survey began */
     struct audit audit;
+    struct stranded stranded;
+    struct properties properties; /* for that */
 };
 
 /* ---- tracker.c ---- */

@@ -257,7 +257,7 @@ static bool stall_explain(struct tracker *t, struct tracked *p, const struct sur
             "%s-%d: nothing arrives from offset %lld on; librdkafka may have kept the leader epoch of "
             "an earlier log, which only a new client forgets",
             p->topic, p->index, (long long)p->next);
-    }
+    } else if (rc == 0 && !code) t->stranded.alerted = true;
     return rc == 0;
 }
 

@@ -440,6 +440,7 @@ static void poll_once(struct consumer *c)
         rd_kafka_message_destroy(m);
         wait = 0;
     }
+    if (!ending(c)) tracker_polled(c->o.tracker);
     if (c->down && !c->down_told && !c->failed) { /* now, as a failure may have come behind it */
         rk_say("WARN", "%s: no broker responds; retrying", name_of(c));
         c->down_told = true;

@@ -290,6 +290,7 @@ void file_sink_run(void *arg)
             rd_kafka_message_destroy(m);
             m = *c->stopping || s.lines.n >= BATCH_BYTES ? NULL : rd_kafka_consumer_poll(c->rk, 0);
         }
+        tracker_polled(c->tracker);
         sink_commit(&s);
         if (tracker_client_is_stuck(c->tracker)) sink_client_replace(c);
         if (tracker_failure(c->tracker)) connector_fail(c, "%s", tracker_failure(c->tracker));

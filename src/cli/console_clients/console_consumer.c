@@ -12,11 +12,13 @@
 #include "console_clients/record_format.h"
 #include "base/grow.h"
 #include "cli/commands.h"
+#include "connections/admin.h"
 #include "connections/brief_wait.h"
 #include "connections/share_tool.h"
 #include "cli/tools.h"
 #include "options/usage.h"
 #include "listen/ahead.h"
+#include "listen/stranded.h"
 #include "listen/subscription.h"
 #include "os/blocking.h"
 #include "os/whole.h"
@@ -54,6 +56,7 @@ struct console_consumer {
     const rd_kafka_topic_partition_t *last; /* among them, that of the last record */
     bool commits, write_failed;
     struct ahead ahead;
+    struct stranded stranded;
     struct message_headers headers;
 };
 
@@ -62,6 +65,7 @@ static void error_cb(rd_kafka_t *rk, int err, const char *reason, void *opaque)
     struct console_consumer *c = opaque;
     (void)rk;
     err = rk_error_code(err, reason);
+    c->stranded.alerted = true;
     if (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return; /* said before, broker by broker */
     if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION && !c->denied) {
         c->denied = true;
@@ -230,6 +234,16 @@ static bool ends_it(struct console_consumer *c, const rd_kafka_message_t *m)
     return true;
 }
 
+/* A new client would not know where this one began in a partition that has given no record. */
+static bool is_stranded(struct console_consumer *c)
+{
+    const char *why = stranded_find(&c->stranded, c->rk);
+    if (!why) return false;
+    rk_say("ERROR", "Terminating consumer process: %s", why);
+    c->refused = true;
+    return true;
+}
+
 static int consume(struct console_consumer *c, struct strbuf *why)
 {
     int64_t since = os_now_mono_ms();
@@ -250,6 +264,7 @@ static int consume(struct console_consumer *c, struct strbuf *why)
                                 "\norg.apache.kafka.common.errors.TimeoutException");
                 break;
             }
+            if (is_stranded(c)) break;
             m = rd_kafka_consumer_poll(c->rk, (int)wait);
             if (rk_cluster_has_changed(c->rk, &cluster_id)) {
                 rk_say("ERROR", "Terminating consumer process: " RK_OTHER_CLUSTER);
@@ -269,6 +284,7 @@ static int consume(struct console_consumer *c, struct strbuf *why)
     }
     flush(c);
     free(cluster_id);
+    stranded_fini(&c->stranded);
     return rc;
 }
 
@@ -302,6 +318,7 @@ static int run(struct console_consumer *c, const struct properties *props)
     c->commits = strcmp(commits, "true") == 0;
     rd_kafka_poll_set_consumer(c->rk);
     ahead_init(&c->ahead, rd_kafka_conf(c->rk));
+    c->stranded = (struct stranded){.properties = props, .security_new = tool_security_new};
     rk_catch_signals();
     rc = begin(c, &why);
     c->begun = rd_kafka_topic_partition_list_new(1);

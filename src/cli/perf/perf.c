@@ -1,5 +1,6 @@
 #include "perf/perf.h"
 #include "base/topic_name.h"
+#include "connections/admin.h"
 #include "listen/subscription.h"
 #include "os/blocking.h"
 #include "rk/close.h"
@@ -69,6 +70,7 @@ static void perf_error_cb(rd_kafka_t *rk, int err, const char *reason, void *cli
         break;
     default:
         rk_say("WARN", "%s", reason);
+        ((struct perf_client *)client)->stranded.alerted = true;
     }
 }
 
@@ -135,20 +137,11 @@ static void perf_consumer_defaults(struct perf_client *c)
     perf_default(c, "fetch.error.backoff.ms", "50");
 }
 
-void perf_open(struct perf_client *c, rd_kafka_type_t type)
+static void perf_client_new(struct perf_client *c, rd_kafka_type_t type)
 {
     struct strbuf why = {0};
     rd_kafka_conf_t *conf;
     char error[512];
-    properties_trim(&c->props);
-    rk_plain_values(&c->props);
-    if (type == RD_KAFKA_PRODUCER) perf_producer_defaults(c);
-    else perf_consumer_defaults(c);
-    perf_default(c, "socket.nagle.disable", "true");
-    perf_default(c, "topic.metadata.refresh.fast.interval.ms", "50");
-    perf_default(c, "batch.size", "1000000");
-    perf_default(c, "log_level", "2");
-    if (c->keeps_metrics) properties_set(&c->props, "statistics.interval.ms", "500");
     if (rk_tool_conf(&c->props, type == RD_KAFKA_PRODUCER, &conf, &why)) cli_die("%s", why.s);
     rd_kafka_conf_set_opaque(conf, c);
     rd_kafka_conf_set_error_cb(conf, perf_error_cb);
@@ -158,6 +151,21 @@ void perf_open(struct perf_client *c, rd_kafka_type_t type)
     if (c->consumed_cb) perf_intercept(conf, NULL, 0, NULL, c);
     c->rk = rk_client_new(type, conf, error, sizeof error);
     if (!c->rk) cli_die("%s", error);
+}
+
+void perf_open(struct perf_client *c, rd_kafka_type_t type)
+{
+    properties_trim(&c->props);
+    rk_plain_values(&c->props);
+    if (type == RD_KAFKA_PRODUCER) perf_producer_defaults(c);
+    else perf_consumer_defaults(c);
+    perf_default(c, "socket.nagle.disable", "true");
+    perf_default(c, "topic.metadata.refresh.fast.interval.ms", "50");
+    perf_default(c, "batch.size", "1000000");
+    perf_default(c, "log_level", "2");
+    if (c->keeps_metrics) properties_set(&c->props, "statistics.interval.ms", "500");
+    perf_client_new(c, type);
+    c->stranded = (struct stranded){.properties = &c->props, .security_new = tool_security_new};
     c->queue_bytes = rk_queue_bytes(c->rk);
     fflush(stdout);
     setvbuf(stdout, NULL, _IOLBF, 0);
@@ -170,6 +178,7 @@ int perf_close(struct perf_client *c)
         rk_consumer_close(c->rk, c->close_timeout_ms ? c->close_timeout_ms : RK_CLOSE_MS))
         rk_client_free(c->rk);
     else rk_say("WARN", "The consumer did not leave its group in time.");
+    stranded_fini(&c->stranded);
     properties_free(&c->props);
     json_decref(c->stats);
     return c->failed ? 1 : rk_signal ? 128 + rk_signal : 0;
@@ -228,6 +237,22 @@ void perf_subscribe(struct perf_client *c, const char *name, const char *pattern
         subscription_set_one(c->rk, name, pattern, &why))
         perf_fail(c, why.s);
     strbuf_fini(&why);
+}
+
+bool perf_replace_stranded(struct perf_client *c)
+{
+    const char *why = stranded_find(&c->stranded, c->rk);
+    if (!why) return false;
+    const char *reset = properties_get(&c->props, "auto.offset.reset");
+    if (!reset || strcmp(reset, "latest") == 0) { /* a new client would skip a partition without a commit */
+        perf_fail(c, why);
+        return false;
+    }
+    rk_say("WARN", "%s; rejoining the group with a new client", why);
+    if (!rk_consumer_close(c->rk, RK_CLOSE_MS)) cli_die("The consumer did not leave its group in time.");
+    rk_client_free(c->rk);
+    perf_client_new(c, RD_KAFKA_CONSUMER);
+    return true;
 }
 
 void perf_consumer_error(struct perf_client *c, const rd_kafka_message_t *m)

@@ -5,6 +5,7 @@
 
 #include "cli/commands.h"
 #include "connections/rk_tool.h"
+#include "listen/stranded.h"
 #include "options/usage.h"
 
 #define PERF_POLL_MS 100 /* the longest wait between two checks for a signal */
@@ -28,6 +29,7 @@ struct perf_client {
     rd_kafka_t *rk;
     bool failed; /* the error is printed, and the run must end */
     int64_t queue_bytes;
+    struct stranded stranded;
     struct json_t *stats; /* librdkafka's latest statistics */
 };
 
@@ -60,6 +62,9 @@ bool perf_send_again(struct perf_client *c, rd_kafka_resp_err_t err, size_t byte
 
 /* Takes the arguments of subscription_set_one. */
 void perf_subscribe(struct perf_client *c, const char *name, const char *pattern);
+/* Call it after each poll. If a partition is stranded, it either fails, or leaves the group and returns
+ * true. Then c has a new client, which must subscribe. */
+bool perf_replace_stranded(struct perf_client *c);
 /* Handles a message that is an error. */
 void perf_consumer_error(struct perf_client *c, const rd_kafka_message_t *m);
 /* The next record, or NULL. Handles errors and rebalances. */

@@ -252,7 +252,7 @@ static void verifiable_receive(struct verifiable_consumer *v, const rd_kafka_mes
     if (v->verbose) event_record(&v->client, "record_data", m);
 }
 
-static void verifiable_consume(struct verifiable_consumer *v)
+static void verifiable_consume(struct verifiable_consumer *v, const char *topic)
 {
     struct perf_client *c = &v->client;
     int64_t batch_max = rk_number_get(&c->props, "max.poll.records", 500);
@@ -265,6 +265,7 @@ static void verifiable_consume(struct verifiable_consumer *v)
             ahead_polled(&ahead, c->rk, m);
             rd_kafka_message_destroy(m);
         }
+        if (!m && perf_replace_stranded(c)) perf_subscribe(c, topic, NULL);
         if (!m || v->batch_n >= batch_max) verifiable_end_batch(v);
     }
     verifiable_end_batch(v);
@@ -332,7 +333,7 @@ int verifiable_consumer_main(int argc, char **argv)
     perf_open(&v.client, RD_KAFKA_CONSUMER);
     event_plain(&v.client, "startup_complete");
     perf_subscribe(&v.client, topic, NULL);
-    verifiable_consume(&v);
+    verifiable_consume(&v, topic);
     bool interrupted = rk_signal != 0;
     if (interrupted) event_plain(&v.client, "shutdown_requested");
     int code = perf_close(&v.client);

@@ -1,6 +1,8 @@
 #include "rk/close.h"
 #include "os/timed_call.h"
+#include "rk/conf.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define CALL_S 5
@@ -64,6 +66,17 @@ bool rk_consumer_close(rd_kafka_t *rk, int64_t wait_ms)
     rd_kafka_error_destroy(error);
     rd_kafka_queue_destroy(q);
     return over || rd_kafka_consumer_closed(rk);
+}
+
+rd_kafka_t *rk_consumer_replace(rd_kafka_t *old, const rd_kafka_conf_t *conf, char *error, size_t error_n)
+{
+    char why[400] = "it did not leave the group in time";
+    rd_kafka_conf_t *copy = rk_consumer_close(old, RK_CLOSE_MS) ? rd_kafka_conf_dup(conf) : NULL;
+    rd_kafka_t *rk = copy ? rk_client_new(RD_KAFKA_CONSUMER, copy, why, sizeof why) : NULL;
+    if (rk) rd_kafka_poll_set_consumer(rk);
+    else snprintf(error, error_n, "cannot replace the client: %s", why);
+    if (copy && !rk) rd_kafka_conf_destroy(copy);
+    return rk;
 }
 
 void rk_purge_if_fatal(rd_kafka_t *rk)

@@ -14,6 +14,9 @@ rd_kafka_error_t *rk_rebalance(rd_kafka_t *rk, bool assigned, const rd_kafka_top
 /* Gives up the partitions and leaves the group, and runs the callbacks for that. Records that were fetched
  * ahead do not move the position. Returns false after waiting for wait_ms, not counting the callbacks. */
 bool rk_consumer_close(rd_kafka_t *rk, int64_t wait_ms);
+/* Closes a consumer, and returns a new one with a copy of conf, whose poll also runs its callbacks. Returns
+ * NULL with a sentence in error if either fails. The caller frees the old one. */
+rd_kafka_t *rk_consumer_replace(rd_kafka_t *old, const rd_kafka_conf_t *conf, char *error, size_t error_n);
 /* A fatal error fails a producer's queued records, but misses one that is being added at that moment, which
  * would stay until its delivery timeout. This fails it too. A loop that waits for deliveries calls it. */
 void rk_purge_if_fatal(rd_kafka_t *rk);

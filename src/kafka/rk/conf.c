@@ -15,6 +15,7 @@
 #include "rk/number.h"
 #include "rk/renew.h"
 #include "rk/takeover.h"
+#include "rk/trouble.h"
 #include "tls/ciphers.h"
 #include "tls/pem.h"
 #include "tls/store.h"
@@ -379,6 +380,7 @@ rd_kafka_t *rk_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf, char *err
     rd_kafka_conf_t *given =
         type == RD_KAFKA_PRODUCER || rk_renew_applies(conf) ? rd_kafka_conf_dup(conf) : conf;
     if (type == RD_KAFKA_PRODUCER) rk_takeover_watch(given);
+    else rk_throttles_watch(given);
 #ifdef __SANITIZE_ADDRESS__
     /* librdkafka 2.0 leaks an empty key and certificate when it reads a key store. */
     size_t path_n = 0;

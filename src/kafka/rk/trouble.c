@@ -1,5 +1,6 @@
 #include "rk/trouble.h"
 #include "base/text.h"
+#include "os/blocking.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +27,25 @@ bool rk_is_corrupt(const rd_kafka_message_t *m)
 {
     return m->rkt && (m->err == RD_KAFKA_RESP_ERR__BAD_MSG || m->err == RD_KAFKA_RESP_ERR__BAD_COMPRESSION ||
                       m->err == RD_KAFKA_RESP_ERR__NOT_IMPLEMENTED);
+}
+
+/* The callback's argument belongs to the client's owner. */
+static _Thread_local int64_t throttle_end_ms;
+
+static void throttle_cb(rd_kafka_t *rk, const char *broker, int32_t id, int ms, void *opaque)
+{
+    (void)rk, (void)broker, (void)id, (void)opaque;
+    if (ms > 0) throttle_end_ms = max_i64(throttle_end_ms, os_now_mono_ms() + ms);
+}
+
+void rk_throttles_watch(rd_kafka_conf_t *conf)
+{
+    rd_kafka_conf_set_throttle_cb(conf, throttle_cb);
+}
+
+int64_t rk_throttle_end_ms(void)
+{
+    return throttle_end_ms;
 }
 
 /* [thrd:main]: TOPIC [3]: offset reset (at offset 10, broker 1) to ... */

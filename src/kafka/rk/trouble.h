@@ -21,6 +21,11 @@ bool rk_is_corrupt(const rd_kafka_message_t *m);
  * caller frees it. */
 bool rk_cluster_has_changed(rd_kafka_t *rk, char **first_id);
 
+/* Makes a consumer's polls note the responses that a broker has throttled. */
+void rk_throttles_watch(rd_kafka_conf_t *conf);
+/* Returns when the last such throttle ends, by os_now_mono_ms, among the consumers that this thread polls. */
+int64_t rk_throttle_end_ms(void);
+
 struct rk_reset {
     char topic[256];
     int32_t partition;

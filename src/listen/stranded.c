@@ -6,6 +6,7 @@
  * handler or a slow link is not taken for a stranded partition. A throttled response names no end, and
  * therefore clears all suspects. */
 #include "listen/stranded.h"
+#include "base/text.h"
 #include "os/blocking.h"
 #include "os/os.h"
 #include "rk/trouble.h"
@@ -16,6 +17,7 @@
 #define SEARCH_MS 5000 /* between searches */
 #define PROBE_MS 1000  /* between probes */
 #define PROBES_N 4
+#define SEARCH_SHARE 20  /* what finds nothing may take one part in so many of the time */
 #define WAIT_MS 3000     /* for a survey or a probe */
 #define END_REFUSED (-1) /* in a fetch response with an error */
 #define NO_SUSPECT INT64_MAX
@@ -99,6 +101,8 @@ static void suspects_find(struct stranded *s, rd_kafka_t *rk, const rd_kafka_top
     if (!s->survey) return;
     survey_begin(s->survey, &(struct survey_query){.topics = read, .full = true, .wanted = wants_all});
     s->result = survey_wait(s->survey, WAIT_MS);
+    s->alerted = !s->result;
+    if (!survey_is_usable(s->survey)) stranded_fini(s); /* a key's file may be back next time */
     if (!s->result) return;
     s->known = xcalloc((size_t)s->result->n + 1, sizeof *s->known);
     for (int i = 0; i < s->result->n; i++) {
@@ -131,29 +135,51 @@ static bool probe_is_answered(rd_kafka_t *rk, const struct survey_partition *p)
     return answered;
 }
 
-/* A new client gets no further if the leader withholds the records, or the coordinator any of the commits. */
+static bool leader_serves(struct stranded *s, const struct survey_partition *p, int64_t offset)
+{
+    int16_t code;
+    return survey_fetch_error(s->survey, p, max_i64(offset, p->low), &code) == 0 && !code;
+}
+
+/* A new client gets no further if the leader withholds the records, or the coordinator any commit. Before the
+ * first record and after a seek, librdkafka names no position, so it may also be at the oldest ones. */
 static bool records_are_available(struct stranded *s, rd_kafka_t *rk, const struct survey_partition *p)
 {
     rd_kafka_topic_partition_list_t *read = partitions_read(s, rk);
     const rd_kafka_topic_partition_t *at = rd_kafka_topic_partition_list_find(read, p->topic, p->index);
-    int16_t code;
     rd_kafka_position(rk, read);
-    bool available = at && (at->offset >= 0 || (!rd_kafka_committed(rk, read, WAIT_MS) && !at->err)) &&
-                     survey_fetch_error(s->survey, p, max_i64(at->offset, p->low), &code) == 0 && !code;
+    bool available = at != NULL;
+    if (at && at->offset < 0)
+        available = leader_serves(s, p, p->low) && !rd_kafka_committed(rk, read, WAIT_MS) && !at->err;
+    available = available && leader_serves(s, p, at->offset);
     rd_kafka_topic_partition_list_destroy(read);
     return available;
 }
 
+/* A follower may hold a fetch for this long, and no probe waits for that. */
+static int64_t fetch_wait_ms(rd_kafka_t *rk)
+{
+    char text[32];
+    size_t n = sizeof text;
+    return rd_kafka_conf_get(rd_kafka_conf(rk), "fetch.wait.max.ms", text, &n) ? 0
+                                                                               : text_leading_i64(text, 0);
+}
+
 static void suspect_probe(struct stranded *s, rd_kafka_t *rk, const struct survey_partition *p)
 {
-    if ((s->probes_n || records_are_available(s, rk, p)) && probe_is_answered(rk, p)) s->probes_n++;
-    else s->known[s->suspect] = NO_SUSPECT;
+    if ((s->probes_n || records_are_available(s, rk, p)) && probe_is_answered(rk, p)) {
+        s->probes_n++;
+        return;
+    }
+    s->suspect++;
+    s->probes_n = 0;
 }
 
 const char *stranded_find(struct stranded *s, rd_kafka_t *rk)
 {
-    if (!s->due_ms) s->due_ms = os_now_mono_rough_ms() + SEARCH_MS;
-    if (os_now_mono_rough_ms() < s->due_ms || !queue_is_empty(rk)) return NULL;
+    int64_t from_ms = os_now_mono_rough_ms();
+    if (!s->due_ms) s->due_ms = from_ms + SEARCH_MS;
+    if (from_ms < s->due_ms || !queue_is_empty(rk)) return NULL;
 
     rd_kafka_topic_partition_list_t *read = partitions_read(s, rk);
     bool begins = !s->result;
@@ -161,13 +187,15 @@ const char *stranded_find(struct stranded *s, rd_kafka_t *rk)
     const struct survey_partition *p = suspect_choose(s, rk, read);
     rd_kafka_topic_partition_list_destroy(read);
 
-    bool found = p && s->probes_n == PROBES_N;
+    bool found = p && s->probes_n >= PROBES_N + fetch_wait_ms(rk) / PROBE_MS;
     if (found)
         snprintf(s->why, sizeof s->why,
                  "%s-%d: broker %d has records, but librdkafka has stopped asking it for them", p->topic,
                  p->index, p->leader);
     if (found || !p) stranded_clear(s);
     else if (!begins) suspect_probe(s, rk, p); /* most are cleared by a fetch before that */
-    s->due_ms = os_now_mono_rough_ms() + (s->result ? PROBE_MS : SEARCH_MS);
+
+    int64_t now_ms = os_now_mono_rough_ms(), rest_ms = s->probes_n ? 0 : (now_ms - from_ms) * SEARCH_SHARE;
+    s->due_ms = now_ms + max_i64(rest_ms, s->result ? PROBE_MS : SEARCH_MS);
     return found ? s->why : NULL;
 }

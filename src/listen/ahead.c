@@ -1,6 +1,6 @@
 #include "listen/ahead.h"
-#include "base/text.h"
 #include "os/blocking.h"
+#include "rk/number.h"
 
 #include <stdlib.h>
 
@@ -9,18 +9,11 @@
 #define DOUBTFUL_MAX 64    /* partitions, which is enough to reach each broker */
 #define LOOK_MESSAGES 1000 /* after so many it is seen whether librdkafka should fetch more */
 
-static int64_t setting(const rd_kafka_conf_t *conf, const char *name)
-{
-    char text[32];
-    size_t n = sizeof text;
-    return rd_kafka_conf_get(conf, name, text, &n) == RD_KAFKA_CONF_OK ? text_leading_i64(text, 0) : 0;
-}
-
 void ahead_init(struct ahead *a, const rd_kafka_conf_t *conf)
 {
-    *a = (struct ahead){.messages_max = setting(conf, "queued.min.messages"),
-                        .bytes_max = setting(conf, "queued.max.messages.kbytes") * 1024,
-                        .waits_briefly = setting(conf, "fetch.wait.max.ms") <= AHEAD_BRIEF_WAIT_MS};
+    *a = (struct ahead){.messages_max = rk_number_of(conf, "queued.min.messages"),
+                        .bytes_max = rk_number_of(conf, "queued.max.messages.kbytes") * 1024,
+                        .waits_briefly = rk_number_of(conf, "fetch.wait.max.ms") <= AHEAD_BRIEF_WAIT_MS};
 }
 
 bool ahead_is_low(struct ahead *a, int64_t queued, int64_t polled_n, int64_t polled_bytes, int64_t now_ms)

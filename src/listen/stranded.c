@@ -6,9 +6,9 @@
  * handler or a slow link is not taken for a stranded partition. A throttled response names no end, and
  * therefore clears all suspects. */
 #include "listen/stranded.h"
-#include "base/text.h"
 #include "os/blocking.h"
 #include "os/os.h"
+#include "rk/number.h"
 #include "rk/trouble.h"
 
 #include <stdio.h>
@@ -156,15 +156,6 @@ static bool records_are_available(struct stranded *s, rd_kafka_t *rk, const stru
     return available;
 }
 
-/* A follower may hold a fetch for this long, and no probe waits for that. */
-static int64_t fetch_wait_ms(rd_kafka_t *rk)
-{
-    char text[32];
-    size_t n = sizeof text;
-    return rd_kafka_conf_get(rd_kafka_conf(rk), "fetch.wait.max.ms", text, &n) ? 0
-                                                                               : text_leading_i64(text, 0);
-}
-
 static void suspect_probe(struct stranded *s, rd_kafka_t *rk, const struct survey_partition *p)
 {
     if ((s->probes_n || records_are_available(s, rk, p)) && probe_is_answered(rk, p)) {
@@ -187,7 +178,9 @@ const char *stranded_find(struct stranded *s, rd_kafka_t *rk)
     const struct survey_partition *p = suspect_choose(s, rk, read);
     rd_kafka_topic_partition_list_destroy(read);
 
-    bool found = p && s->probes_n >= PROBES_N + fetch_wait_ms(rk) / PROBE_MS;
+    /* A follower may hold a fetch for this long, and no probe waits for that. */
+    int64_t held_ms = rk_number_of(rd_kafka_conf(rk), "fetch.wait.max.ms");
+    bool found = p && s->probes_n >= PROBES_N + held_ms / PROBE_MS;
     if (found)
         snprintf(s->why, sizeof s->why,
                  "%s-%d: broker %d has records, but librdkafka has stopped asking it for them", p->topic,

@@ -178,3 +178,10 @@ int rk_numbers_plain(struct properties *p, void (*warn)(void *arg, const char *t
     rd_kafka_conf_destroy(defaults);
     return rc;
 }
+
+int64_t rk_number_of(const rd_kafka_conf_t *conf, const char *name)
+{
+    char text[32];
+    size_t n = sizeof text;
+    return rd_kafka_conf_get(conf, name, text, &n) == RD_KAFKA_CONF_OK ? text_leading_i64(text, 0) : 0;
+}

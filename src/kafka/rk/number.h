@@ -23,6 +23,8 @@ int rk_number_read(const char *name, const char *text, int64_t *out, bool *plain
                    struct strbuf *why) MUST_USE;
 /* What a program reads itself; no more than 2^31-1, as Java's Long.MAX_VALUE stands for "without end". */
 int64_t rk_number_get(const struct properties *p, const char *name, int64_t otherwise);
+/* Returns a number of a configuration, by librdkafka's name for it; 0 if it has no such name. */
+int64_t rk_number_of(const rd_kafka_conf_t *conf, const char *name);
 /* librdkafka's defaults, those of topics among them; the caller destroys them. */
 rd_kafka_conf_t *rk_number_defaults(void);
 /* Whether a setting is a number, to Java or by these defaults. */

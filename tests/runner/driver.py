@@ -170,8 +170,9 @@ class Schedule:
 def summary(tests, results, seconds, strict):
     """Prints the state of the whole selection, including earlier parts of the run. Returns the exit code."""
     names = [t.name for t in tests]
-    for line in ["FAIL %s: %s" % (name, case) for name in names for case in results.failures(name)][:40]:
-        print(line)
+    failed = [(name, case) for name in names for case in results.failed_cases(name)]
+    for i, (name, case) in enumerate(failed[:40]):  # the end of the output may be all that a CI service keeps
+        print("FAIL %s: %s" % (name, case["name"]), *[line[:300] for line in case["message"].splitlines()[-10:] if i < 4], sep="\n        ")
     for name in names:
         for case, folder in results.repetitions(name):
             print("passed only on repetition: %s: %s; the failure is in %s" % (name, case, os.path.relpath(folder, ROOT)))

@@ -109,8 +109,11 @@ class Results:
         return [(c["name"], attempt) for attempt in sorted((LOGS / file_name(name)).glob(self.sources[:12] + "-*")) for c in reported_cases(attempt)
                 if c["state"] == "failed" and (whole if c["name"].startswith("(") else c["name"] in passed)]
 
+    def failed_cases(self, name):
+        return [c for c in self.tests.get(name, {"cases": []})["cases"] if c["state"] == "failed"]
+
     def failures(self, name):
-        return [c["name"] for c in self.tests.get(name, {"cases": []})["cases"] if c["state"] == "failed"]
+        return [c["name"] for c in self.failed_cases(name)]
 
     def counts(self, names):
         return collections.Counter(c["state"] for n in names if n in self.tests for c in self.tests[n]["cases"])

@@ -206,13 +206,13 @@ static void tracked_wait(struct member *m, int64_t timeout_ms)
     } while (left_ms > 0 && !m->polled_n && !m->stop && !m->fatal && !m->full && m->paused == paused);
 }
 
-/* Given partitions cannot get a new client, which would begin at their given starts again. */
+/* A new client would begin given partitions at their given starts again, and others at a later end. */
 static void check_stranded(struct member *m)
 {
     const char *why = m->stuck || m->fatal ? NULL : stranded_find(&m->stranded, m->rk);
     if (!why) return;
     m->stuck = true;
-    if (m->o->partitions_n && !m->c.topics) member_fatal(m, why);
+    if ((m->o->partitions_n && !m->c.topics) || m->start_unsaved) member_fatal(m, why);
     else member_log(m, "WARN", "%s; rejoining the group with a new client", why);
 }
 

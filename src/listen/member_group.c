@@ -347,6 +347,7 @@ static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t 
         if (unknown) {
             member_log(m, "WARN", "%s-%d: cannot commit its start: %s", p->topic, p->partition,
                        rd_kafka_err2str(unknown));
+            m->start_unsaved = true;
             continue;
         }
         rd_kafka_topic_partition_list_add(begin, p->topic, p->partition)->offset = high;
@@ -358,6 +359,7 @@ static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t 
         if (err) member_log(m, "WARN", "commit failed: %s", rd_kafka_err2str(err));
         else member_tell(m, MOLDAU_COMMITTED, begin, NULL, NULL);
     }
+    if (err) m->start_unsaved = true;
     rd_kafka_topic_partition_list_destroy(known);
     rd_kafka_topic_partition_list_destroy(begin);
 }

@@ -73,6 +73,7 @@ struct member {
     struct audit audit;
     struct stranded stranded; /* a tracker has its own */
     bool stuck;               /* that has found a partition, and the client is not replaced yet */
+    bool start_unsaved;       /* a partition began at its end, and that could not be committed */
     struct outages outages; /* that the listener reports */
     struct properties properties;
     int given_n; /* records of the last poll, which the core has had since given_ms */

@@ -1,6 +1,7 @@
 #include "listen/options.h"
 #include "listen/subscription.h"
 #include "rk/conf.h"
+#include "rk/trouble.h"
 
 static void unknown(void *arg, const char *name)
 {
@@ -67,7 +68,7 @@ rd_kafka_conf_t *options_consumer_conf(const struct moldau_container_options *o,
 {
     struct properties p = options_consumer_properties(o, index, retry_level);
     const char *reset = properties_get(&p, "auto.offset.reset");
-    if (reset_latest) *reset_latest = reset && strcmp(reset, "latest") == 0;
+    if (reset_latest) *reset_latest = reset && rk_reset_is_latest(reset);
     /* For given partitions: deleted records must not make the consumer skip those that are left. */
     if (!reset) properties_set(&p, "auto.offset.reset", "earliest");
     return conf_of(&p, false, why);

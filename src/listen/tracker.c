@@ -622,10 +622,8 @@ bool tracker_admit(struct tracker *t, const rd_kafka_message_t *m)
 /* ---- life ---- */
 static enum reset_policy policy_of(const char *name)
 {
-    static const char *const latest[] = {"latest", "largest", "end"};
     if (!name) return RESET_UNSET;
-    for (size_t i = 0; i < NELEMS(latest); i++)
-        if (strcasecmp(name, latest[i]) == 0) return RESET_LATEST;
+    if (rk_reset_is_latest(name)) return RESET_LATEST;
     /* librdkafka refuses the names that are neither. */
     return strcasecmp(name, "none") == 0 || strcasecmp(name, "error") == 0 ? RESET_NONE : RESET_EARLIEST;
 }

@@ -244,7 +244,7 @@ bool perf_replace_stranded(struct perf_client *c)
     const char *why = stranded_find(&c->stranded, c->rk);
     if (!why) return false;
     const char *reset = properties_get(&c->props, "auto.offset.reset");
-    if (!reset || strcmp(reset, "latest") == 0) { /* a new client would skip a partition without a commit */
+    if (!reset || rk_reset_is_latest(reset)) { /* a new client would skip a partition without a commit */
         perf_fail(c, why);
         return false;
     }

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 bool rk_ends_consumer(rd_kafka_resp_err_t err)
 {
@@ -46,6 +47,12 @@ void rk_throttles_watch(rd_kafka_conf_t *conf)
 int64_t rk_throttle_end_ms(void)
 {
     return throttle_end_ms;
+}
+
+bool rk_reset_is_latest(const char *name)
+{
+    return strcasecmp(name, "latest") == 0 || strcasecmp(name, "largest") == 0 ||
+           strcasecmp(name, "end") == 0;
 }
 
 /* [thrd:main]: TOPIC [3]: offset reset (at offset 10, broker 1) to ... */

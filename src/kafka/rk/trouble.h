@@ -26,6 +26,9 @@ void rk_throttles_watch(rd_kafka_conf_t *conf);
 /* Returns when the last such throttle ends, by os_now_mono_ms, among the consumers that this thread polls. */
 int64_t rk_throttle_end_ms(void);
 
+/* Returns true if librdkafka takes this value of auto.offset.reset for the end of the log. */
+bool rk_reset_is_latest(const char *name);
+
 struct rk_reset {
     char topic[256];
     int32_t partition;

@@ -205,6 +205,25 @@ def a_full_disk_loses_no_acknowledged_record(d):
         assert "damage" not in b.log_text(), b.log_text()
 
 
+def an_old_write_error_does_not_stop_the_start(d):
+    """Linux keeps the error of a write-back for the next program that syncs the file."""
+    with broker(d + "/stale") as b:
+        write(b)
+        b.stop()
+        paths = [Path(b.data, f"notes-{i}") for i in range(3)]
+        for path in paths:
+            path.touch()
+        with full_disk():
+            for path in paths:
+                with contextlib.suppress(OSError):
+                    path.write_bytes(b"x" * 100000)
+            os.sync()
+        Path(b.data, ".moldau-sync-well").rename(b.data + "/.moldau-sync-failed")
+        b.start()
+        assert "its files were read again from the disk" in b.log_text(), b.log_text()
+        equal(read(b), VALUES)
+
+
 def before_the_power_fails(d):
     write(broker(d + "/power"))
 

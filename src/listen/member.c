@@ -212,7 +212,17 @@ static void check_stranded(struct member *m)
     const char *why = m->stuck || m->fatal ? NULL : stranded_find(&m->stranded, m->rk);
     if (!why) return;
     m->stuck = true;
-    if ((m->o->partitions_n && !m->c.topics) || m->start_unsaved) member_fatal(m, why);
+    for (int i = 0; i < m->places_n; i++) {
+        const struct place *p = &m->places[i];
+        if (!p->held || !p->start_unsaved) continue;
+        char text[800];
+        snprintf(text, sizeof text,
+                 "%s. The start of %s-%d is not committed, so set its offset before a restart", why, p->topic,
+                 p->partition);
+        member_fatal(m, text);
+        return;
+    }
+    if (m->o->partitions_n && !m->c.topics) member_fatal(m, why);
     else member_log(m, "WARN", "%s; rejoining the group with a new client", why);
 }
 

@@ -26,6 +26,16 @@ static rd_kafka_topic_partition_list_t *list_of_commits(struct member *m, const 
     return l;
 }
 
+static void committed(struct member *m, const rd_kafka_topic_partition_list_t *l)
+{
+    for (int i = 0; m->reset_latest && i < m->places_n; i++) {
+        struct place *p = &m->places[i];
+        if (p->start_unsaved && rd_kafka_topic_partition_list_find(l, p->topic, p->partition))
+            p->start_unsaved = false;
+    }
+    member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
+}
+
 static void not_committed(struct member *m, const rd_kafka_topic_partition_list_t *l, rd_kafka_resp_err_t err)
 {
     const char *why = rd_kafka_err2str(err);
@@ -47,7 +57,7 @@ static void committed_later(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_to
     (void)rk;
     if (!l) return;
     if (err) not_committed(m, l, err);
-    else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
+    else committed(m, l);
 }
 
 static bool passes(rd_kafka_resp_err_t err)
@@ -80,7 +90,7 @@ static void commit_in_transaction(struct member *m, rd_kafka_topic_partition_lis
         member_tell(m, MOLDAU_COMMIT_FAILED, l, NULL, strbuf_cstr(&why));
         if (template_fatal(m->dead_letters)) member_fatal(m, strbuf_cstr(&why));
         m->rewind = true;
-    } else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
+    } else committed(m, l);
     strbuf_fini(&why);
 }
 
@@ -103,7 +113,7 @@ void member_commit(struct member *m, const struct container_commit *c, int n, bo
     } else {
         rd_kafka_resp_err_t err = commit_now(m, l);
         if (err) not_committed(m, l, err);
-        else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
+        else committed(m, l);
     }
     for (int i = 0; !m->rewind && i < n; i++) {
         refusals_forget(m, &c[i]);
@@ -210,7 +220,7 @@ static void member_positioned_cb(void *arg, const struct tracker_position *at)
     rd_kafka_topic_partition_list_t *l = list_of_commits(m, &start, 1);
     rd_kafka_resp_err_t err = commit_now(m, l);
     if (err) not_committed(m, l, err);
-    else member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
+    else committed(m, l);
     rd_kafka_topic_partition_list_destroy(l);
 }
 
@@ -337,17 +347,18 @@ static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t 
     rd_kafka_topic_partition_list_t *known = rd_kafka_topic_partition_list_copy(parts),
                                     *begin = rd_kafka_topic_partition_list_new(parts->cnt);
     rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, known, MEMBER_CALL_MS);
-    for (int i = 0; !err && i < known->cnt; i++) {
+    for (int i = 0; i < known->cnt; i++) {
         int64_t low, high = 0;
         const rd_kafka_topic_partition_t *p = &known->elems[i];
-        if (!p->err && p->offset >= 0) continue;
+        int32_t place = member_place(m, p->topic, p->partition);
+        m->places[place].start_unsaved = err || p->err || p->offset < 0;
+        if (err || !m->places[place].start_unsaved) continue;
         rd_kafka_resp_err_t unknown = p->err ? p->err
                                              : rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition,
                                                                                 &low, &high, MEMBER_CALL_MS);
         if (unknown) {
             member_log(m, "WARN", "%s-%d: cannot commit its start: %s", p->topic, p->partition,
                        rd_kafka_err2str(unknown));
-            m->start_unsaved = true;
             continue;
         }
         rd_kafka_topic_partition_list_add(begin, p->topic, p->partition)->offset = high;
@@ -357,9 +368,8 @@ static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t 
     if (begin->cnt) {
         err = commit_now(m, begin);
         if (err) member_log(m, "WARN", "commit failed: %s", rd_kafka_err2str(err));
-        else member_tell(m, MOLDAU_COMMITTED, begin, NULL, NULL);
+        else committed(m, begin);
     }
-    if (err) m->start_unsaved = true;
     rd_kafka_topic_partition_list_destroy(known);
     rd_kafka_topic_partition_list_destroy(begin);
 }

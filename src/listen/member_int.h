@@ -29,6 +29,7 @@ struct place {
     int64_t owed_before;  /* what owed_below was until the listener first had that record */
     int64_t first_offset; /* polled since the assignment or the last seek; -1: none */
     int64_t open_from;    /* the first offset that is not committed; -1: unknown */
+    bool start_unsaved;   /* it may have begun at its end, and has had no commit since */
 };
 struct order {
     struct list in_inbox;
@@ -73,7 +74,6 @@ struct member {
     struct audit audit;
     struct stranded stranded; /* a tracker has its own */
     bool stuck;               /* that has found a partition, and the client is not replaced yet */
-    bool start_unsaved;       /* a partition began at its end, and that could not be committed */
     struct outages outages; /* that the listener reports */
     struct properties properties;
     int given_n; /* records of the last poll, which the core has had since given_ms */

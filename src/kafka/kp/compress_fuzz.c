@@ -3,6 +3,7 @@
 #include "kp/compress.h"
 
 #include <stdlib.h>
+#include <zstd.h>
 
 #define OUT_BYTES_MAX (1u << 16)
 
@@ -42,7 +43,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     int err = pieces_check(codec, in, rc == 0 ? &whole : NULL);
     /* libzstd holds a frame's declared size against an empty last block only where it decodes in one pass.
      * That depends on the room that is left for the frame, so either way of reading may be the stricter. */
-    if (codec != KP_CODEC_ZSTD) ASSERT((rc == 0) == (err == 0));
+    bool is_one_unsized_frame = ZSTD_getFrameContentSize(in.p, in.n) == ZSTD_CONTENTSIZE_UNKNOWN &&
+                                ZSTD_findFrameCompressedSize(in.p, in.n) == in.n;
+    if (codec != KP_CODEC_ZSTD || is_one_unsized_frame) ASSERT((rc == 0) == (err == 0));
     if (rc == 0) {
         size_t before = whole.n;
         ASSERT(kp_compress(codec, KP_LEVEL_DEFAULT, kp_writer_slice(&whole), &again) == 0);

@@ -54,14 +54,21 @@ int64_t tier_accounted_to(const struct tier_catalog *c, int64_t from)
     return from;
 }
 
-/* A foreign segment counts here: if the log's epochs were wrong, a raised start would destroy it. */
+/* A foreign segment counts if the raised start would destroy it, since the log's epochs could be wrong. One
+ * that reaches beyond that start counts only if its usable records lead there. Otherwise they are given up,
+ * since no reader would get past the deleted ones behind them. */
+static bool holds_start_below(const struct tier_view *v, const struct tier_segment *s, int64_t start)
+{
+    if (s->state != TIERED_COPY_FINISHED || s->end_offset < v->start_offset) return false;
+    return s->end_offset < start || tier_usable_end(v, s) >= start;
+}
+
 int64_t tier_recovered_start(const struct tier_view *v)
 {
     const struct tier_catalog *c = v->catalog;
     int64_t start = min_i64(max_i64(c->deleted_below, v->former_start_offset), v->local_start_offset);
-    for (size_t i = 0; i < c->n && c->v[i].start_offset < start; i++)
-        if (c->v[i].state == TIERED_COPY_FINISHED && c->v[i].end_offset >= v->start_offset)
-            start = c->v[i].start_offset;
+    for (size_t i = tier_catalog_rank(c, start - 1); i-- > 0 && start > v->start_offset;)
+        if (holds_start_below(v, &c->v[i], start)) start = c->v[i].start_offset;
     return max_i64(start, v->start_offset);
 }
 

@@ -160,6 +160,28 @@ TEST(a_forgotten_start_comes_back_only_as_far_as_deletions_are_known)
     CHECK_INT(tier_accounted_to(&catalog, 30), 40);
 }
 
+TEST(the_start_passes_what_a_rival_leader_has_deleted)
+{
+    struct tier_view v = view(40, 50, EPOCHS({0, 0}, {2, 5}));
+    copy(1, 19, EPOCHS({0, 0}, {2, 5}));
+    copy(2, 39, EPOCHS({2, 20}));
+    copy(3, 24, EPOCHS({1, 15}));
+    copy(4, 29, EPOCHS({0, 2}, {1, 5}));
+    become(1, TIERED_DELETE_STARTED);
+    CHECK_INT(tier_recovered_start(&v), 20);
+    CHECK_INT(tier_covered_to(&v, 20), 40);
+}
+
+TEST(the_deletion_of_a_foreign_segment_does_not_move_the_start)
+{
+    struct tier_view v = view(40, 50, EPOCHS({0, 0}, {2, 5}));
+    copy(1, 29, EPOCHS({0, 0}, {1, 5}));
+    copy(2, 39, EPOCHS({2, 5}));
+    copy(3, 19, EPOCHS({1, 10}));
+    become(3, TIERED_DELETE_STARTED);
+    CHECK_INT(tier_recovered_start(&v), 0);
+}
+
 TEST(a_checkpoint_remembers_deletions_that_left_no_segment)
 {
     struct tier_catalog read;

@@ -217,8 +217,9 @@ static void check_stranded(struct member *m)
         if (!p->held || !p->start_unsaved) continue;
         char text[800];
         snprintf(text, sizeof text,
-                 "%s. The start of %s-%d is not committed, so set its offset before a restart", why, p->topic,
-                 p->partition);
+                 "%s. The start of %s-%d may not be committed; before a restart, set an offset for each "
+                 "partition that has none",
+                 why, p->topic, p->partition);
         member_fatal(m, text);
         return;
     }

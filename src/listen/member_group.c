@@ -30,8 +30,9 @@ static void committed(struct member *m, const rd_kafka_topic_partition_list_t *l
 {
     for (int i = 0; m->reset_latest && i < m->places_n; i++) {
         struct place *p = &m->places[i];
-        if (p->start_unsaved && rd_kafka_topic_partition_list_find(l, p->topic, p->partition))
-            p->start_unsaved = false;
+        if (!p->start_unsaved) continue;
+        const rd_kafka_topic_partition_t *e = rd_kafka_topic_partition_list_find(l, p->topic, p->partition);
+        p->start_unsaved = !e || e->err; /* a commit can fail for single partitions */
     }
     member_tell(m, MOLDAU_COMMITTED, l, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* Commits offsets and waits for the result. librdkafka's own call can wait for ever while the group has no
- * coordinator, and reports success unless every partition has failed. */
+ * coordinator. */
 #ifndef MOLDAU_RK_COMMIT_H
 #define MOLDAU_RK_COMMIT_H
 

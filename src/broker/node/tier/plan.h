@@ -41,7 +41,8 @@ int64_t tier_max_time(const struct tier_view *v);
  * that was deleted. */
 int64_t tier_accounted_to(const struct tier_catalog *c, int64_t from);
 /* Returns where the log starts if the records at its start offset are neither local nor remote any more, and
- * the catalog or the former start offset shows that they were deleted. The catalog must be current. */
+ * the catalog or the former start offset shows that they were deleted. Usable records before the deleted ones
+ * can be passed too, if their segment reaches beyond the new start. The catalog must be current. */
 int64_t tier_recovered_start(const struct tier_view *v);
 /* Returns the start offset that retention asks for, up to the local start offset. An outdated catalog can
  * only make it lower. */

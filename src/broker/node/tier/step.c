@@ -7,8 +7,8 @@
  *    that stay say durably all that it told: its epochs, and its producers (the anchor).
  * 3. Local segments below the start offset wait until the remote ones before them are being deleted. The
  *    start offset may be forgotten in a crash, and must not come back with a gap behind it.
- * 4. Only retention or a request raises the start offset. A forgotten one is restored as far as their
- *    deletions are on record, and never because segments are unknown (loss.c). */
+ * 4. Only retention or a request raises the start offset, also those of a rival leader. A forgotten one is
+ *    restored up to the last deletion on record, and never because segments are unknown (loss.c). */
 #include "base/i64s.h"
 #include "part/snapshot.h"
 #include "part/subscription.h"

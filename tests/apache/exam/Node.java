@@ -45,7 +45,7 @@ class Node {
         return value.toString();
     }
 
-    /** These defaults of Apache Kafka take effect in moldau only when they are written out. */
+    /** These defaults of Apache Kafka take effect in moldau only when they are written out. One class also gets earlier heartbeats. */
     static void stateDefaults(Properties p) {
         String test = Main.current.folder.toString();
         p.put("moldau.delete.internal.topics.enable", "true");
@@ -53,6 +53,9 @@ class Node {
         if (test.contains("KRaftClusterTest")) p.putIfAbsent("min.insync.replicas", "1");
         if (test.matches(".*(GroupHeartbeatRequest|ConsumerProtocolMigration)Test.*"))
             for (String kind : List.of("consumer", "share")) p.putIfAbsent("group." + kind + ".assignment.interval.ms", "1000");
+        // Consumers that join in the same milliseconds can need two heartbeats, and it waits 10 s for them (KAFKA-17904).
+        if (test.contains("ConsumerBounceTest"))
+            for (String key : List.of("heartbeat", "min.heartbeat")) p.putIfAbsent("group.consumer." + key + ".interval.ms", "3000");
         if (test.contains("SaslOAuthBearerSsl"))
             p.putIfAbsent("listener.name.sasl_ssl.oauthbearer.sasl.server.callback.handler.class",
                 "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler");

@@ -80,7 +80,7 @@ int32_t member_place(struct member *m, const char *topic, int32_t partition)
         if (m->places[i].partition == partition && strcmp(m->places[i].topic, topic) == 0)
             return m->last_place = i;
     m->places = grown(m->places, m->places_n, &m->places_cap, sizeof *m->places);
-    m->places[m->places_n] = (struct place){.topic = xstrdup(topic), .partition = partition};
+    m->places[m->places_n] = (struct place){.topic = xstrdup(topic), .partition = partition, .start = -1};
     return m->places_n++;
 }
 

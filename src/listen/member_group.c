@@ -5,6 +5,7 @@
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/commit.h"
+#include "rk/lost.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -349,20 +350,24 @@ static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t 
                                     *begin = rd_kafka_topic_partition_list_new(parts->cnt);
     rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, known, MEMBER_CALL_MS);
     for (int i = 0; i < known->cnt; i++) {
-        int64_t low, high = 0;
         const rd_kafka_topic_partition_t *p = &known->elems[i];
-        int32_t place = member_place(m, p->topic, p->partition);
-        m->places[place].start_unsaved = err || p->err || p->offset < 0;
-        if (err || !m->places[place].start_unsaved) continue;
-        rd_kafka_resp_err_t unknown = p->err ? p->err
-                                             : rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition,
-                                                                                &low, &high, MEMBER_CALL_MS);
+        int32_t number = member_place(m, p->topic, p->partition);
+        struct place *place = &m->places[number];
+        if (!place->start_unsaved) place->start = -1;
+        place->start_unsaved = err || p->err || p->offset < 0;
+        if (err || !place->start_unsaved) continue;
+
+        int64_t low, high = place->start;
+        rd_kafka_resp_err_t unknown = p->err;
+        if (!unknown && high < 0)
+            unknown =
+                rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition, &low, &high, MEMBER_CALL_MS);
         if (unknown) {
             member_log(m, "WARN", "%s-%d: cannot commit its start: %s", p->topic, p->partition,
                        rd_kafka_err2str(unknown));
             continue;
         }
-        rd_kafka_topic_partition_list_add(begin, p->topic, p->partition)->offset = high;
+        rd_kafka_topic_partition_list_add(begin, p->topic, p->partition)->offset = place->start = high;
         rd_kafka_topic_partition_list_set_offset(parts, p->topic, p->partition, high);
     }
     if (err) member_log(m, "WARN", "cannot commit the start of new partitions: %s", rd_kafka_err2str(err));
@@ -415,10 +420,11 @@ void member_rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
                        void *opaque)
 {
     struct member *m = opaque;
+    rk_lose_replaced(rk, err, member_rebalanced, m);
     if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
         if (!m->tracker) audit_schedule(&m->audit); /* a tracker has its own */
         assigned(m, parts);
-    } else revoked(m, parts, rd_kafka_assignment_lost(rk));
+    } else revoked(m, parts, rk_assignment_lost(rk));
 }
 
 /* After a transaction that was not committed: everything from the committed offsets on comes again. */

@@ -16,6 +16,7 @@
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/conf.h"
+#include "rk/lost.h"
 #include "rk/trouble.h"
 
 #define FULL_MS 100           /* a partition may be full so long before it is paused */
@@ -376,11 +377,12 @@ static void rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
     struct runtime *r = opaque;
     struct strbuf why = {0};
     bool given = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    rk_lose_replaced(rk, err, rebalanced, r);
     if (given && !parts->cnt && subscription_is_too_wide(rk, TOPICS_ASK_MS, &why))
         runtime_say(r, "ERROR", "%s", why.s);
     strbuf_fini(&why);
     if (given) assign(r, parts);
-    else revoke(r, parts, rd_kafka_assignment_lost(rk));
+    else revoke(r, parts, rk_assignment_lost(rk));
 }
 
 bool runtime_away(int err)

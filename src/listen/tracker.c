@@ -16,6 +16,7 @@
 #include "rk/close.h"
 #include "rk/commit.h"
 #include "rk/conf.h"
+#include "rk/lost.h"
 #include "rk/number.h"
 #include "rk/trouble.h"
 
@@ -153,6 +154,11 @@ static void logs_read(struct tracker *t)
         struct tracked *p =
             rk_reset_read(facility, text, &reset) ? tracker_find(t, reset.topic, reset.partition) : NULL;
         if (level <= t->log_level) rd_kafka_log_print(t->rk, level, facility, text);
+        if (rk_removal_was_ignored(facility, text) && !rk_is_closing(t->rk) && rk_is_cooperative(t->rk)) {
+            tracker_log(t, "WARN", "group %s has removed this member, and librdkafka has not rejoined",
+                        t->group);
+            t->stuck = true;
+        }
         if (!p || p->state != TRACKED_READING) continue;
         i64s_add(&p->resets, reset.offset);
         if (p->next < 0 || reset.offset <= p->next) continue;
@@ -442,6 +448,7 @@ void tracker_assign(struct tracker *t, const rd_kafka_topic_partition_list_t *pa
     audit_schedule(&t->audit);
     for (int i = 0; i < parts->cnt; i++) {
         struct tracked *p = tracker_entry(t, parts->elems[i].topic, parts->elems[i].partition);
+        if (p->fetching) p->next = tracked_unfinished(t, p); /* never given up, as can happen in a close */
         tracked_wait(t, p, TRACKED_ASSIGNED);
     }
     if (parts->cnt) {
@@ -509,7 +516,7 @@ void tracker_unassign(struct tracker *t, const rd_kafka_topic_partition_list_t *
         p->fetching = p->paused = false;
         tracked_pause_update(t, p);
     }
-    if (has_trails && t->reached && !rd_kafka_assignment_lost(t->rk)) trails_hand_over(t, parts);
+    if (has_trails && t->reached && !rk_assignment_lost(t->rk)) trails_hand_over(t, parts);
     MAP_FOREACH(it, struct tracked, p, &t->partitions) p->leaving = false;
     rd_kafka_error_t *e = rk_rebalance(t->rk, false, parts);
     if (e) tracker_log(t, "ERROR", "revoking partitions failed: %s", rd_kafka_error_string(e));

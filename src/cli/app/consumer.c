@@ -18,6 +18,7 @@
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/commit.h"
+#include "rk/lost.h"
 #include "rk/trouble.h"
 #include "connections/tracking.h"
 
@@ -171,7 +172,7 @@ static void commit(struct consumer *c, bool wait, const struct place *only)
     rd_kafka_topic_partition_list_t *l = due(c, only);
     /* librdkafka has left the group by then, and would commit as one that is in none: a group that is empty
      * takes that. */
-    if (l->cnt && rd_kafka_assignment_lost(c->rk)) refused(c, "this consumer was removed from the group");
+    if (l->cnt && rk_assignment_lost(c->rk)) refused(c, "this consumer was removed from the group");
     else if (l->cnt) {
         rd_kafka_resp_err_t err = wait ? rk_commit(c->rk, l, RK_COMMIT_MS) : rd_kafka_commit(c->rk, l, 1);
         if (err) tracker_commit_failed(c->o.tracker, err);
@@ -285,12 +286,12 @@ static int64_t consumer_unfinished_cb(void *arg, const char *topic, int32_t part
 {
     struct consumer *c = arg;
     const struct place *p = place_of(c, topic, partition);
-    return p && rd_kafka_assignment_lost(c->rk) ? p->start : -1;
+    return p && rk_assignment_lost(c->rk) ? p->start : -1;
 }
 
 static void give_back(struct consumer *c, rd_kafka_topic_partition_list_t *parts)
 {
-    bool lost = rd_kafka_assignment_lost(c->rk);
+    bool lost = rk_assignment_lost(c->rk);
     int64_t began = os_now_mono_ms();
     if (c->rebalance_ms < 0) c->rebalance_ms = began;
     /* What is lost is told by the refusal of the commit. */
@@ -306,6 +307,7 @@ static void rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
                        void *opaque)
 {
     struct consumer *c = opaque;
+    rk_lose_replaced(rk, err, rebalanced, c);
     if (err != RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
         give_back(c, parts);
         return;
@@ -313,7 +315,6 @@ static void rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
     places_add(c, parts);
     c->missing = c->down = false;
     c->joined = true;
-    (void)rk;
     tracker_assign(c->o.tracker, parts);
     tell_assignment(c, parts);
 }

@@ -14,6 +14,7 @@
 #include "os/blocking.h"
 #include "rk/close.h"
 #include "rk/commit.h"
+#include "rk/lost.h"
 #include "rk/trouble.h"
 
 #include <stdio.h>
@@ -180,8 +181,8 @@ static void tutorial_commit(struct tutorial *t)
         p->offset = m->offset + 1;
     }
     /* One that has left may commit like somebody without a group, as long as nobody else is in it. */
-    rd_kafka_resp_err_t err = rd_kafka_assignment_lost(t->rk) ? RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID
-                                                              : rk_commit(t->rk, list, RK_COMMIT_MS);
+    rd_kafka_resp_err_t err = rk_assignment_lost(t->rk) ? RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID
+                                                        : rk_commit(t->rk, list, RK_COMMIT_MS);
     if (err)
         rk_say("ERROR",
                "CommitFailedException: the group gave the partitions to another member (%s); %d processed "
@@ -207,8 +208,8 @@ static void tutorial_batch(struct tutorial *t)
 static void rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *parts,
                        void *opaque)
 {
-    bool assigned = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, lost = rd_kafka_assignment_lost(rk);
-    (void)opaque;
+    bool assigned = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, lost = rk_assignment_lost(rk);
+    rk_lose_replaced(rk, err, rebalanced, opaque);
     for (int i = 0; i < parts->cnt; i++)
         rk_say(lost ? "WARN" : "INFO", "%s %s-%d",
                assigned ? "assigned"

@@ -8,6 +8,7 @@
 #include "os/whole.h"
 #include "rk/close.h"
 #include "rk/commit.h"
+#include "rk/lost.h"
 #include "rk/trouble.h"
 #include "base/topic_name.h"
 
@@ -233,7 +234,7 @@ static bool sink_write(struct sink *s)
 static void sink_commit(struct sink *s)
 {
     struct connector *c = s->c;
-    if (!sink_write(s) || !s->positions->cnt || rd_kafka_assignment_lost(c->rk)) return;
+    if (!sink_write(s) || !s->positions->cnt || rk_assignment_lost(c->rk)) return;
     rd_kafka_topic_partition_list_t *sent = rd_kafka_topic_partition_list_copy(s->positions);
     tracker_stamp(c->tracker, sent);
     rd_kafka_resp_err_t err = rk_commit(c->rk, sent, COMMIT_MS);
@@ -250,7 +251,7 @@ void file_sink_rebalance_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_to
                             void *connector)
 {
     struct connector *c = connector;
-    (void)rk;
+    rk_lose_replaced(rk, err, file_sink_rebalance_cb, c);
     if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
         tracker_assign(c->tracker, parts);
         return;

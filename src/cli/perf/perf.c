@@ -4,6 +4,7 @@
 #include "listen/subscription.h"
 #include "os/blocking.h"
 #include "rk/close.h"
+#include "rk/lost.h"
 #include "rk/number.h"
 #include "rk/trouble.h"
 
@@ -79,6 +80,7 @@ static void perf_rebalance_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_
 {
     struct perf_client *c = client;
     bool assigned = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    rk_lose_replaced(rk, err, perf_rebalance_cb, c);
     c->rebalanced_cb(c, assigned, list);
     perf_check(c, rk_rebalance(rk, assigned, list));
 }

@@ -16,14 +16,24 @@ static void *consumer_unassign(void *rk)
     return NULL;
 }
 
+bool rk_is_closing(const rd_kafka_t *rk)
+{
+    return rk == closing;
+}
+
+bool rk_is_cooperative(rd_kafka_t *rk)
+{
+    const char *protocol = rd_kafka_rebalance_protocol(rk);
+    return protocol && strcmp(protocol, "COOPERATIVE") == 0;
+}
+
 rd_kafka_error_t *rk_rebalance(rd_kafka_t *rk, bool assigned, const rd_kafka_topic_partition_list_t *parts)
 {
     if (rk == closing) { /* every kind of call then unassigns, and may never return */
         os_run_at_most(CALL_S, consumer_unassign, rk);
         return NULL;
     }
-    const char *protocol = rd_kafka_rebalance_protocol(rk);
-    if (protocol && strcmp(protocol, "COOPERATIVE") == 0)
+    if (rk_is_cooperative(rk))
         return assigned ? rd_kafka_incremental_assign(rk, parts) : rd_kafka_incremental_unassign(rk, parts);
     rd_kafka_resp_err_t err = rd_kafka_assign(rk, assigned ? parts : NULL);
     return err ? rd_kafka_error_new(err, NULL) : NULL;

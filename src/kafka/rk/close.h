@@ -8,6 +8,9 @@
 
 #define RK_CLOSE_MS 30000 /* as Java's consumer */
 
+/* True in the callbacks of a close, where a call that asks about the group may never return. */
+bool rk_is_closing(const rd_kafka_t *rk);
+bool rk_is_cooperative(rd_kafka_t *rk);
 /* Takes or gives up partitions in a rebalance callback, by either protocol, also during a close. The caller
  * destroys the error. */
 rd_kafka_error_t *rk_rebalance(rd_kafka_t *rk, bool assigned, const rd_kafka_topic_partition_list_t *parts);

@@ -69,6 +69,12 @@ bool rk_reset_read(const char *facility, const char *text, struct rk_reset *out)
     return text_i64(slice_of(digits, strspn(digits, "0123456789")), &out->offset);
 }
 
+bool rk_removal_was_ignored(const char *facility, const char *text)
+{
+    return strcmp(facility, "SESSTMOUT") == 0 &&
+           strstr(text, rd_kafka_err2str(RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID)) != NULL;
+}
+
 bool rk_cluster_has_changed(rd_kafka_t *rk, char **first_id)
 {
     char *id = rd_kafka_clusterid(rk, 0);

@@ -36,5 +36,9 @@ struct rk_reset {
 };
 /* Returns true if a log line says that librdkafka has applied auto.offset.reset to a position. */
 bool rk_reset_read(const char *facility, const char *text, struct rk_reset *out);
+/* Whether a line of the log says that a session has timed out although the coordinator answered, and did not
+ * know the member. If the topics change while a cooperative member gives up partitions, librdkafka takes that
+ * rebalance to last for ever, and never rejoins. */
+bool rk_removal_was_ignored(const char *facility, const char *text);
 
 #endif

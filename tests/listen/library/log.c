@@ -43,6 +43,7 @@ static enum moldau_result script_run(void *arg, const struct moldau_record *r, s
 static void script_event(void *arg, const struct moldau_event_info *e)
 {
     (void)arg;
+    if (e->event == MOLDAU_LOST) fputs("partitions lost\n", stderr);
     if (e->event == MOLDAU_FAILED) kill(getpid(), SIGTERM);
 }
 

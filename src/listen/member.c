@@ -171,6 +171,7 @@ static void take(struct member *m, rd_kafka_message_t *x)
             m->polled_rkt = x->rkt;
         }
         struct place *p = &m->places[m->polled_place];
+        if (p->start_unsaved && p->start < 0) p->start = x->offset;
         if (p->held && p->stopped) member_pause_again(m, p, x->offset);
         else if (p->held) {
             if (p->first_offset < 0) p->first_offset = x->offset;

@@ -355,20 +355,23 @@ static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t 
         struct place *place = &m->places[number];
         if (!place->start_unsaved) place->start = -1;
         place->start_unsaved = err || p->err || p->offset < 0;
-        if (err || !place->start_unsaved) continue;
+        if (!place->start_unsaved) continue;
+        if (place->start >= 0)
+            rd_kafka_topic_partition_list_set_offset(parts, p->topic, p->partition, place->start);
+        if (err) continue;
 
-        int64_t low, high = place->start;
-        rd_kafka_resp_err_t unknown = p->err;
-        if (!unknown && high < 0)
-            unknown =
-                rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition, &low, &high, MEMBER_CALL_MS);
+        int64_t low, high = 0;
+        rd_kafka_resp_err_t unknown = p->err ? p->err
+                                             : rd_kafka_query_watermark_offsets(m->rk, p->topic, p->partition,
+                                                                                &low, &high, MEMBER_CALL_MS);
         if (unknown) {
             member_log(m, "WARN", "%s-%d: cannot commit its start: %s", p->topic, p->partition,
                        rd_kafka_err2str(unknown));
             continue;
         }
-        rd_kafka_topic_partition_list_add(begin, p->topic, p->partition)->offset = place->start = high;
-        rd_kafka_topic_partition_list_set_offset(parts, p->topic, p->partition, high);
+        if (place->start < 0 || place->start > high) place->start = high; /* or the log has been replaced */
+        rd_kafka_topic_partition_list_add(begin, p->topic, p->partition)->offset = place->start;
+        rd_kafka_topic_partition_list_set_offset(parts, p->topic, p->partition, place->start);
     }
     if (err) member_log(m, "WARN", "cannot commit the start of new partitions: %s", rd_kafka_err2str(err));
     if (begin->cnt) {

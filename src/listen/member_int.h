@@ -30,7 +30,7 @@ struct place {
     int64_t first_offset; /* polled since the assignment or the last seek; -1: none */
     int64_t open_from;    /* the first offset that is not committed; -1: unknown */
     bool start_unsaved;   /* it may have begun at its end, and has had no commit since */
-    int64_t start;        /* that end, while it is unsaved; -1: unknown */
+    int64_t start;        /* where it began, while that is unsaved; -1: unknown */
 };
 struct order {
     struct list in_inbox;

@@ -417,8 +417,10 @@ static bool client_is_stuck(const struct member *m)
 static void client_replace(struct member *m)
 {
     char error[512];
-    rd_kafka_t *old = m->rk, *fresh = m->tracker ? tracker_client_replace(m->tracker, m->conf)
-                                                 : rk_consumer_replace(old, m->conf, error, sizeof error);
+    rd_kafka_t *old = m->rk,
+               *fresh = m->tracker
+                            ? tracker_client_replace(m->tracker, m->conf, member_rebalanced)
+                            : rk_consumer_replace(old, m->conf, member_rebalanced, error, sizeof error);
     m->given_n = 0; /* this is not the listener's work */
     if (!fresh) {
         member_fatal(m, m->tracker ? tracker_failure(m->tracker) : error);

@@ -423,7 +423,7 @@ void member_rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
                        void *opaque)
 {
     struct member *m = opaque;
-    rk_lose_replaced(rk, err, member_rebalanced, m);
+    if (!rk_rebalance_begin(rk, err, parts, member_rebalanced, m)) return;
     if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
         if (!m->tracker) audit_schedule(&m->audit); /* a tracker has its own */
         assigned(m, parts);

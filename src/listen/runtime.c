@@ -377,7 +377,7 @@ static void rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
     struct runtime *r = opaque;
     struct strbuf why = {0};
     bool given = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
-    rk_lose_replaced(rk, err, rebalanced, r);
+    if (!rk_rebalance_begin(rk, err, parts, rebalanced, r)) return;
     if (given && !parts->cnt && subscription_is_too_wide(rk, TOPICS_ASK_MS, &why))
         runtime_say(r, "ERROR", "%s", why.s);
     strbuf_fini(&why);
@@ -605,7 +605,8 @@ static void consumer_announce(struct runtime *r, rd_kafka_t *consumer)
 static void consumer_replace(struct runtime *r)
 {
     consumer_announce(r, NULL);
-    rd_kafka_t *old = r->consumer, *fresh = tracker_client_replace(r->o.tracker, r->consumer_conf);
+    rd_kafka_t *old = r->consumer,
+               *fresh = tracker_client_replace(r->o.tracker, r->consumer_conf, rebalanced);
     if (!fresh) return;
     while (listen_busy(&r->core)) { /* the handlers of lost partitions may still use the old one */
         r->o.wait(r->o.arg, DRAIN_WAIT_MS);

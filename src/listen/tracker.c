@@ -448,7 +448,6 @@ void tracker_assign(struct tracker *t, const rd_kafka_topic_partition_list_t *pa
     audit_schedule(&t->audit);
     for (int i = 0; i < parts->cnt; i++) {
         struct tracked *p = tracker_entry(t, parts->elems[i].topic, parts->elems[i].partition);
-        if (p->fetching) p->next = tracked_unfinished(t, p); /* never given up, as can happen in a close */
         tracked_wait(t, p, TRACKED_ASSIGNED);
     }
     if (parts->cnt) {
@@ -710,11 +709,11 @@ bool tracker_client_is_stuck(const struct tracker *t)
     return t->stuck && !t->failure;
 }
 
-rd_kafka_t *tracker_client_replace(struct tracker *t, const rd_kafka_conf_t *conf)
+rd_kafka_t *tracker_client_replace(struct tracker *t, const rd_kafka_conf_t *conf, rk_rebalance_cb *callback)
 {
     char error[512];
     tracker_log(t, "INFO", "rejoining group %s with a new client", t->group);
-    rd_kafka_t *rk = rk_consumer_replace(t->rk, conf, error, sizeof error);
+    rd_kafka_t *rk = rk_consumer_replace(t->rk, conf, callback, error, sizeof error);
     if (!rk) {
         tracker_fail(t, "%s", error);
         return NULL;

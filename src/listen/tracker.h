@@ -10,6 +10,7 @@
 #include "listen/skips.h"
 #include "state/mark.h"
 #include "state/stamp.h"
+#include "rk/lost.h"
 #include "rk/properties.h"
 
 #include <librdkafka/rdkafka.h>
@@ -72,10 +73,11 @@ void tracker_commit_failed(struct tracker *t, rd_kafka_resp_err_t err);
 void tracker_polled(struct tracker *t);
 /* Returns true if librdkafka cannot fetch a partition, and only another client can. */
 bool tracker_client_is_stuck(const struct tracker *t);
-/* Closes the client, which runs its rebalance callback, and returns a new one with a copy of conf. A later
- * tracker_poll joins the group again. The caller frees the old client. If it returns NULL, the tracker has
- * failed and keeps the old one. */
-rd_kafka_t *tracker_client_replace(struct tracker *t, const rd_kafka_conf_t *conf) MUST_USE;
+/* Closes the client, and returns a new one with a copy of conf. The callback is conf's, and gives up every
+ * partition. A later tracker_poll joins the group again. The caller frees the old client. If it returns NULL,
+ * the tracker has failed and keeps the old one. */
+rd_kafka_t *tracker_client_replace(struct tracker *t, const rd_kafka_conf_t *conf,
+                                   rk_rebalance_cb *callback) MUST_USE;
 /* Returns why the consumer cannot go on, or NULL. */
 const char *tracker_failure(const struct tracker *t);
 

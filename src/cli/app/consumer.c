@@ -307,7 +307,7 @@ static void rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
                        void *opaque)
 {
     struct consumer *c = opaque;
-    rk_lose_replaced(rk, err, rebalanced, c);
+    if (!rk_rebalance_begin(rk, err, parts, rebalanced, c)) return;
     if (err != RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
         give_back(c, parts);
         return;
@@ -424,7 +424,7 @@ static void take_message(struct consumer *c, const rd_kafka_message_t *m)
 
 static void client_replace(struct consumer *c)
 {
-    rd_kafka_t *fresh = tracker_client_replace(c->o.tracker, c->conf);
+    rd_kafka_t *fresh = tracker_client_replace(c->o.tracker, c->conf, rebalanced);
     if (!fresh) return;
     rk_client_free(c->rk);
     c->rk = fresh;

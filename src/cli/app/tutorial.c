@@ -209,7 +209,7 @@ static void rebalanced(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_p
                        void *opaque)
 {
     bool assigned = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, lost = rk_assignment_lost(rk);
-    rk_lose_replaced(rk, err, rebalanced, opaque);
+    if (!rk_rebalance_begin(rk, err, parts, rebalanced, opaque)) return;
     for (int i = 0; i < parts->cnt; i++)
         rk_say(lost ? "WARN" : "INFO", "%s %s-%d",
                assigned ? "assigned"

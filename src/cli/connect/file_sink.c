@@ -251,7 +251,7 @@ void file_sink_rebalance_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_to
                             void *connector)
 {
     struct connector *c = connector;
-    rk_lose_replaced(rk, err, file_sink_rebalance_cb, c);
+    if (!rk_rebalance_begin(rk, err, parts, file_sink_rebalance_cb, c)) return;
     if (err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
         tracker_assign(c->tracker, parts);
         return;
@@ -265,7 +265,7 @@ void file_sink_rebalance_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_to
 
 static void sink_client_replace(struct connector *c)
 {
-    rd_kafka_t *fresh = tracker_client_replace(c->tracker, c->conf);
+    rd_kafka_t *fresh = tracker_client_replace(c->tracker, c->conf, file_sink_rebalance_cb);
     if (!fresh) return;
     rk_client_free(c->rk);
     c->rk = fresh;

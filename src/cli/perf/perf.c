@@ -80,7 +80,7 @@ static void perf_rebalance_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_
 {
     struct perf_client *c = client;
     bool assigned = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
-    rk_lose_replaced(rk, err, perf_rebalance_cb, c);
+    if (!rk_rebalance_begin(rk, err, list, perf_rebalance_cb, c)) return;
     c->rebalanced_cb(c, assigned, list);
     perf_check(c, rk_rebalance(rk, assigned, list));
 }

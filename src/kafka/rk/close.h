@@ -3,6 +3,8 @@
 #ifndef MOLDAU_RK_CLOSE_H
 #define MOLDAU_RK_CLOSE_H
 
+#include "rk/lost.h"
+
 #include <librdkafka/rdkafka.h>
 #include <stdbool.h>
 
@@ -10,6 +12,8 @@
 
 /* True in the callbacks of a close, where a call that asks about the group may never return. */
 bool rk_is_closing(const rd_kafka_t *rk);
+/* For such a callback: keeps only the partitions that it took before the close and has not given up since. */
+void rk_close_narrow(rd_kafka_topic_partition_list_t *revoked);
 bool rk_is_cooperative(rd_kafka_t *rk);
 /* Takes or gives up partitions in a rebalance callback, by either protocol, also during a close. The caller
  * destroys the error. */
@@ -17,9 +21,11 @@ rd_kafka_error_t *rk_rebalance(rd_kafka_t *rk, bool assigned, const rd_kafka_top
 /* Gives up the partitions and leaves the group, and runs the callbacks for that. Records that were fetched
  * ahead do not move the position. Returns false after waiting for wait_ms, not counting the callbacks. */
 bool rk_consumer_close(rd_kafka_t *rk, int64_t wait_ms);
-/* Closes a consumer, and returns a new one with a copy of conf, whose poll also runs its callbacks. Returns
- * NULL with a sentence in error if either fails. The caller frees the old one. */
-rd_kafka_t *rk_consumer_replace(rd_kafka_t *old, const rd_kafka_conf_t *conf, char *error, size_t error_n);
+/* Closes a consumer, and returns a new one with a copy of conf, whose poll also runs its callbacks. The
+ * callback is conf's, and has given up every partition by then. Returns NULL with a sentence in error if
+ * either step fails. The caller frees the old one. */
+rd_kafka_t *rk_consumer_replace(rd_kafka_t *old, const rd_kafka_conf_t *conf, rk_rebalance_cb *callback,
+                                char *error, size_t error_n);
 /* A fatal error fails a producer's queued records, but misses one that is being added at that moment, which
  * would stay until its delivery timeout. This fails it too. A loop that waits for deliveries calls it. */
 void rk_purge_if_fatal(rd_kafka_t *rk);

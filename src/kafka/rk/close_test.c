@@ -3,6 +3,8 @@
 
 #include <librdkafka/rdkafka_mock.h>
 #include <poll.h>
+#include <stdatomic.h>
+#include <string.h>
 
 TEST_MAIN
 
@@ -39,6 +41,167 @@ TEST(a_consumer_with_a_pending_assignment_ends)
     CHECK(rk_consumer_close(rk, RK_CLOSE_MS));
     rk_client_free(rk);
     CHECK(calls_n == 2);
+}
+
+struct holder {
+    rd_kafka_t *rk;
+    rd_kafka_conf_t *conf;
+    int held_n, lost_n, assignments_n;
+    atomic_int joins_n, offers_n; /* an offer is an assignment that waits for the callback */
+};
+
+static void holder_log_cb(const rd_kafka_t *rk, int level, const char *facility, const char *text)
+{
+    struct holder *h = rd_kafka_opaque(rk);
+    (void)level, (void)facility;
+    if (strstr(text, "-> wait-join")) h->joins_n++;
+    if (strstr(text, "-> wait-assign-call")) h->offers_n++;
+}
+
+static void holder_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *parts,
+                      void *arg)
+{
+    struct holder *h = arg;
+    bool given = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    if (!rk_rebalance_begin(rk, err, parts, holder_cb, h)) return;
+    h->held_n += given ? parts->cnt : -parts->cnt;
+    h->assignments_n += given;
+    if (!given && rk_assignment_lost(rk)) h->lost_n += parts->cnt;
+    rd_kafka_error_destroy(rk_rebalance(rk, given, parts));
+}
+
+static void holder_init(struct holder *h, const char *strategy)
+{
+    char error[200];
+    *h = (struct holder){.conf = rd_kafka_conf_new()};
+    rd_kafka_conf_set(h->conf, "test.mock.num.brokers", "1", NULL, 0);
+    rd_kafka_conf_set(h->conf, "group.id", "g", NULL, 0);
+    rd_kafka_conf_set(h->conf, "enable.auto.commit", "false", NULL, 0);
+    rd_kafka_conf_set(h->conf, "session.timeout.ms", "6000", NULL,
+                      0); /* the mock's rebalances take that long */
+    rd_kafka_conf_set(h->conf, "partition.assignment.strategy", strategy, NULL, 0);
+    rd_kafka_conf_set(h->conf, "topic.metadata.refresh.interval.ms", "1000", NULL, 0);
+    rd_kafka_conf_set(h->conf, "debug", "cgrp", NULL, 0);
+    rd_kafka_conf_set_log_cb(h->conf, holder_log_cb);
+    rd_kafka_conf_set_rebalance_cb(h->conf, holder_cb);
+    rd_kafka_conf_set_opaque(h->conf, h);
+    h->rk = rd_kafka_new(RD_KAFKA_CONSUMER, rd_kafka_conf_dup(h->conf), error, sizeof error);
+    rd_kafka_mock_topic_create(rd_kafka_handle_mock_cluster(h->rk), "a", 2, 1);
+    rd_kafka_mock_topic_create(rd_kafka_handle_mock_cluster(h->rk), "b", 1, 1);
+}
+
+static void holder_subscribe(struct holder *h, const char *pattern)
+{
+    rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_topic_partition_list_add(topics, pattern, RD_KAFKA_PARTITION_UA);
+    rd_kafka_subscribe(h->rk, topics);
+    rd_kafka_topic_partition_list_destroy(topics);
+}
+
+static void holder_await_assignment(struct holder *h)
+{
+    while (!h->assignments_n) CHECK(!rd_kafka_consumer_poll(h->rk, 10));
+}
+
+static void yield_cb(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *l, void *arg)
+{
+    (void)err, (void)l, (void)arg;
+    rd_kafka_yield(rk);
+}
+
+static void holder_await_offers(struct holder *h, int n)
+{
+    while (h->offers_n < n) poll(NULL, 0, 10);
+}
+
+/* Queues a callback that ends its poll, so that the next one runs in the close. The call for the assignment
+ * returns only after the commit, which has nothing to send, is answered. */
+static void holder_queue_yield(struct holder *h)
+{
+    rd_kafka_topic_partition_list_t *held;
+    rd_kafka_queue_t *q = rd_kafka_queue_get_consumer(h->rk);
+    rd_kafka_commit_queue(h->rk, NULL, q, yield_cb, NULL);
+    rd_kafka_queue_destroy(q);
+    if (!rd_kafka_assignment(h->rk, &held)) rd_kafka_topic_partition_list_destroy(held);
+}
+
+static void holder_replace(struct holder *h)
+{
+    char error[200];
+    rd_kafka_t *fresh = rk_consumer_replace(h->rk, h->conf, holder_cb, error, sizeof error);
+    CHECK(fresh);
+    CHECK_INT(h->held_n, 0);
+    rk_client_free(fresh);
+    rk_client_free(h->rk);
+    rd_kafka_conf_destroy(h->conf);
+}
+
+TEST(a_replaced_consumer_revokes_its_partitions_once)
+{
+    struct holder h;
+    holder_init(&h, "range");
+    holder_subscribe(&h, "a");
+    holder_await_assignment(&h);
+
+    holder_replace(&h);
+    CHECK_INT(h.lost_n, 0);
+}
+
+TEST(a_replaced_consumer_declines_an_assignment)
+{
+    struct holder h;
+    holder_init(&h, "range");
+    holder_queue_yield(&h);
+    holder_subscribe(&h, "a");
+    holder_await_offers(&h, 1);
+
+    holder_replace(&h);
+    CHECK_INT(h.assignments_n, 0);
+}
+
+TEST(a_replaced_consumer_gives_up_only_what_it_has_taken)
+{
+    struct holder h;
+    holder_init(&h, "cooperative-sticky");
+    holder_subscribe(&h, "a");
+    holder_await_assignment(&h);
+    holder_queue_yield(&h);
+    holder_subscribe(&h, "^[ab]");
+    holder_await_offers(&h, 2);
+
+    holder_replace(&h);
+    CHECK_INT(h.assignments_n, 1);
+}
+
+TEST(a_replaced_consumer_loses_what_librdkafka_does_not_revoke)
+{
+    struct holder h;
+    holder_init(&h, "range");
+    holder_subscribe(&h, "^[ac]");
+    holder_await_offers(&h, 1);
+    int joins_n = h.joins_n;
+    rd_kafka_mock_topic_create(rd_kafka_handle_mock_cluster(h.rk), "c", 1, 1);
+    while (h.joins_n == joins_n) poll(NULL, 0, 10);
+    holder_await_assignment(&h); /* while the mock delays that join */
+    holder_queue_yield(&h);
+    holder_await_offers(&h, 2);
+
+    holder_replace(&h);
+    CHECK_INT(h.assignments_n, 1);
+    CHECK_INT(h.lost_n, 2);
+}
+
+TEST(a_fenced_consumer_is_not_replaced)
+{
+    struct holder h;
+    char error[200];
+    holder_init(&h, "range");
+    rd_kafka_test_fatal_error(h.rk, RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID, "fenced");
+
+    CHECK(!rk_consumer_replace(h.rk, h.conf, holder_cb, error, sizeof error));
+    CHECK(strstr(error, "fenced"));
+    rk_client_free(h.rk);
+    rd_kafka_conf_destroy(h.conf);
 }
 
 struct failing {

@@ -341,6 +341,38 @@ static void member_rebalance(struct member *m, bool given, const rd_kafka_topic_
     rd_kafka_error_destroy(e);
 }
 
+/* Returns the error that hides whether another member has committed beyond a start that is remembered. */
+static rd_kafka_resp_err_t start_doubt(struct member *m, const rd_kafka_topic_partition_list_t *known,
+                                       rd_kafka_resp_err_t err)
+{
+    for (int i = 0; i < known->cnt; i++) {
+        const rd_kafka_topic_partition_t *p = &known->elems[i];
+        int32_t place = member_place(m, p->topic, p->partition);
+        if ((err || p->err) && m->places[place].start_unsaved && m->places[place].start >= 0)
+            return err ? err : p->err;
+    }
+    return 0;
+}
+
+/* Neither the remembered start nor the end is safe while there is such a doubt. */
+static rd_kafka_resp_err_t commits_fetch(struct member *m, rd_kafka_topic_partition_list_t *known)
+{
+    for (;;) {
+        char why[300];
+        rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, known, MEMBER_CALL_MS);
+        rd_kafka_resp_err_t doubt = start_doubt(m, known, err);
+        if (!doubt || m->stop || m->fatal) return err;
+
+        snprintf(why, sizeof why, "cannot fetch committed offsets: %s", rd_kafka_err2str(doubt));
+        if (!passes(doubt) && doubt != RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT) {
+            member_fatal(m, why);
+            return err;
+        }
+        member_log(m, "WARN", "%s; retrying", why);
+        os_sleep_ms(ASK_AGAIN_MS);
+    }
+}
+
 /* A partition without a commit that begins at its end: the end is committed, so that what comes before the
  * first commit is not passed over after a restart (Spring's AssignmentCommitOption). */
 static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t *parts)
@@ -348,7 +380,7 @@ static void commit_beginnings(struct member *m, rd_kafka_topic_partition_list_t 
     if (!m->reset_latest || !parts->cnt) return;
     rd_kafka_topic_partition_list_t *known = rd_kafka_topic_partition_list_copy(parts),
                                     *begin = rd_kafka_topic_partition_list_new(parts->cnt);
-    rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, known, MEMBER_CALL_MS);
+    rd_kafka_resp_err_t err = commits_fetch(m, known);
     for (int i = 0; i < known->cnt; i++) {
         const rd_kafka_topic_partition_t *p = &known->elems[i];
         int32_t number = member_place(m, p->topic, p->partition);

@@ -46,6 +46,16 @@ void member_fatal(struct member *m, const char *why)
     if (!m->fatal) m->fatal = xstrdup(why);
 }
 
+void member_fatal_unsaved(struct member *m, const struct place *p, const char *why)
+{
+    char text[800];
+    snprintf(text, sizeof text,
+             "%s. The start of %s-%d may not be committed; before a restart, set an offset for each "
+             "partition that has none",
+             why, p->topic, p->partition);
+    member_fatal(m, text);
+}
+
 void member_tell(struct member *m, enum moldau_event event, const rd_kafka_topic_partition_list_t *parts,
                  const struct moldau_record *r, const char *why)
 {
@@ -158,6 +168,20 @@ void member_carry_out(struct member *m, bool wait)
 }
 
 /* ---- polling ---- */
+/* A new client would begin given partitions at their given starts again, and others at a later end. */
+void member_strand(struct member *m, const char *why)
+{
+    m->stuck = true;
+    for (int i = 0; i < m->places_n; i++) {
+        const struct place *p = &m->places[i];
+        if (!p->held || !p->start_unsaved) continue;
+        member_fatal_unsaved(m, p, why);
+        return;
+    }
+    if (m->o->partitions_n && !m->c.topics) member_fatal(m, why);
+    else member_log(m, "WARN", "%s; rejoining the group with a new client", why);
+}
+
 static void take(struct member *m, rd_kafka_message_t *x)
 {
     if (m->tracker && !tracker_admit(m->tracker, x)) {
@@ -187,6 +211,7 @@ static void take(struct member *m, rd_kafka_message_t *x)
                  rd_kafka_message_errstr(x));
         member_fatal(m, why);
     } else if (rk_ends_consumer(x->err)) member_fatal(m, rd_kafka_message_errstr(x));
+    else if (rk_lookup_is_abandoned(x)) member_lookup_repeat(m, x);
     else if (x->err != RD_KAFKA_RESP_ERR__PARTITION_EOF)
         member_log(m, "WARN", "%s", rd_kafka_message_errstr(x));
     rd_kafka_message_destroy(x);
@@ -207,25 +232,10 @@ static void tracked_wait(struct member *m, int64_t timeout_ms)
     } while (left_ms > 0 && !m->polled_n && !m->stop && !m->fatal && !m->full && m->paused == paused);
 }
 
-/* A new client would begin given partitions at their given starts again, and others at a later end. */
 static void check_stranded(struct member *m)
 {
     const char *why = m->stuck || m->fatal ? NULL : stranded_find(&m->stranded, m->rk);
-    if (!why) return;
-    m->stuck = true;
-    for (int i = 0; i < m->places_n; i++) {
-        const struct place *p = &m->places[i];
-        if (!p->held || !p->start_unsaved) continue;
-        char text[800];
-        snprintf(text, sizeof text,
-                 "%s. The start of %s-%d may not be committed; before a restart, set an offset for each "
-                 "partition that has none",
-                 why, p->topic, p->partition);
-        member_fatal(m, text);
-        return;
-    }
-    if (m->o->partitions_n && !m->c.topics) member_fatal(m, why);
-    else member_log(m, "WARN", "%s; rejoining the group with a new client", why);
+    if (why) member_strand(m, why);
 }
 
 /* Waits for the first only. */

@@ -341,34 +341,33 @@ static void member_rebalance(struct member *m, bool given, const rd_kafka_topic_
     rd_kafka_error_destroy(e);
 }
 
-/* Returns the error that hides whether another member has committed beyond a start that is remembered. */
-static rd_kafka_resp_err_t start_doubt(struct member *m, const rd_kafka_topic_partition_list_t *known,
-                                       rd_kafka_resp_err_t err)
+static bool lookup_passes(rd_kafka_resp_err_t err)
 {
-    for (int i = 0; i < known->cnt; i++) {
-        const rd_kafka_topic_partition_t *p = &known->elems[i];
-        int32_t place = member_place(m, p->topic, p->partition);
-        if ((err || p->err) && m->places[place].start_unsaved && m->places[place].start >= 0)
-            return err ? err : p->err;
-    }
-    return 0;
+    return passes(err) || err == RD_KAFKA_RESP_ERR__TIMED_OUT_QUEUE ||
+           err == RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT;
 }
 
-/* Neither the remembered start nor the end is safe while there is such a doubt. */
+/* Retries through an outage. A refusal hides whether another member has committed beyond a start that is
+ * remembered, so neither that start nor the end is safe then. */
 static rd_kafka_resp_err_t commits_fetch(struct member *m, rd_kafka_topic_partition_list_t *known)
 {
     for (;;) {
-        char why[300];
-        rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, known, MEMBER_CALL_MS);
-        rd_kafka_resp_err_t doubt = start_doubt(m, known, err);
-        if (!doubt || m->stop || m->fatal) return err;
-
-        snprintf(why, sizeof why, "cannot fetch committed offsets: %s", rd_kafka_err2str(doubt));
-        if (!passes(doubt) && doubt != RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT) {
-            member_fatal(m, why);
-            return err;
+        rd_kafka_resp_err_t err = rd_kafka_committed(m->rk, known, MEMBER_CALL_MS), passing = 0;
+        for (int i = 0; i < known->cnt; i++) {
+            const rd_kafka_topic_partition_t *p = &known->elems[i];
+            int32_t number = member_place(m, p->topic, p->partition);
+            const struct place *place = &m->places[number];
+            rd_kafka_resp_err_t failure = err ? err : p->err;
+            if (lookup_passes(failure)) passing = failure;
+            else if (failure && place->start_unsaved && place->start >= 0) {
+                char why[300];
+                snprintf(why, sizeof why, "cannot fetch committed offsets: %s", rd_kafka_err2str(failure));
+                member_fatal_unsaved(m, place, why);
+            }
         }
-        member_log(m, "WARN", "%s; retrying", why);
+        if (!passing || m->stop || m->fatal) return err;
+
+        member_log(m, "WARN", "cannot fetch committed offsets: %s; retrying", rd_kafka_err2str(passing));
         os_sleep_ms(ASK_AGAIN_MS);
     }
 }
@@ -532,4 +531,33 @@ void member_assign_given(struct member *m)
         rd_kafka_assign(m->rk, l);
     }
     rd_kafka_topic_partition_list_destroy(l);
+}
+
+static void assign_given_again(struct member *m)
+{
+    rd_kafka_topic_partition_list_t *l = rd_kafka_topic_partition_list_new(1);
+    for (size_t i = (size_t)m->c.index; i < m->o->partitions_n; i += (size_t)m->o->concurrency) {
+        const struct moldau_partition *p = &m->o->partitions[i];
+        if (p->start == MOLDAU_START_COMMITTED) rd_kafka_topic_partition_list_add(l, p->topic, p->partition);
+    }
+
+    rd_kafka_error_t *e = rk_assign_again(m->rk, l);
+    if (e) member_fatal(m, rd_kafka_error_string(e));
+    rd_kafka_error_destroy(e);
+    rd_kafka_topic_partition_list_destroy(l);
+}
+
+void member_lookup_repeat(struct member *m, const rd_kafka_message_t *error)
+{
+    const char *why = rd_kafka_message_errstr(error);
+    if (!lookup_passes(error->err)) {
+        member_fatal(m, why);
+        return;
+    }
+
+    os_sleep_ms(ASK_AGAIN_MS); /* librdkafka finds the coordinator meanwhile */
+    if (m->o->partitions_n && !m->c.topics) {
+        member_log(m, "WARN", "%s; retrying", why);
+        assign_given_again(m);
+    } else member_strand(m, why);
 }

@@ -103,6 +103,10 @@ struct member {
 /* ---- member.c ---- */
 void member_log(struct member *m, const char *level, const char *fmt, ...) PRINTF_LIKE(3, 4);
 void member_fatal(struct member *m, const char *why);
+/* The same, with advice for a partition whose start is unsaved. */
+void member_fatal_unsaved(struct member *m, const struct place *p, const char *why);
+/* Has the client replaced, or fails if a new one could skip or repeat records. */
+void member_strand(struct member *m, const char *why);
 void member_tell(struct member *m, enum moldau_event event, const rd_kafka_topic_partition_list_t *parts,
                  const struct moldau_record *r, const char *why);
 /* Ends a poll early. Any thread may call it. */
@@ -130,6 +134,8 @@ void member_track(struct member *m);
 /* Commits the starts of given partitions that have no commit, if the cluster responds at once. */
 void member_store_starts(struct member *m);
 void member_assign_given(struct member *m);
+/* For an error that rk_lookup_is_abandoned knows: pauses, and makes librdkafka look the commits up again. */
+void member_lookup_repeat(struct member *m, const rd_kafka_message_t *error);
 void member_pauses_changed(struct member *m);
 /* For a partition that has delivered the record at this offset although it was paused. librdkafka silently
  * drops a pause that one of its own operations overtakes, as they can right after an assignment. */

@@ -147,7 +147,7 @@ static void tutorial_take(struct tutorial *t, rd_kafka_message_t *m)
         return;
     }
     if (m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) t->fatal = TRACKER_NO_OFFSET;
-    else if (rk_is_corrupt(m) || rk_ends_consumer(m->err)) {
+    else if (rk_is_corrupt(m) || rk_ends_consumer(m->err) || rk_lookup_is_abandoned(m)) {
         rk_say("ERROR", "%s", rd_kafka_message_errstr(m));
         t->fatal = "the consumer cannot go on";
     } else if (m->err == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED)

@@ -227,7 +227,8 @@ static bool ends_it(struct console_consumer *c, const rd_kafka_message_t *m)
                "invalid, cause: %s",
                rd_kafka_topic_name(m->rkt), m->partition, (long long)m->offset, rd_kafka_message_errstr(m));
         c->denied = true;
-    } else if (m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET || (rk_ends_consumer(m->err) && !c->assigned))
+    } else if (m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET ||
+               ((rk_ends_consumer(m->err) || rk_lookup_is_abandoned(m)) && !c->assigned))
         rk_say("ERROR", "Error processing message, terminating consumer process: \n%s",
                rd_kafka_message_errstr(m));
     else return false;

@@ -259,7 +259,8 @@ bool perf_replace_stranded(struct perf_client *c)
 
 void perf_consumer_error(struct perf_client *c, const rd_kafka_message_t *m)
 {
-    if (rk_is_corrupt(m) || rk_ends_consumer(m->err)) perf_fail(c, rd_kafka_message_errstr(m));
+    if (rk_is_corrupt(m) || rk_ends_consumer(m->err) || rk_lookup_is_abandoned(m))
+        perf_fail(c, rd_kafka_message_errstr(m));
     else perf_error_cb(c->rk, m->err, rd_kafka_message_errstr(m), c);
 }
 

@@ -49,6 +49,12 @@ rd_kafka_error_t *rk_rebalance(rd_kafka_t *rk, bool assigned, const rd_kafka_top
     return err ? rd_kafka_error_new(err, NULL) : NULL;
 }
 
+rd_kafka_error_t *rk_assign_again(rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *parts)
+{
+    rd_kafka_error_t *error = rd_kafka_incremental_unassign(rk, parts);
+    return error ? error : rd_kafka_incremental_assign(rk, parts);
+}
+
 /* A pause discards the queue. Polling it would store its offsets for the last automatic commit, and even
  * librdkafka's own close does so for transaction markers. The caller destroys the list of partitions. */
 static rd_kafka_topic_partition_list_t *consumer_pause(rd_kafka_t *rk)

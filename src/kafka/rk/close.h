@@ -18,6 +18,9 @@ bool rk_is_cooperative(rd_kafka_t *rk);
 /* Takes or gives up partitions in a rebalance callback, by either protocol, also during a close. The caller
  * destroys the error. */
 rd_kafka_error_t *rk_rebalance(rd_kafka_t *rk, bool assigned, const rd_kafka_topic_partition_list_t *parts);
+/* Restarts some partitions of a consumer without a subscription, which is not being closed. The others go on.
+ * The caller destroys the error. */
+rd_kafka_error_t *rk_assign_again(rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *parts);
 /* Gives up the partitions and leaves the group, and runs the callbacks for that. Records that were fetched
  * ahead do not move the position. Returns false after waiting for wait_ms, not counting the callbacks. */
 bool rk_consumer_close(rd_kafka_t *rk, int64_t wait_ms);

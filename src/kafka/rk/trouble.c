@@ -75,6 +75,11 @@ bool rk_removal_was_ignored(const char *facility, const char *text)
            strstr(text, rd_kafka_err2str(RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID)) != NULL;
 }
 
+bool rk_lookup_is_abandoned(const rd_kafka_message_t *m)
+{
+    return m->err && strstr(rd_kafka_message_errstr(m), "Failed to fetch committed offsets for 0 ") != NULL;
+}
+
 bool rk_cluster_has_changed(rd_kafka_t *rk, char **first_id)
 {
     char *id = rd_kafka_clusterid(rk, 0);

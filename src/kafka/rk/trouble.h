@@ -41,4 +41,8 @@ bool rk_reset_read(const char *facility, const char *text, struct rk_reset *out)
  * rebalance to last for ever, and never rejoins. */
 bool rk_removal_was_ignored(const char *facility, const char *text);
 
+/* Whether a polled error says that librdkafka has given up looking up the commits of new partitions, as it
+ * does when the coordinator has moved. It never fetches them until they are assigned again. */
+bool rk_lookup_is_abandoned(const rd_kafka_message_t *m);
+
 #endif

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The first process of the machines of long-hosts.test. Each line of input names a check and the file system to run it on."""
 import contextlib
+import ctypes
 import fcntl
 import functools
 import itertools
@@ -207,6 +208,8 @@ def a_full_disk_loses_no_acknowledged_record(d):
 
 def an_old_write_error_does_not_stop_the_start(d):
     """Linux keeps the error of a write-back for the next program that syncs the file."""
+    ctypes.CDLL(None).syncfs(fd := os.open(d, os.O_RDONLY))  # takes the error that an earlier check has left for the whole file system
+    os.close(fd)
     with broker(d + "/stale") as b:
         write(b)
         b.stop()
